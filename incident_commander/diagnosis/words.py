@@ -3,6 +3,7 @@
 from incident_commander.core.privacy.redaction import redact_text
 from incident_commander.core.telemetry import convert_epoch_to_utc
 from incident_commander.core.texts.wording import format_quantity, format_service_metric
+from incident_commander.core.utilities.shortening import flatten_text, shorten_text
 
 from .anomalies.deviations import Deviation
 
@@ -46,11 +47,8 @@ def format_growth_factor(factor: float) -> str:
 
 def quote_log_message(line: str, max_length: int | None = None) -> str:
     """Quote a log message on a single line, without secrets and personal data, and truncate it if it is too long."""
-    printable = "".join(letter if letter.isprintable() else " " for letter in redact_text(line))
-    text = " ".join(printable.split()).removesuffix(".")
-    if max_length is not None and len(text) > max_length:
-        return f'"{text[:max_length]}…"'
-    return f'"{text}"'
+    text = flatten_text(redact_text(line)).removesuffix(".")
+    return f'"{text if max_length is None else shorten_text(text, max_length)}"'
 
 
 def describe_deviation(deviation: Deviation) -> str:

@@ -11,6 +11,7 @@ from pydantic import BaseModel, JsonValue, TypeAdapter, ValidationError
 from incident_commander.core.aws.sdk import Aws, AwsError, AwsResponse, Camel, Denied, Rejected
 from incident_commander.core.base import JsonObject, get_utc_now
 from incident_commander.core.llm.usage import AiService, Cost
+from incident_commander.core.utilities.shortening import shorten_text
 
 from .answer_cache import AnswerCache
 from .chat import ANSWER, CUT_REASONS, ChatTurn, ToolUse, TurnRequest, compute_cache_key
@@ -301,7 +302,8 @@ def filled_in(form: type[A], said: JsonValue, masks: Masks) -> A:
         answer = form.model_validate(said, strict=False)
     except ValidationError as error:
         first = error.errors()[0]
-        raise UnusableAnswer(f"{_where(first['loc'])} is {_short(first['input'])}: {first['msg']}") from error
+        shown = shorten_text(repr(first["input"]), 80, "...")
+        raise UnusableAnswer(f"{_where(first['loc'])} is {shown}: {first['msg']}") from error
     # Placeholders may be anywhere in the JSON; they are replaced only after the answer is known to be valid.
     undone = replace_json_strings(TypeAdapter(JsonValue).validate_python(answer.model_dump(mode="json")), masks.unmask)
     try:
@@ -349,8 +351,3 @@ def replace_json_strings(part: JsonValue, change: Callable[[str], str]) -> JsonV
 
 def _where(place: tuple[int | str, ...]) -> str:
     return ".".join(str(part) for part in place) or "its answer"
-
-
-def _short(value: object) -> str:
-    shown = repr(value)
-    return shown if len(shown) <= 80 else f"{shown[:80]}..."

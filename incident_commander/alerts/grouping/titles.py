@@ -7,6 +7,7 @@ from incident_commander.core.alert import Alert
 from incident_commander.core.incident import Incident
 from incident_commander.core.store import Unit
 from incident_commander.core.telemetry import Topology
+from incident_commander.core.utilities.shortening import shorten_text
 
 from ..naming.identity import AlertIdentity, has_real_value, is_read, normalise_label_name
 from .correlation import CallPaths
@@ -68,7 +69,7 @@ def _titles(alert: Alert, about: AlertIdentity) -> Iterator[str]:
     stage = about.scope.get("environment", "production")
     if stage != "production" and stage not in title:
         title += f" ({stage})"
-    title = _cut(title, MAX_TITLE_LENGTH)
+    title = shorten_text(title, MAX_TITLE_LENGTH, "...", counts_mark=True)
     yield title
     place = ", ".join(text for kind, text in about.scope.items() if text not in title)
     if place:
@@ -106,8 +107,4 @@ def _says(text: str, name: str) -> bool:
 
 
 def _with(title: str, more: str) -> str:
-    return _cut(title, MAX_TITLE_LENGTH - len(more)) + more
-
-
-def _cut(text: str, most: int) -> str:
-    return text if len(text) <= most else text[: most - 3] + "..."
+    return shorten_text(title, MAX_TITLE_LENGTH - len(more), "...", counts_mark=True) + more

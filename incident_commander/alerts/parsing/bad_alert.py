@@ -5,6 +5,7 @@ from dataclasses import dataclass
 
 from incident_commander.core.alert import Alert
 from incident_commander.core.change import ReportedChange
+from incident_commander.core.utilities.shortening import shorten_text
 
 _SHOWN_CHARACTERS = 120
 
@@ -65,4 +66,4 @@ def format_rejected_value(value: object) -> str:
         text = f"an object with {len(value)} keys"
     else:
         text = f"a {type(value).__name__}"
-    return text if len(text) <= _SHOWN_CHARACTERS else text[:_SHOWN_CHARACTERS] + "..."
+    return shorten_text(text, _SHOWN_CHARACTERS, "...")

@@ -12,6 +12,7 @@ from ..files.toml import read_toml
 from ..fixes.ballot import Judgement
 from ..fixes.plan import Action, Check, Plan, WatchedWorkload
 from ..incident import Incident
+from ..utilities.shortening import flatten_text, shorten_text
 
 ACTIONS_FILE = Path(__file__).parents[1] / "fixes" / "actions.toml"
 """The file that defines all actions. This module reads only their verbs, and `fixes/catalogue.py` reads the rest."""
@@ -408,8 +409,7 @@ def _workload_check_text(check: Check, workload: WatchedWorkload) -> str:
 
 def format_as_one_line(words: str, longest: int = 200) -> str:
     """Return external text as one printable line of at most `longest` characters."""
-    line = " ".join("".join(letter if letter.isprintable() else " " for letter in words).split())
-    return line if len(line) <= longest else f"{line[: longest - 1]}…"
+    return shorten_text(flatten_text(words), longest, counts_mark=True)
 
 
 def format_rough_duration(seconds: float) -> str:

@@ -8,6 +8,7 @@ from decimal import Decimal
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.llm.investigation import Citation
+from incident_commander.core.utilities.shortening import shorten_text
 
 from ..figures import extract_figures
 from ..masking import Masks
@@ -157,7 +158,7 @@ class Shown:
             if line.strip()
         ]
         notes = (remove_control_characters(self.masks.hide(each)).replace("\n", " ") for each in section.notes)
-        bracketed = [f"[{_shorten_line(each, MAX_LINE_LENGTH // 2)}]" for each in notes]
+        bracketed = [f"[{shorten_text(each, MAX_LINE_LENGTH // 2, _CUT)}]" for each in notes]
         return replace(section, name=self.masks.hide(section.name), lines=lines, notes=bracketed)
 
     def _cite(self, quote: str) -> tuple[Citation, bool] | None:
@@ -210,7 +211,7 @@ def _first_lines(lines: Sequence[str], most_bytes: int) -> list[str]:
         if _size(line) > most_bytes:
             length = most_bytes - len(_CUT) - 1
             while not kept and length >= MIN_QUOTE_LENGTH:
-                if _size(part := _shorten_line(line, length)) <= most_bytes:
+                if _size(part := shorten_text(line, length, _CUT)) <= most_bytes:
                     return [part]
                 length = length * most_bytes // _size(part)
             break
@@ -223,17 +224,13 @@ def _size(line: str) -> int:
     return len(html.escape(line, quote=False).encode()) + 1
 
 
-def _shorten_line(line: str, longest: int) -> str:
-    return line if len(line) <= longest else f"{line[:longest]}{_CUT}"
-
-
 def _shorten_around_words(line: str, words: Sequence[str]) -> str:
     """Shorten a line to `MAX_LINE_LENGTH`. If that would lose a word that was searched for, keep the text around it."""
     head = MAX_LINE_LENGTH - _MAX_EXCERPTS * _EXCERPT_LENGTH
     matches = (re.search(re.escape(word), line, re.IGNORECASE) for word in words)
     late = sorted(match.span() for match in matches if match and match.end() > head)
     if len(line) <= MAX_LINE_LENGTH or all(stop <= MAX_LINE_LENGTH - _EXCERPT_LENGTH for _, stop in late):
-        return _shorten_line(line, MAX_LINE_LENGTH)
+        return shorten_text(line, MAX_LINE_LENGTH, _CUT)
     text, end = line[:head], head
     for start, stop in late:
         if stop > end and len(text) < MAX_LINE_LENGTH:

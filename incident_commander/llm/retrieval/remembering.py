@@ -14,6 +14,7 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.llm.requests import Asked, MemoryStored, MeteredAnswer, Outcome, Passage
 from incident_commander.core.llm.usage import UNPRICED
 from incident_commander.core.store import Database
+from incident_commander.core.utilities.shortening import shorten_text
 
 from ..costs.prices import Prices
 from ..masking import Masks
@@ -342,8 +343,7 @@ def _steps(part: _TracePart) -> Iterator[str]:
 
 def _step(name: str, of: dict[str, JsonValue]) -> str:
     said = next((str(of[field]) for field in _TELLING if of.get(field)), "")
-    plain = " ".join(said.split())
-    cut = plain if len(plain) <= MAX_STEP_LENGTH else f"{plain[:MAX_STEP_LENGTH]}..."
+    cut = shorten_text(" ".join(said.split()), MAX_STEP_LENGTH, "...")
     return f"{name}: {cut}" if cut else name
 
 

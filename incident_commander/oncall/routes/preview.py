@@ -12,6 +12,7 @@ from incident_commander.alerts import parse_alertmanager
 from incident_commander.core.alert import URGENT, Severity
 from incident_commander.core.base import JsonObject, Value
 from incident_commander.core.texts.wording import format_duration
+from incident_commander.core.utilities.shortening import shorten_text
 
 from ..matching import RouteCriteria
 from .routing import Routing
@@ -175,9 +176,7 @@ def _first_delay(route: Route) -> float:
 
 
 def _title(number: int, route: Route) -> str:
-    description = route.name or route.conditions or "all other alerts"
-    if not route.name and len(description) > MAX_CONDITIONS_CHARACTERS:
-        description = f"{description[:MAX_CONDITIONS_CHARACTERS]}…"
+    description = route.name or shorten_text(route.conditions or "all other alerts", MAX_CONDITIONS_CHARACTERS)
     return f"Route {number} ({description})"
 
 

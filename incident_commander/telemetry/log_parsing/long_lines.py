@@ -4,6 +4,7 @@ import json
 
 from pydantic import JsonValue
 
+from incident_commander.core.utilities.shortening import shorten_text
 from incident_commander.diagnosis.meaning.exception_lines import is_exception_line
 
 from .stack_traces import TRACEBACK, unescape_line_breaks
@@ -61,7 +62,11 @@ def _shortened_text(text: str, max_characters: int) -> str:
     beginning = text[:third].rpartition("\n")[0] or text[:third].rpartition(" ")[0] or text[:third]
     end = text[-third:].partition("\n")[2] or text[-third:].partition(" ")[2]
     between = text[len(beginning) : len(text) - len(end)].split("\n")[1:]
-    exceptions = [_cut(line, third // 4) for line in between if is_exception_line(line) or TRACEBACK in line]
+    exceptions = [
+        shorten_text(line, third // 4, "", at_word=True)
+        for line in between
+        if is_exception_line(line) or TRACEBACK in line
+    ]
     return "\n".join(filter(None, (beginning, _first_and_last(exceptions, third), end)))
 
 
@@ -72,7 +77,3 @@ def _first_and_last(lines: list[str], max_characters: int) -> str:
         return joined
     last_lines = joined[len(lines[0]) - max_characters :].partition("\n")[2]
     return f"{lines[0]}\n{last_lines}"
-
-
-def _cut(line: str, max_characters: int) -> str:
-    return line if len(line) <= max_characters else line[:max_characters].rpartition(" ")[0]

@@ -3,6 +3,7 @@
 import re
 from collections.abc import Sequence
 
+from incident_commander.core.utilities.shortening import shorten_text
 from incident_commander.diagnosis.meaning.exception_lines import shorten_long_urls
 
 TRACEBACK = "Traceback (most recent call last):"
@@ -107,5 +108,4 @@ def _raised_in(traceback: str) -> str:
 
 def _shorten_line(line: str) -> str:
     """Shorten a line at a word boundary. Cutting a secret in half would prevent it from being redacted."""
-    line = line.strip()
-    return line if len(line) <= _MAX_CAUSE_LENGTH else line[:_MAX_CAUSE_LENGTH].rpartition(" ")[0]
+    return shorten_text(line.strip(), _MAX_CAUSE_LENGTH, "", at_word=True)

@@ -19,6 +19,7 @@ from pydantic import BaseModel, Field, JsonValue, ValidationError, model_validat
 from incident_commander.core.source_links import PrometheusLink
 from incident_commander.core.telemetry import FloatArray, Gap, Signal
 from incident_commander.core.utilities.breaker import Breaker
+from incident_commander.core.utilities.shortening import shorten_text
 
 from ..json_api import A, ApiError, JsonApi, Parameters, Remedies, format_server_name
 from .naming import SERVICE, build_service_vector
@@ -284,7 +285,9 @@ class PrometheusClient(JsonApi):
         remedy = "correct the query in IC_PROMETHEUS_QUERIES" if status in (400, 422) else self._remedies.reach
         if _LIMIT.search(told.error) and "deadline" not in told.error:
             remedy = "restrict what is read with IC_PROMETHEUS_MATCH, or raise the server's limit"
-        answer = f"with status {status}" if self._is_saved else f"{told.kind}: {_shorten_error(told.error)}"
+        # The end is kept, because VictoriaMetrics quotes the whole query before the cause.
+        cause = shorten_text(told.error, 300, " ... ", keep_end=200)
+        answer = f"with status {status}" if self._is_saved else f"{told.kind}: {cause}"
         return ApiError(f"{self.name} answered {answer}", remedy)
 
     def _patience(self, seconds: float | None = None) -> dict[str, str]:
@@ -396,11 +399,6 @@ def _unquote_parameters(asked: Parameters) -> Parameters:
     if "match[]" in asked:
         unquoted["match[]"] = [unquote_label_names(each) for each in asked["match[]"]]
     return unquoted
-
-
-def _shorten_error(error: str) -> str:
-    """Shorten an error to its beginning and end, because VictoriaMetrics quotes the whole query before the cause."""
-    return error if len(error) <= 300 else f"{error[:100]} ... {error[-200:]}"
 
 
 def _number(text: str) -> float:

@@ -23,6 +23,7 @@ from sqlalchemy.ext.asyncio import AsyncSession
 from incident_commander.core.alert import Alert
 from incident_commander.core.base import IncidentId
 from incident_commander.core.privacy.redaction import redact_secrets
+from incident_commander.core.utilities.shortening import flatten_text
 
 from ..masked_values import MaskedValues
 from ..repository import Repository
@@ -44,8 +45,8 @@ _COLUMNS = ("status", "fingerprint")
 
 def parse_search_words(text: str) -> list[str]:
     """Return the significant words of a search, without surrounding quotation marks."""
-    printable = "".join(each if each.isprintable() else " " for each in text[:MAX_SEARCH_LENGTH])
-    return [word if is_label(word) else word.strip("\"'“”") or word for word in printable.split()[:MAX_SEARCH_WORDS]]
+    words = flatten_text(text[:MAX_SEARCH_LENGTH]).split()
+    return [word if is_label(word) else word.strip("\"'“”") or word for word in words[:MAX_SEARCH_WORDS]]
 
 
 def is_label(word: str) -> bool:

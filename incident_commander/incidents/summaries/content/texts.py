@@ -1,5 +1,6 @@
 """Prepares untrusted text for a summary."""
 
+from incident_commander.core.utilities.shortening import flatten_text, shorten_text
 from incident_commander.llm.masking import Masks
 
 MAX_TEXT_LENGTH = 600
@@ -11,6 +12,4 @@ def mask_summary_text(text: str, masks: Masks) -> str:
 
     It is masked before it is cut, because a part of a secret would not be recognised.
     """
-    printable = "".join(each if each.isprintable() else " " for each in masks.hide(text)[: 2 * MAX_TEXT_LENGTH])
-    line = " ".join(printable.split())
-    return line if len(line) <= MAX_TEXT_LENGTH else f"{line[:MAX_TEXT_LENGTH]}…"
+    return shorten_text(flatten_text(masks.hide(text)[: 2 * MAX_TEXT_LENGTH]), MAX_TEXT_LENGTH)

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from itertools import islice, pairwise
 
 from incident_commander.core.telemetry import LogRecord
+from incident_commander.core.utilities.shortening import shorten_text
 from incident_commander.llm.masking import Masks
 
 from .log_groups import SimilarLogLines
@@ -43,7 +44,7 @@ class CountedValue:
     has_shifted: bool
 
     def __str__(self) -> str:
-        word = self.word if len(self.word) <= _MAX_VALUE_LENGTH else f"{self.word[:_MAX_VALUE_LENGTH]}..."
+        word = shorten_text(self.word, _MAX_VALUE_LENGTH, "...")
         return f"{word} in {self.before} before and {self.since} since"
 
 

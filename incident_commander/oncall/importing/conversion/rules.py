@@ -4,6 +4,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 
 from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.core.utilities.shortening import flatten_text
 from incident_commander.oncall.routes.documents import Document
 from incident_commander.oncall.routes.routing_file import MAX_ROUTE_NAME_CHARACTERS
 
@@ -111,5 +112,5 @@ class RuleConverter:
 
 
 def _route_name(rule: ImportedRule) -> str:
-    name = " ".join("".join(each if each.isprintable() else " " for each in rule.name).replace("://", " ").split())
+    name = flatten_text(rule.name.replace("://", " "))
     return name[:MAX_ROUTE_NAME_CHARACTERS]

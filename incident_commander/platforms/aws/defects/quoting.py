@@ -1,5 +1,6 @@
 """Quotes what AWS reports."""
 
+from incident_commander.core.utilities.shortening import shorten_text
 from incident_commander.diagnosis.words import quote_log_message
 
 MAX_HEAD_CHARACTERS = 220
@@ -10,7 +11,6 @@ MAX_TAIL_CHARACTERS = 120
 
 def quote_aws_report(report: str) -> str:
     """Return a report in quotation marks, without secrets. A long one loses its middle."""
-    text = quote_log_message(report)
-    if len(text) <= MAX_HEAD_CHARACTERS + MAX_TAIL_CHARACTERS:
-        return text
-    return f"{text[:MAX_HEAD_CHARACTERS]}…{text[-MAX_TAIL_CHARACTERS:]}"
+    return shorten_text(
+        quote_log_message(report), MAX_HEAD_CHARACTERS + MAX_TAIL_CHARACTERS, keep_end=MAX_TAIL_CHARACTERS
+    )

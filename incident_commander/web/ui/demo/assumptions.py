@@ -8,6 +8,7 @@ from typing import Literal
 
 from incident_commander.core.base import Value
 from incident_commander.core.texts import wording as text
+from incident_commander.core.utilities.shortening import shorten_text
 from incident_commander.demo.replay.recording import AssumedFigure
 from incident_commander.demo.simulator.assumptions import MAX_STEP_SECONDS, load_assumptions, may_be_chosen
 
@@ -157,7 +158,7 @@ def parse_figure(name: str, written: str) -> float:
     digits = written.strip()
     if not digits:
         raise NotTaken(f"This is empty; {possible}.")
-    shown = digits if len(digits) <= _MAX_NUMBER_LENGTH else f"{digits[:_MAX_NUMBER_LENGTH]}..."
+    shown = shorten_text(digits, _MAX_NUMBER_LENGTH, "...")
     if name in OWN_FIGURES and re.fullmatch(r"[1-9][0-9]{0,2}(,[0-9]{3})+", digits):
         digits = digits.replace(",", "")
     try:

@@ -19,6 +19,7 @@ from incident_commander.core.texts.model_texts import (
     describe_model_conclusion,
     format_brief_opinion,
 )
+from incident_commander.core.utilities.shortening import shorten_text
 from incident_commander.diagnosis.risks import format_risk_headline
 
 from ..local_times import Verbatim
@@ -68,7 +69,7 @@ class IncidentLink(Value):
 
     @classmethod
     def to(cls, incident: Incident) -> Self:
-        title = incident.title if len(incident.title) <= TITLE_LENGTH else f"{incident.title[:TITLE_LENGTH]}…"
+        title = shorten_text(incident.title, TITLE_LENGTH)
         return cls(id=incident.id, title=title, practice=incident.traits.simulated)
 
 

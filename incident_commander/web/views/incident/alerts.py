@@ -11,6 +11,7 @@ from incident_commander.core.store.repositories.alerts import RuleCounts
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.reader_zone import convert_to_reader_zone
 from incident_commander.core.texts.wording import format_as_one_line
+from incident_commander.core.utilities.shortening import shorten_text
 from incident_commander.oncall.incident_text import list_alert_links
 
 from ..local_times import VERBATIM, Verbatim
@@ -217,8 +218,7 @@ def _labels(labels: Mapping[str, str], without: Iterable[str] = ()) -> tuple[str
 
 
 def _annotation(alert: Alert, name: str) -> str:
-    written = alert.annotations.get(name, "").strip()
-    return written if len(written) <= _MAX_TEXT_LENGTH else f"{written[:_MAX_TEXT_LENGTH]}…"
+    return shorten_text(alert.annotations.get(name, "").strip(), _MAX_TEXT_LENGTH)
 
 
 def _began(alert: Alert) -> str:

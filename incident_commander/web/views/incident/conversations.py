@@ -28,6 +28,7 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.reader_zone import get_reader_zone, use_reader_zone
+from incident_commander.core.utilities.shortening import flatten_text
 
 from ..local_times import localise_model_text_times, localise_text_times
 from ..pages.address import BACKTEST, RECORDING, build_incident_href
@@ -118,9 +119,11 @@ class Conversations:
         The last item is the final answer.
         """
         if refusal := _refusal(question):
-            yield Exchange(id=secrets.token_hex(8), question=_plain(question[:80]), stored=LocalAnswer(text=refusal))
+            yield Exchange(
+                id=secrets.token_hex(8), question=flatten_text(question[:80]), stored=LocalAnswer(text=refusal)
+            )
             return
-        question = _plain(question)
+        question = flatten_text(question)
         with use_reader_zone(UTC):  # the answer is stored, and is sent to the model
             asked = Exchange(id=secrets.token_hex(8), question=question, stored=search_incident_facts(question, data))
         name, model = asker.conversation(data.name), self.model
@@ -207,11 +210,7 @@ def _conceal_facts(exchange: Exchange) -> Exchange:
 def _refusal(question: str) -> str:
     if len(question) > MAX_QUESTION_LENGTH:
         return f"This question has {len(question):,} characters. Shorten it to {MAX_QUESTION_LENGTH} or fewer."
-    return "" if _plain(question) else 'Type a question, such as "What should I do?"'
-
-
-def _plain(question: str) -> str:
-    return " ".join("".join(each if each.isprintable() else " " for each in question).split())
+    return "" if flatten_text(question) else 'Type a question, such as "What should I do?"'
 
 
 def _facts(asked: Exchange, data: IncidentData) -> list[CitableFact]:

@@ -8,6 +8,7 @@ from incident_commander.core.llm.requests import AiAnswers, Knowledge, Passage
 from incident_commander.core.llm.usage import Usage
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
+from incident_commander.core.utilities.shortening import shorten_text
 
 from ..ai import BudgetView, build_budget_view
 from ..local_times import Verbatim
@@ -191,4 +192,4 @@ def _is_https(address: str) -> bool:
 
 def truncate_external_text(said: str) -> str:
     """Truncate external text to the maximum length that a page shows."""
-    return said if len(said) <= MAX_TEXT_LENGTH else f"{said[:MAX_TEXT_LENGTH]}..."
+    return shorten_text(said, MAX_TEXT_LENGTH, "...")

@@ -3,6 +3,7 @@
 import re
 
 from incident_commander.core.texts import wording as text
+from incident_commander.core.utilities.shortening import shorten_text
 
 _MAX_WORD_CHARACTERS, _WORD_START_CHARACTERS = 60, 20
 """The length to which a URL or a path is shortened, and how much of that is taken from its start."""
@@ -40,13 +41,10 @@ def extract_log_excerpt(line: str, max_characters: int, search: str = "") -> str
 def shorten_long_words(words: str) -> str:
     """Leave out the middle of long IDs, and of other long words such as URLs and tokens."""
     words = _LONG_ID.sub(lambda id: f"{id[0][:_ID_END_CHARACTERS]}…{id[0][-_ID_END_CHARACTERS:]}", words)
-    return " ".join(map(_short_word, words.split(" ")))
-
-
-def _short_word(word: str) -> str:
-    if len(word) <= _MAX_WORD_CHARACTERS:
-        return word
-    return f"{word[:_WORD_START_CHARACTERS]}…{word[_WORD_START_CHARACTERS + 1 - _MAX_WORD_CHARACTERS :]}"
+    end_length = _MAX_WORD_CHARACTERS - _WORD_START_CHARACTERS - len("…")
+    return " ".join(
+        shorten_text(word, _MAX_WORD_CHARACTERS, counts_mark=True, keep_end=end_length) for word in words.split(" ")
+    )
 
 
 def _with_fewer_fields(line: str, max_characters: int) -> str:

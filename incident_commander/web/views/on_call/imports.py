@@ -11,6 +11,7 @@ from incident_commander.core.store import Database, Heartbeat
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.texts.reader_zone import format_local_time
 from incident_commander.core.texts.wording import format_count
+from incident_commander.core.utilities.shortening import shorten_text
 from incident_commander.oncall.importing.conversion.heartbeats import build_heartbeat_ping_path
 from incident_commander.oncall.importing.report import FindingGroup, ImportReport
 from incident_commander.oncall.importing.stored import read_last_import
@@ -164,7 +165,7 @@ def _more(number: int) -> str:
 
 
 def _cut(text: str) -> str:
-    return text if len(text) <= MAX_CHARACTERS else f"{text[:MAX_CHARACTERS]}… (continued in the full report)"
+    return shorten_text(text, MAX_CHARACTERS, "… (continued in the full report)")
 
 
 def _time(moment: datetime) -> str:

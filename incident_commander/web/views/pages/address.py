@@ -11,6 +11,7 @@ from incident_commander.core.alert import SEVERITIES
 from incident_commander.core.incident import Incident
 from incident_commander.core.privacy.log_access import LogAccess
 from incident_commander.core.store.repositories.incident_list import GROUPS, Sorting
+from incident_commander.core.utilities.shortening import flatten_text
 
 Page = Literal["list", "incident", "automation", "practice", "system", "other"]
 
@@ -169,4 +170,4 @@ def _period(tab: str, query: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
 
 
 def _printable(written: str) -> str:
-    return " ".join("".join(each if each.isprintable() else " " for each in written[:MAX_PARAMETER_LENGTH]).split())
+    return flatten_text(written[:MAX_PARAMETER_LENGTH])

@@ -19,6 +19,7 @@ from incident_commander.core.texts.model_texts import format_answer_line
 from incident_commander.core.texts.reader_zone import format_local_time
 from incident_commander.core.texts.titles import format_capitalised_title
 from incident_commander.core.times import START_KINDS, compute_incident_times
+from incident_commander.core.utilities.shortening import shorten_text
 from incident_commander.incidents.impact.facts import classify_ending
 
 from ..local_times import Verbatim, localise_text_times
@@ -204,4 +205,4 @@ def _excerpt(said: str, words: Sequence[str]) -> str:
 
 def _line(said: str) -> str:
     line = " ".join(said[: 4 * _MAX_SUMMARY_LENGTH].split())
-    return line if len(line) <= _MAX_SUMMARY_LENGTH else f"{line[: _MAX_SUMMARY_LENGTH - 1]}…"
+    return shorten_text(line, _MAX_SUMMARY_LENGTH, counts_mark=True)

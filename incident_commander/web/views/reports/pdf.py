@@ -10,6 +10,8 @@ from typing import TypedDict
 from markdown_it import MarkdownIt
 from markdown_it.token import Token
 
+from incident_commander.core.utilities.shortening import shorten_text
+
 from ..markdown import find_figure_position
 from ..trend_plots import split_trend
 from .figure import PostmortemFigure
@@ -68,7 +70,7 @@ def convert_markdown_to_pdf(markdown: str, figure: PostmortemFigure | None = Non
         raise TooLong(f"a PDF holds {MAX_ELEMENTS:,} paragraphs, cells and pieces of text, not {elements:,}")
     heading = next((tokens[place + 1] for place, each in enumerate(tokens) if each.type == "heading_open"), None)
     title = "".join(part for run in _runs(heading) for part in run["parts"]) if heading else ""
-    footer = _build_plain_runs(title if len(title) <= 90 else f"{title[:89]}…")
+    footer = _build_plain_runs(shorten_text(title, 90, counts_mark=True))
     blocks = _blocks(tokens)
     if figure is not None or plots:
         blocks.insert(find_figure_position([each["kind"] for each in blocks]), {"kind": "figure"})

@@ -16,6 +16,7 @@ from incident_commander.core.texts.fault_texts import format_hypothesis_phrase
 from incident_commander.core.texts.missing_data import describe_missing_data
 from incident_commander.core.texts.titles import NO_CAUSE_FOUND, UNCONFIRMED, format_diagnosis_title
 from incident_commander.core.texts.wording import add_full_stop, format_count, join_sentences
+from incident_commander.core.utilities.shortening import shorten_text
 from incident_commander.diagnosis.changes.diffs import is_quiet
 from incident_commander.telemetry.case_folder import CaseAlert
 
@@ -275,7 +276,7 @@ def _clock(moment: datetime, day: datetime) -> str:
 
 def _short(text: str, characters: int = 70) -> str:
     first = (text.splitlines() or [""])[0]
-    return first if len(first) <= characters else first[: max(0, characters - 3)] + "..."
+    return shorten_text(first, characters, "...", counts_mark=True)
 
 
 def _wrap_labelled_text(label: str, text: str) -> Iterator[str]:

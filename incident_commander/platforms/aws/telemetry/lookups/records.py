@@ -5,6 +5,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from incident_commander.core.aws.lookups.calls import ListedCall
 from incident_commander.core.aws.lookups.results import LookupFindings
 from incident_commander.core.base import JsonObject
+from incident_commander.core.utilities.shortening import shorten_text
 
 from .documents import READERS, Record
 from .redaction import redact_lookup_text
@@ -24,8 +25,7 @@ def extract_lookup_findings(pages: Sequence[Record], call: ListedCall, parameter
     room = MAX_RESULT_CHARACTERS
     every_text = [text for page in pages for text in _texts(page, call, parameters)]
     for text in _without_repeats(every_text) if call.merges_repeats else every_text:
-        if len(text) > MAX_RECORD_CHARACTERS:
-            text = f"{text[:MAX_RECORD_CHARACTERS]}... [cut]"
+        text = shorten_text(text, MAX_RECORD_CHARACTERS, "... [cut]")
         room -= len(text)
         if room < 0:
             break

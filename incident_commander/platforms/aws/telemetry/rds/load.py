@@ -14,6 +14,7 @@ from statistics import fmean, median
 from incident_commander.core.aws.sdk import AwsError, Pascal
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import DATABASE_FINDING, Incomplete, LogRecord, Window
+from incident_commander.core.utilities.shortening import shorten_text
 
 from ..estate import DbInstance
 from ..place import AccountRegion
@@ -69,8 +70,7 @@ async def load_findings(
 
 def without_literals(sql: str) -> str:
     """Collapse a statement to one line and remove its literals and comments, which might contain customer data."""
-    text = " ".join(_LITERAL.sub("?", sql).split())
-    return text if len(text) <= _MAX_SQL_LENGTH else f"{text[:_MAX_SQL_LENGTH]}..."
+    return shorten_text(" ".join(_LITERAL.sub("?", sql).split()), _MAX_SQL_LENGTH, "...")
 
 
 class _Key(Pascal):
