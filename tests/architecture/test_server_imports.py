@@ -25,7 +25,7 @@ import incident_commander.incident_commander
 
 # Some modules are loaded only when a page is opened or a route is called.
 for name in ("api", "ui", "views"):
-    package = import_module(f"incident_commander.{name}")
+    package = import_module(f"incident_commander.web.{name}")
     for module in pkgutil.walk_packages(package.__path__, f"{package.__name__}."):
         import_module(module.name)
 print(*sys.modules)
@@ -44,5 +44,5 @@ def test_the_server_loads_nothing_of_the_benchmarks_or_the_deployment(tmp_path: 
     )
     assert ran.returncode == 0, ran.stderr
     loaded = {name.partition(".")[2] for name in ran.stdout.split() if name.startswith("incident_commander.")}
-    assert {"cli.up", "cli.worker", "ui.app", "response.lifecycle"} <= loaded
-    assert not {"bench", "deploy"} & loaded
+    assert {"server.cli.up", "server.cli.worker", "web.ui.app", "incidents.lifecycle"} <= loaded
+    assert not {"bench", "server.deploy"} & loaded

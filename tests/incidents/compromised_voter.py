@@ -100,7 +100,7 @@ GARBAGE: Mapping[str, Callable[[], object]] = MappingProxyType(
 
 
 def as_the_fault_says(fault: VoterFault, voter: str, keys: str, directory: str) -> None:
-    """Fail with its own key in one of the ways of `consensus.faults`, without having been told to."""
+    """Fail with its own key in one of the ways of `fixes.consensus.faults`, without having been told to."""
     from dataclasses import replace
 
     from incident_commander.core.fixes.ballot import VOTERS

@@ -6,7 +6,7 @@ from ..base import Value
 from .ballot import Voter
 
 VoterFault = Literal["lie", "flip", "silent", "slow", "equivocate", "forge", "replay", "collude", "injected"]
-"""The kinds of fault that a voter can have. `consensus.faults` defines how each kind affects the vote."""
+"""The kinds of fault that a voter can have. `fixes.consensus.faults` defines how each kind affects the vote."""
 
 
 class FaultInjection(Value):

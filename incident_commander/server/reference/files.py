@@ -16,22 +16,22 @@ from incident_commander.core.fixes.plan import ActionName
 from .markdown import format_code_list, format_markdown_table
 
 _FILES = {
-    "policy": "actions.policy_file:FilePolicy",
-    "routes": "paging.routes.routing_file:RoutingFile",
-    "resources": "actions.aws.resources_file:Resources",
-    "clusters": "kube.clusters_file:_File",
-    "hosts": "hosts.hosts_file:HostsFile",
+    "policy": "fixes.policy.policy_file:FilePolicy",
+    "routes": "oncall.routes.routing_file:RoutingFile",
+    "resources": "platforms.aws.actions.resources_file:ResourcesFile",
+    "clusters": "platforms.kubernetes.client.clusters_file:_File",
+    "hosts": "platforms.hosts.client.hosts_file:HostsFile",
     "topology": "telemetry.topology_file:_Written",
     "prometheus": "telemetry.prometheus.queries:Queries",
-    "cloudwatch": "telemetry.aws.readings:Readings",
-    "datadog": "telemetry.datadog.readings:Readings",
-    "sender": "ingest.webhooks.sender_file:Sender",
-    "status": "views.reports.status.file:StatusFile",
-    "mcp": "reasoning.investigation.mcp_tools.servers_file:_File",
-    "stage": "deploy.stages:Stage",
-    "costs": "business.cost_file:_COLUMNS",
-    "export": "backtest.export_records:COLUMNS",
-    "sheet": "backtest.sheet:_COLUMNS",
+    "cloudwatch": "platforms.aws.telemetry.metrics.readings:CloudWatchReadings",
+    "datadog": "telemetry.datadog.readings:DatadogReadings",
+    "sender": "alerts.webhooks.sender_file:Sender",
+    "status": "web.views.reports.status.file:StatusFile",
+    "mcp": "llm.investigation.mcp_tools.servers_file:_File",
+    "stage": "server.deploy.stages:DeploymentStage",
+    "costs": "incidents.impact.cost_file:_COLUMNS",
+    "export": "incidents.backtest.export_records:COLUMNS",
+    "sheet": "incidents.backtest.sheet:_COLUMNS",
 }
 """The model of each TOML file, and the columns of each CSV file."""
 

@@ -37,7 +37,7 @@ def _fill_placeholder(placeholder: re.Match[str]) -> str:
 
 
 def _value(constant: str, unit: str = "") -> str:
-    """Format a constant such as `ingest.limits:MAX_ALERTS`, or a setting's default. `unit` is `bytes` or `seconds`."""
+    """Format a constant such as `alerts.intake:MAX_WAITING`, or a setting's default. `unit` is `bytes` or `seconds`."""
     if constant.startswith("IC_"):
         value = Settings.model_fields[constant.removeprefix("IC_").lower()].default
     else:

@@ -30,13 +30,13 @@ CRITICAL = {"alertname": "DiskFull", "service": "billing", "severity": "critical
 @pytest.fixture(autouse=True)
 def quick_checks(monkeypatch):
     for name in (
-        "operating.optional_parts.RETRY_SECONDS",
-        "operating.jobs.RESTART_SECONDS",
-        "operating.leader.TRY_SECONDS",
-        "operating.leadership.WATCH_SECONDS",
-        "composition.lifetime.REPORT_SECONDS",
-        "response.workflows.engine.CHECK_SECONDS",
-        "paging.routes.reloading.LOOK_EVERY_SECONDS",
+        "server.operating.optional_parts.RETRY_SECONDS",
+        "server.operating.jobs.RESTART_SECONDS",
+        "server.operating.leader.TRY_SECONDS",
+        "server.operating.leadership.WATCH_SECONDS",
+        "server.composition.lifetime.REPORT_SECONDS",
+        "incidents.workflows.engine.CHECK_SECONDS",
+        "oncall.routes.reloading.LOOK_EVERY_SECONDS",
     ):
         monkeypatch.setattr(f"incident_commander.{name}", 0.2)
 

@@ -49,7 +49,7 @@ class _Live(OpsView):
 
 
 LIVE_STATE = create_browser_state("LiveState", __name__, _Live())
-"""The state with a var for each field of `_Live`. `ui.live` sets the vars in the browser. No event handler uses it."""
+"""The state with a var for each field of `_Live`. `web.ui.live` sets them in the browser. No event handler uses it."""
 LiveState = cast(_Live, LIVE_STATE)
 
 

@@ -15,7 +15,7 @@ _QUOTED_EXTREME = re.compile(
     r"(?P<change> began to (?:rise|fall) at [\d:]+ UTC, from [^\n]{1,40}? to )"
     r"a (?P<kind>peak|low) of (?P<value>[^\n]{1,40}?)(?=[.,;](?:[\s*]|$))"
 )
-"""The end of the sentence that `analysis.words.sentence` writes."""
+"""The end of the sentence that `diagnosis.words.describe_deviation` writes."""
 _START_OF_SUBJECT = r"(?:^|[-.:] |\*\*|\b(?:the|and) )"
 
 
