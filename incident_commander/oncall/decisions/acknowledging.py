@@ -66,7 +66,7 @@ async def _due(
         return None
     # An incident that comes back must page again, even if somebody had taken it before.
     events = await unit.ledger.newest_of(incident_id, _KINDS, MAX_EVENTS)
-    last = next((each for each in events if each.kind != "incident.status_changed" or reopens_incident(each)), None)
+    last = next((event for event in events if event.kind != "incident.status_changed" or reopens_incident(event)), None)
     if last is None or last.kind != "incident.taken" or last.sequence <= known.acknowledged:
         return None
     channels = [name for name in known.channels if name in pagers]

@@ -35,6 +35,7 @@ from ..incident_text import (
     name_other_alerts,
     summarise_other_alerts,
 )
+from ..routes.directory import list_channels
 from ..routes.routing import Recipient, Routing, list_first_channels
 from .history import Condition, FiringEpisode, PagingHistory
 from .paging_plan import DuePage, PagingPlan
@@ -111,28 +112,28 @@ def build_envelopes(
     pages: dict[tuple[str, Change], Envelope] = {}
     of_channel: dict[str, Envelope] = {}
     # A request comes first, so that its message is not lost if a route pages the same channel.
-    for due in sorted(paging.due, key=lambda each: each.change != "responder"):
+    for due in sorted(paging.due, key=lambda page: page.change != "responder"):
         if due.channel not in of_channel:
             of_channel[due.channel] = pages.setdefault((due.page.route, due.change), _envelope_of(due, paging, update))
         of_channel[due.channel].channels.setdefault(due.channel, []).append(due.page)
-    found = [*_pager_resets(paging, before, history, routing, now), *pages.values()]
+    envelopes = [*_pager_resets(paging, before, history, routing, now), *pages.values()]
     if assignment is not None and update.known is not None:
         holder = routing.directory.anybody(assignment.to)
         if names := [
             name for name in (list_first_channels([holder]) if holder else routing.always) if name not in of_channel
         ]:
             change: Change = "handed_over" if assignment.is_handover else "assigned"
-            found.append(Envelope(change, update.known.severity, True, {name: [] for name in names}))
-            of_channel |= dict.fromkeys(names, found[-1])
+            envelopes.append(Envelope(change, update.known.severity, True, {name: [] for name in names}))
+            of_channel |= dict.fromkeys(names, envelopes[-1])
     if update.change is None or update.known is None:
-        return found
+        return envelopes
     others = [name for name in _select_update_channels(paging, update.known, before, routing) if name not in of_channel]
     if others or not pages:
         escalations = paging.paged.only_routes().escalations.values()
-        just_paged = any(now - each.started_at < JUST_PAGED for each in escalations)
+        just_paged = any(now - escalation.started_at < JUST_PAGED for escalation in escalations)
         urgent = is_urgent(update.change, update.known) and not (just_paged and update.change == "needs_person")
-        found.append(Envelope(update.change, update.known.severity, urgent, {name: [] for name in others}))
-    return found
+        envelopes.append(Envelope(update.change, update.known.severity, urgent, {name: [] for name in others}))
+    return envelopes
 
 
 def _envelope_of(due: DuePage, paging: PagingPlan, update: UpdateDecision) -> Envelope:
@@ -157,7 +158,8 @@ def add_approver_envelopes(
     request = Envelope(
         "needs_approval", severity, severity in URGENT, {name: [] for name in list_first_channels(approvers)}
     )
-    return [*(replace(each, approvers=tuple(one.name for one in approvers)) for each in addressed), request]
+    names = tuple(approver.name for approver in approvers)
+    return [*(replace(envelope, approvers=names) for envelope in addressed), request]
 
 
 def build_conclusion_envelopes(
@@ -167,9 +169,10 @@ def build_conclusion_envelopes(
 
     Channels of silenced routes are left out. So are the channels in `addressed`, whose messages include the conclusion.
     """
-    escalations = (each for key, each in paging.paged.escalations.items() if not key.startswith(NAMED_PREFIX))
-    paged = (name for each in escalations for name in each.channels)
-    waiting = {*paging.audience, *routing.always, *paged}.difference(*(each.channels for each in addressed))
+    escalations = (
+        escalation for key, escalation in paging.paged.escalations.items() if not key.startswith(NAMED_PREFIX)
+    )
+    waiting = {*paging.audience, *routing.always, *list_channels(escalations)}.difference(list_channels(addressed))
     names = [name for name in known.channels if name in waiting and name in routing.channels]
     return [Envelope("model", known.severity, False, {name: [] for name in names})] if names else []
 
@@ -186,15 +189,15 @@ def mark_model_quotations(
     if opinion is None or not prepare_opinion_for_message(opinion, incident, may_quote=may_quote).conclusion.title:
         return list(addressed)
     directory, divided = routing.directory, []
-    for each in addressed:
+    for envelope in addressed:
         limited = {
-            name: to for name, to in each.channels.items() if directory.is_limited(routing.channels[name].person)
+            name: to for name, to in envelope.channels.items() if directory.is_limited(routing.channels[name].person)
         }
-        others = {name: to for name, to in each.channels.items() if name not in limited}
+        others = {name: to for name, to in envelope.channels.items() if name not in limited}
         if others:
-            divided.append(replace(each, channels=others, quotes_model=not each.resets_pager))
+            divided.append(replace(envelope, channels=others, quotes_model=not envelope.resets_pager))
         if limited or not others:
-            divided.append(replace(each, channels=limited))
+            divided.append(replace(envelope, channels=limited))
     return divided
 
 
@@ -203,8 +206,8 @@ async def load_recent_record(unit: Unit, incident: Incident) -> IncidentRecord:
     events = await unit.ledger.newest_of(incident.id, _KINDS, MAX_EVENTS)
     if incident.status == "awaiting_approval":  # a model's proposal can stay open during many investigations
         events += await unit.ledger.newest_of(incident.id, OPTION_EVENTS, MAX_EVENTS)
-    by_sequence = {each.sequence: each for each in events}
-    return IncidentRecord(incident, tuple(by_sequence[each] for each in sorted(by_sequence)))
+    by_sequence = {event.sequence: event for event in events}
+    return IncidentRecord(incident, tuple(by_sequence[sequence] for sequence in sorted(by_sequence)))
 
 
 async def write_notifications(
@@ -231,51 +234,60 @@ async def write_notifications(
     def shown(*, may_quote: bool) -> ModelOpinion | None:
         return opinion and prepare_opinion_for_message(opinion, incident, may_quote=may_quote)
 
-    def body(each: Envelope, said: ModelOpinion | None, others: OtherAlerts) -> str:
+    def body(envelope: Envelope, said: ModelOpinion | None, others: OtherAlerts) -> str:
         facts = format_incident_body(
             record,
-            alerts[::-1] if each.change in _ABOUT_NEWEST_ALERT else alerts,
+            alerts[::-1] if envelope.change in _ABOUT_NEWEST_ALERT else alerts,
             link,
             now,
-            each.condition,
+            envelope.condition,
             said,
-            each.approvers,
-            cause_first=each.change == "model",
-            for_responder=each.request is not None,
+            envelope.approvers,
+            cause_first=envelope.change == "model",
+            for_responder=envelope.request is not None,
             other_alerts=others,
         )
         return (
-            f"{format_request_line(each.request)}\n{facts}"
-            if each.request
-            else explain_unusual_page(each.change) + facts
+            f"{format_request_line(envelope.request)}\n{facts}"
+            if envelope.request
+            else explain_unusual_page(envelope.change) + facts
         )
 
     notifications: list[Notification] = []
-    for each in addressed:
-        said = shown(may_quote=each.quotes_model)
-        others = name_other_alerts(incident, urgent_alerts, each.condition)
+    for envelope in addressed:
+        said = shown(may_quote=envelope.quotes_model)
+        others = name_other_alerts(incident, urgent_alerts, envelope.condition)
         summary = summarise_other_alerts(others)
         notification = Notification(
             incident_id=incident.id,
-            audience="on_call" if phase in ASKS or (each.condition is not None and each.urgent) else "stakeholders",
-            severity=each.severity,
-            urgent=each.urgent,
+            audience="on_call"
+            if phase in ASKS or (envelope.condition is not None and envelope.urgent)
+            else "stakeholders",
+            severity=envelope.severity,
+            urgent=envelope.urgent,
             ending=phase in ENDED,
             subject=format_incident_subject(
-                each.change, record, each.severity, each.condition, is_merged=is_merged, approvers=each.approvers
+                envelope.change,
+                record,
+                envelope.severity,
+                envelope.condition,
+                is_merged=is_merged,
+                approvers=envelope.approvers,
             ),
-            body=body(each, said, others),
-            timeline_body=f"{body(each, shown(may_quote=False), others)}\n{_QUOTED_MODEL}" if each.quotes_model else "",
-            line=f"{format_incident_line(record, alerts, each.condition, said)} {summary}".strip(),
+            body=body(envelope, said, others),
+            timeline_body=f"{body(envelope, shown(may_quote=False), others)}\n{_QUOTED_MODEL}"
+            if envelope.quotes_model
+            else "",
+            line=f"{format_incident_line(record, alerts, envelope.condition, said)} {summary}".strip(),
             link=link,
             created_at=now,
-            round=each.round,
-            despite_trial_mode=each.is_requested,
+            round=envelope.round,
+            despite_trial_mode=envelope.is_requested,
             deliveries=tuple(
-                Delivery(channel=name, next_at=now, pages=tuple(of)) for name, of in each.channels.items()
+                Delivery(channel=name, next_at=now, pages=tuple(of)) for name, of in envelope.channels.items()
             ),
         )
-        notifications.append(_adapt_text(notification, each, incident, summary))
+        notifications.append(_adapt_text(notification, envelope, incident, summary))
     return notifications
 
 
@@ -305,11 +317,11 @@ def _select_update_channels(
     names = (*paging.audience, *routing.always)
     if before is not None and known.phase in ENDED:
         names = (*before.channels, *routing.always)
-    found = [name for name in dict.fromkeys(names) if name in routing.channels]
+    known_names = [name for name in dict.fromkeys(names) if name in routing.channels]
     return (
-        [name for name in found if routing.channels[name].keeps_incidents]
+        [name for name in known_names if routing.channels[name].keeps_incidents]
         if has_ended_quietly(before, known)
-        else found
+        else known_names
     )
 
 

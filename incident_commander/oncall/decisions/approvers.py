@@ -6,7 +6,7 @@ from datetime import datetime
 from incident_commander.core.fixes.approval_options import list_shown_options
 from incident_commander.core.record import IncidentRecord
 
-from ..routes.directory import Recipient
+from ..routes.directory import Recipient, list_channels
 from ..routes.routing import Routing
 from .fallback import list_on_call_recipients
 from .paging_plan import PagingPlan
@@ -23,13 +23,14 @@ def find_approvers_to_page(
         notified: The channels that get the request anyway. If there are none, the incident is muted.
     """
     able = _approvers(record, routing) if paging.may_ask_approvers else []
-    if not notified or any(name in notified for each in able for name in each.channels):
+    if not notified or any(name in notified for name in list_channels(able)):
         return []
-    chains = (routing.chain(each.route, now) for each in paging.routes.values())
-    on_routes = {each for chain in chains for step in chain.steps for each in step}
+    on_routes: set[Recipient] = set()
+    for routed in paging.routes.values():
+        on_routes.update(routing.chain(routed.route, now).recipients)
     for preferred in (on_routes, set(list_on_call_recipients(routing, now))):
-        if found := [each for each in able if each in preferred]:
-            return found
+        if approvers := [approver for approver in able if approver in preferred]:
+            return approvers
     return able
 
 
@@ -42,9 +43,13 @@ def _approvers(record: IncidentRecord, routing: Routing) -> list[Recipient]:
     if not options or (action := options[-1].plan.action) is None:
         return []
     directory, target = routing.directory, action.listed_target
-    names = [each.name for each in directory.accounts() if each.has_joined and each.rights.has("approve", [target])]
+    names = [
+        account.name
+        for account in directory.accounts()
+        if account.has_joined and account.rights.has("approve", [target])
+    ]
     if named := options[-1].approvers:
         # Somebody without an account answers in Slack, or with the operator token.
         names = [name for name in named if name in names or directory.account_of(name) is None]
     people = (directory.anybody(name) for name in names)
-    return list(dict.fromkeys(each for each in people if each is not None and each.is_reachable))
+    return list(dict.fromkeys(person for person in people if person is not None and person.is_reachable))

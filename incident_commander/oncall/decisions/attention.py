@@ -4,6 +4,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
+from itertools import chain
 from math import inf
 
 from incident_commander.core.alert import SEVERITIES, URGENT, Severity, is_worse
@@ -42,6 +43,11 @@ class RouteAlerts:
         return self.acknowledgement.by if self.acknowledgement else ""
 
     @property
+    def firing(self) -> list[FiringEpisode]:
+        """The episodes that have not ended, including those that are silenced or snoozed."""
+        return [episode for episode in self.episodes if episode.ended is None]
+
+    @property
     def held_episodes(self) -> list[FiringEpisode]:
         """The active episodes that an acknowledgement covers."""
         unseen = set(self.unseen)
@@ -64,8 +70,8 @@ class RouteAlerts:
     @property
     def may_wait(self) -> bool:
         """Whether the alerts can wait for the next shift: they are not urgent, and their senders have said so."""
-        conditions = (each.condition for each in self.unseen or self.active)
-        return not any(each.severity in URGENT or each.assumes_severity for each in conditions)
+        conditions = (episode.condition for episode in self.unseen or self.active)
+        return not any(condition.severity in URGENT or condition.assumes_severity for condition in conditions)
 
 
 def apply_snooze(routes: Mapping[str, RouteAlerts], history: PagingHistory, routing: Routing, now: datetime) -> None:
@@ -76,7 +82,7 @@ def apply_snooze(routes: Mapping[str, RouteAlerts], history: PagingHistory, rout
     """
     if history.ended_since_snooze:
         for routed in routes.values():
-            routed.active = [each for each in routed.active if each.condition not in history.snoozed]
+            routed.active = [episode for episode in routed.active if episode.condition not in history.snoozed]
         return
     for condition in sorted(history.snoozed, key=lambda condition: not condition.is_requested):
         for route in routing.routes_for(condition.criteria, now):
@@ -94,7 +100,7 @@ def apply_responsibility(routes: Mapping[str, RouteAlerts], history: PagingHisto
         _apply_acknowledgement(routes, acknowledgement, routing)
     for handover in history.responsibility.handovers:
         for routed in routes.values():
-            if any(_is_handed_over(handover, routed.route.key, each) for each in routed.unseen):
+            if any(_is_handed_over(handover, routed.route.key, episode) for episode in routed.unseen):
                 routed.handover = handover
 
 
@@ -102,21 +108,30 @@ def apply_trial_mode(routes: Mapping[str, RouteAlerts]) -> None:
     """Remove the active alerts from each route, except for those that a person has raised or is handing over."""
     for routed in routes.values():
         handed_over_at = routed.handover.sequence if routed.handover else 0
-        routed.active = [each for each in routed.active if each.condition.is_requested or each.began <= handed_over_at]
-        routed.unseen = [each for each in routed.unseen if each in routed.active]
+        routed.active = [
+            episode for episode in routed.active if episode.condition.is_requested or episode.began <= handed_over_at
+        ]
+        routed.unseen = [episode for episode in routed.unseen if episode in routed.active]
         if not routed.unseen:
             routed.handover = None
 
 
+def list_active_episodes(routes: Iterable[RouteAlerts]) -> list[FiringEpisode]:
+    """Return the active episodes of the routes in order. An episode that takes several of them is repeated."""
+    episodes = []
+    for routed in routes:
+        episodes += routed.active
+    return episodes
+
+
 def _apply_acknowledgement(routes: Mapping[str, RouteAlerts], given: Acknowledgement, routing: Routing) -> None:
-    own = {
-        key: [each for each in routed.episodes if _applies(given, key, each.condition, routing)]
-        for key, routed in routes.items()
-    }
-    seen = _seen_episodes(given, (each for episodes in own.values() for each in episodes), routing)
+    own = {}
+    for key, routed in routes.items():
+        own[key] = [episode for episode in routed.episodes if _applies(given, key, episode.condition, routing)]
+    seen = _seen_episodes(given, chain.from_iterable(own.values()), routing)
     for key, routed in routes.items():
         covered = _covered_episodes(own[key], seen)
-        routed.unseen = [each for each in routed.unseen if each not in covered]
+        routed.unseen = [episode for episode in routed.unseen if episode not in covered]
         if not covered.isdisjoint(routed.active):
             routed.acknowledgement = given
 
@@ -142,11 +157,11 @@ def _is_handed_over(handover: Assignment, route: str, episode: FiringEpisode) ->
 
 def _applies(acknowledgement: Acknowledgement, route: str, condition: Condition, routing: Routing) -> bool:
     """Return whether alerts that now follow the route with this key are in the part that was acknowledged."""
-    if any(each.includes(route, condition.original_service) for each in acknowledgement.handed_over):
+    if any(scope.includes(route, condition.original_service) for scope in acknowledgement.handed_over):
         return False
     if acknowledgement.scope is None:
         return True
-    then = [each.key for each in routing.routes_for(condition.criteria, acknowledgement.at)]
+    then = [earlier_route.key for earlier_route in routing.routes_for(condition.criteria, acknowledgement.at)]
     return acknowledgement.scope.includes(route if route in then else then[0], condition.original_service)
 
 
@@ -161,8 +176,10 @@ def _seen_episodes(by: Acknowledgement, episodes: Iterable[FiringEpisode], routi
         is_muted = routing.file is not None and not routing.route_for(condition.criteria, by.at).notify
         return not is_muted and not is_silenced(condition, by.silences, by.at)
 
-    firing = {each for each in episodes if by.saw(each.began, each.condition) and by.seen < (each.ended or inf)}
-    return {each for each in firing if is_heard(each.condition)} or firing
+    firing = {
+        episode for episode in episodes if by.saw(episode.began, episode.condition) and by.seen < (episode.ended or inf)
+    }
+    return {episode for episode in firing if is_heard(episode.condition)} or firing
 
 
 def _covered_episodes(episodes: Iterable[FiringEpisode], seen: set[FiringEpisode]) -> set[FiringEpisode]:
@@ -174,7 +191,7 @@ def _covered_episodes(episodes: Iterable[FiringEpisode], seen: set[FiringEpisode
     """
     covered: set[FiringEpisode] = set()
     until: defaultdict[tuple[Severity, bool], float] = defaultdict(float)
-    for episode in sorted(episodes, key=lambda each: (each.began, each not in seen)) if seen else ():
+    for episode in sorted(episodes, key=lambda other: (other.began, other not in seen)) if seen else ():
         severity, is_requested = episode.condition.severity, episode.condition.is_requested
         covered_until = max(until[severity, False], until[severity, is_requested])
         if episode in seen or (episode.began <= covered_until and not episode.was_escalating):
@@ -190,13 +207,13 @@ def find_incident_holder(acknowledgements: Sequence[Acknowledgement], routes: It
     A new alert cancels the acknowledgement only if it pages someone or is more severe than the acknowledged alerts.
     """
     routes = list(routes)
-    covered = [each for each in routes if not each.unseen]
-    for each in routes:
-        is_higher = all(is_worse(each.lead.condition.severity, other.lead.condition.severity) for other in covered)
-        if each.unseen and (is_higher or wakes_somebody(each)):
+    covered = [routed for routed in routes if not routed.unseen]
+    for routed in routes:
+        is_higher = all(is_worse(routed.lead.condition.severity, other.lead.condition.severity) for other in covered)
+        if routed.unseen and (is_higher or wakes_somebody(routed)):
             return ""
-    holders = {each.holder for each in covered}
-    return next((each.by for each in reversed(acknowledgements) if each.by in holders), "")
+    holders = {routed.holder for routed in covered}
+    return next((given.by for given in reversed(acknowledgements) if given.by in holders), "")
 
 
 def wakes_somebody(routed: RouteAlerts) -> bool:
@@ -210,7 +227,7 @@ def wakes_somebody(routed: RouteAlerts) -> bool:
 def is_silenced(condition: Condition, silences: Sequence[Silence], now: datetime) -> bool:
     """Return whether a condition's alerts are suppressed by a silence or because their incident was closed."""
     closed = condition.silenced_until is not None and condition.silenced_until > now
-    return closed or any(covers_alert(each, condition.criteria) for each in silences)
+    return closed or any(covers_alert(silence, condition.criteria) for silence in silences)
 
 
 def compute_episode_sort_key(episode: FiringEpisode) -> tuple[int, int]:

@@ -86,10 +86,10 @@ class ConditionFactory:
 
     def __init__(self, matchers: frozenset[Matcher] = frozenset()) -> None:
         # A condition has its service and its environment anyway.
-        self.matchers = frozenset(each for each in matchers if each.label not in (SERVICES, ENVIRONMENTS))
+        self.matchers = frozenset(matcher for matcher in matchers if matcher.label not in (SERVICES, ENVIRONMENTS))
         self._by_label: defaultdict[str, list[Matcher]] = defaultdict(list)
-        for each in self.matchers:
-            self._by_label[each.label].append(each)
+        for matcher in self.matchers:
+            self._by_label[matcher.label].append(matcher)
         self._holding = lru_cache(maxsize=4096)(self._evaluate)
 
     def serves(self, other: "ConditionFactory") -> bool:
@@ -129,6 +129,6 @@ class ConditionFactory:
         self, label: str, values: tuple[str, ...], exact_values: tuple[str, ...], is_from_production: bool
     ) -> tuple[tuple[bool, bool], ...]:
         return tuple(
-            (each.holds_for(values, is_from_production), each.holds_exactly_for(exact_values))
-            for each in self._by_label[label]
+            (matcher.holds_for(values, is_from_production), matcher.holds_exactly_for(exact_values))
+            for matcher in self._by_label[label]
         )

@@ -17,6 +17,7 @@ from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.core.store.responders import record_unanswered
 
 from ..delivery.publishing import record_published_update
+from ..routes.directory import list_channels
 from ..routes.routing import Routing
 from ..trial_mode.rehearsal import Rehearsal
 from .acknowledging import build_acknowledgement_message
@@ -100,7 +101,7 @@ async def prepare_dispatch(
     if not paging.is_quiet:
         told = (routing.channels.get(name) for name in (before.channels if before else ()))
         in_pager = any(channel is not None and channel.keeps_incidents for channel in told)
-        at_once = any(each.change != "responder" for each in paging.due) or paging.uses_fallback
+        at_once = any(due_page.change != "responder" for due_page in paging.due) or paging.uses_fallback
         known = _aware(before, incident, paging)
         update = decide_on_update(known, incident, history, paging.active, now, at_once=at_once, in_pager=in_pager)
     if (assignment := _find_unannounced_assignment(history, before)) is not None:
@@ -118,7 +119,7 @@ async def prepare_dispatch(
     if addressed:
         record = await load_recent_record(unit, incident.updated({"title": title, "taken_by": paging.holder}))
         if (notified := update.known) and notified.plan not in (None, before and before.plan):
-            channels = {*paging.audience, *(name for each in addressed for name in each.channels)}
+            channels = {*paging.audience, *list_channels(addressed)}
             addressed = add_approver_envelopes(
                 addressed, find_approvers_to_page(record, paging, routing, channels, now), notified.severity
             )
@@ -128,13 +129,13 @@ async def prepare_dispatch(
             notifications += await write_notifications(
                 unit, shown, group, ops, now, opinion, later_alerts.urgent_alerts
             )
-    notifications = [_with_seen(each, history) for each in notifications]
+    notifications = [_with_seen(notification, history) for notification in notifications]
     deadline = min((at for at in (paging.look_again_at, update.look_again_at) if at), default=None)
-    found = Dispatch(
+    dispatch = Dispatch(
         incident, paging, before, _known(update, paging, addressed, routing), title, deadline, notifications
     )
-    _cancel_repeats(found, now)
-    return found
+    _cancel_repeats(dispatch, now)
+    return dispatch
 
 
 def _with_page_state(
@@ -154,7 +155,7 @@ def _aware(known: NotifiedState | None, incident: Incident, paging: PagingPlan) 
 
 def _with_seen(notification: Notification, history: PagingHistory) -> Notification:
     """Note in a page which events it knows of, because a reply must not acknowledge later ones."""
-    is_page = any(each.pages for each in notification.deliveries)
+    is_page = any(delivery.pages for delivery in notification.deliveries)
     return notification.updated({"seen": history.sequence}) if is_page else notification
 
 
@@ -176,30 +177,31 @@ def _with_conclusion(
     return replace(update, known=reported), build_conclusion_envelopes(paging, notified, addressed, routing)
 
 
-def _cancel_repeats(found: Dispatch, now: datetime) -> None:
+def _cancel_repeats(dispatch: Dispatch, now: datetime) -> None:
     """Ask the channels that repeat a page to stop, once it has been answered."""
-    known = found.known
-    if known and (answered := [name for name in known.repeating if name not in found.paging.unanswered_channels]):
+    known = dispatch.known
+    if known and (answered := [name for name in known.repeating if name not in dispatch.paging.unanswered_channels]):
         line = "Pushover is asked to stop repeating its page."
-        found.notifications.insert(
-            0, build_acknowledgement_message(found.incident, "Cancellation for Pushover", line, answered, now)
+        dispatch.notifications.insert(
+            0, build_acknowledgement_message(dispatch.incident, "Cancellation for Pushover", line, answered, now)
         )
-        found.known = known.updated({"repeating": tuple(name for name in known.repeating if name not in answered)})
+        dispatch.known = known.updated({"repeating": tuple(name for name in known.repeating if name not in answered)})
 
 
 async def store_dispatches(unit: Unit, dispatches: Sequence[Dispatch], now: datetime) -> list[IncidentId]:
     """Store the dispatches. Skip the incidents that have changed since they were read, and return their ids."""
-    current = {one.id: (one, known) for one, known in await unit.paging.states([d.incident.id for d in dispatches])}
+    states = await unit.paging.states([dispatch.incident.id for dispatch in dispatches])
+    current = {incident.id: (incident, known) for incident, known in states}
     outdated: list[IncidentId] = []
-    for each in dispatches:
-        incident, known = current.get(each.incident.id, (None, None))
-        if incident is None or known != each.before or _editable(incident) != _editable(each.incident):
-            outdated.append(each.incident.id)
+    for dispatch in dispatches:
+        incident, known = current.get(dispatch.incident.id, (None, None))
+        if incident is None or known != dispatch.before or _editable(incident) != _editable(dispatch.incident):
+            outdated.append(dispatch.incident.id)
             continue
-        await _change_incident(unit, incident, each, now)
-        if each.known is not None and each.known != known:
-            await unit.outbox.remember(incident.id, each.known)
-        for notification in each.notifications:
+        await _change_incident(unit, incident, dispatch, now)
+        if dispatch.known is not None and dispatch.known != known:
+            await unit.outbox.remember(incident.id, dispatch.known)
+        for notification in dispatch.notifications:
             if notification.deliveries:
                 await unit.outbox.add(notification)
             else:
@@ -217,7 +219,7 @@ def _known(
 ) -> NotifiedState | None:
     if update.known is None:
         return None
-    told = (name for each in addressed for name in each.channels if not routing.channels[name].is_later_contact)
+    told = (name for name in list_channels(addressed) if not routing.channels[name].is_later_contact)
     # Once people know that it has ended, a recurrence starts at the first step.
     paged = IncidentEscalations(sequence=paging.paged.sequence) if update.known.phase in ENDED else paging.paged
     return update.known.updated({"channels": tuple(dict.fromkeys((*update.known.channels, *told))), "paged": paged})
@@ -231,12 +233,12 @@ async def _title(unit: Unit, incident: Incident, history: PagingHistory) -> str:
     """
     if incident.ended_at is not None or "title" in incident.pinned or not history.firing:
         return incident.title
-    severity = min((each.severity for each in history.firing), key=SEVERITIES.index)
-    worst = [episode for each, episode in history.firing.items() if each.severity == severity]
-    if any(is_about(incident.title, each.condition.name, each.condition.service) for each in worst):
+    severity = min((condition.severity for condition in history.firing), key=SEVERITIES.index)
+    worst = [episode for condition, episode in history.firing.items() if condition.severity == severity]
+    if any(is_about(incident.title, episode.condition.name, episode.condition.service) for episode in worst):
         return incident.title
     stored = await unit.alerts.by_fingerprint(min(worst[0].alerts))
-    alert = next((each.alert for each in stored if each.incident_id == incident.id), None)
+    alert = next((entry.alert for entry in stored if entry.incident_id == incident.id), None)
     return incident.title if alert is None else await choose_incident_title(unit, incident, alert)
 
 

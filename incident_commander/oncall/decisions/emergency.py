@@ -39,14 +39,16 @@ class Emergency:
 
     async def announce(self, unit: Unit, stored: Sequence[Dispatch], now: datetime) -> bool:
         """Queue the message if one of these dispatches begins an emergency. Return whether it was queued."""
-        starting = [each for each in stored if each.paging.starts_fallback]
+        starting = [dispatch for dispatch in stored if dispatch.paging.starts_fallback]
         if self._incidents or not starting:
             return False
-        escalations = (one for each in starting for one in each.paging.paged.escalations.values())
-        failing = {
-            page.channel for each in escalations for page in each.pages if page.failed_at and not page.delivered_at
-        }
-        shared = [name for name, each in self._routing.channels.items() if not each.person and name not in failing]
+        failing: set[str] = set()
+        for dispatch in starting:
+            for escalation in dispatch.paging.paged.escalations.values():
+                failing.update(page.channel for page in escalation.pages if page.failed_at and not page.delivered_at)
+        shared = [
+            name for name, channel in self._routing.channels.items() if not channel.person and name not in failing
+        ]
         body = (
             "An urgent alert is firing, and nobody on its route can be reached. "
             f"Somebody must open Incident Commander and acknowledge it.\n{self._ops}"
@@ -58,4 +60,4 @@ class Emergency:
 
     def began(self, stored: Sequence[Dispatch]) -> None:
         """Note the fallbacks that these dispatches have started. Call this after their transaction is committed."""
-        self._incidents.update(each.incident.id for each in stored if each.paging.starts_fallback)
+        self._incidents.update(dispatch.incident.id for dispatch in stored if dispatch.paging.starts_fallback)

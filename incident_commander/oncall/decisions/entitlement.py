@@ -39,8 +39,12 @@ class Entitlement:
 
         def affected(plan: PagingPlan, _: PagingHistory) -> Iterable[Condition]:
             scope, foreign = share.scope, find_foreign_alerts(plan, self.responder)
-            conditions = ((key, each.condition) for key, each in foreign)
-            return (each for key, each in conditions if not scope or scope.includes(key, each.original_service))
+            conditions = ((key, episode.condition) for key, episode in foreign)
+            return (
+                condition
+                for key, condition in conditions
+                if not scope or scope.includes(key, condition.original_service)
+            )
 
         await self._check(incident_id, "acknowledge for another team", affected)
 
@@ -57,7 +61,7 @@ class Entitlement:
 
         def affected(plan: PagingPlan, _: PagingHistory) -> Iterable[Condition]:
             foreign = find_foreign_alerts(plan, self.responder)
-            return (each.condition for _, each in foreign if not each.alerts.isdisjoint(alerts))
+            return (episode.condition for _, episode in foreign if not episode.alerts.isdisjoint(alerts))
 
         await self._check(incident_id, "move these alerts" if len(alerts) > 1 else "move this alert", affected)
 
@@ -74,7 +78,11 @@ class Entitlement:
 
         def affected(plan: PagingPlan, history: PagingHistory) -> Iterable[Condition]:
             foreign = self._foreign(plan, history.all_conditions)
-            return (each for each in foreign if is_worse(each.severity, severity) or self._is_muted_at(each, severity))
+            return (
+                condition
+                for condition in foreign
+                if is_worse(condition.severity, severity) or self._is_muted_at(condition, severity)
+            )
 
         async with self.database.read() as unit:
             is_changed = (await unit.incidents.get(incident_id)).severity != severity
@@ -82,18 +90,18 @@ class Entitlement:
             await self._check(incident_id, f"change the severity to {severity}", affected)
 
     def _firing(self, plan: PagingPlan, _: PagingHistory) -> Iterable[Condition]:
-        return (each.condition for _, each in find_foreign_alerts(plan, self.responder))
+        return (episode.condition for _, episode in find_foreign_alerts(plan, self.responder))
 
     def _foreign(self, plan: PagingPlan, conditions: Iterable[Condition]) -> Iterable[Condition]:
         """Select the conditions of other teams, whether or not they are firing."""
         chains, now = find_own_chains(plan, self.responder), self.database.now()
-        for each in conditions:
-            routes = self.routing.routes_for(each.criteria, now)
+        for condition in conditions:
+            routes = self.routing.routes_for(condition.criteria, now)
             pages_others = any(
                 route.key not in chains and (route is NOBODY or not route.always_mutes) for route in routes
             )
-            if pages_others and each.severity != "low" and not self.responder.has_role_for(each):
-                yield each
+            if pages_others and condition.severity != "low" and not self.responder.has_role_for(condition):
+                yield condition
 
     def _is_muted_at(self, condition: Condition, severity: Severity) -> bool:
         """Return whether alerts would be muted at another severity."""
@@ -112,7 +120,7 @@ class Entitlement:
         if not incident.traits.staffed:
             return
         plan = compute_paging_plan(incident, history, known, self.routing, silences, now)
-        if names := sorted({each.service or each.name for each in affected(plan, history)}):
+        if names := sorted({condition.service or condition.name for condition in affected(plan, history)}):
             others = format_shortened_list(names, _MAX_NAMES)
             raise OtherTeam(
                 f"you cannot {change}, because that would stop the pages for {others}, which your role does not "

@@ -2,13 +2,14 @@
 failed.
 """
 
+import itertools
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
-from itertools import count
 
 from incident_commander.core.oncall.notification import PageOutcome, QueuedPage
 
+from ..routes.directory import list_channels
 from ..routes.routing import Chain, Contact, Recipient, Step
 
 CLOCK_TOLERANCE = timedelta(seconds=30)
@@ -68,7 +69,7 @@ def walk_escalation_chain(
     first = reached - reached % size
     due: datetime | None = now
     wait = chain.wait  # that of the last step that had recipients
-    for number in count(first):
+    for number in itertools.count(first):
         if number > first and number % size == 0:
             due = _round_due_at(progress, chain, pages, wait, completed_rounds=number // size, urgent=urgent)
         step = _step_at(chain, number)
@@ -101,7 +102,7 @@ def _round_due_at(
     """Return when the chain starts again, or None if it does not repeat or the current round is not finished."""
     rounds = chain.rounds if urgent else 1
     repeats = rounds is None or completed_rounds < rounds
-    last_step = max((each.step for each in progress.owed), default=0)
+    last_step = max((page.step for page in progress.owed), default=0)
     if repeats and any(page.outcome == "escalated" and page.step == last_step for page in pages):
         return progress.now
     if not repeats or progress.next_at is not None:
@@ -137,7 +138,7 @@ def _next_step_at(
     groups = _decisive(step)
     if any(_has_every_channel_failed(group, sent) for group in groups) or _is_given_up(step, sent):
         return now
-    delivered = _delivered_at((channel for group in groups for channel in group), sent)
+    delivered = _delivered_at(itertools.chain.from_iterable(groups), sent)
     if delivered is None:
         return None
     if urgent:
@@ -146,9 +147,9 @@ def _next_step_at(
 
 
 def _contact(
-    found: ChainProgress, step: int, recipient: Recipient, sent: Mapping[str, QueuedPage], *, urgent: bool
+    progress: ChainProgress, step: int, recipient: Recipient, sent: Mapping[str, QueuedPage], *, urgent: bool
 ) -> None:
-    """Add a page to `found` for each of a recipient's contact methods that is due.
+    """Add a page to `progress` for each of a recipient's contact methods that is due.
 
     A contact method becomes due when the previous method has failed. For an urgent alert, it also becomes due a set
     time after the previous page was delivered, or as soon as that page is reported as missed. A person who has asked
@@ -158,28 +159,28 @@ def _contact(
     has_escalated = "escalated" in _outcomes(recipient.channels, sent)
     for number, contact in enumerate(recipient.contacts):
         is_waiting = before and not any(channel in sent for channel in contact.channels)
-        if is_waiting and (has_escalated or not _is_due(found, contact, before, sent, urgent=urgent)):
+        if is_waiting and (has_escalated or not _is_due(progress, contact, before, sent, urgent=urgent)):
             return
-        found.owed += (ChannelToPage(step, number, channel) for channel in contact.channels)
+        progress.owed += (ChannelToPage(step, number, channel) for channel in contact.channels)
         before = contact.channels
 
 
 def _is_due(
-    found: ChainProgress, contact: Contact, before: Sequence[str], sent: Mapping[str, QueuedPage], *, urgent: bool
+    progress: ChainProgress, contact: Contact, before: Sequence[str], sent: Mapping[str, QueuedPage], *, urgent: bool
 ) -> bool:
     """Return whether a contact method is due, given the channels of the previous one."""
     if _has_every_channel_failed(before, sent) or (urgent and _outcomes(before, sent)):
         return True
     delivered = _delivered_at(before, sent)
-    return urgent and delivered is not None and found.has_come(delivered + contact.after, contact.after)
+    return urgent and delivered is not None and progress.has_come(delivered + contact.after, contact.after)
 
 
 def _is_given_up(step: Step, sent: Mapping[str, QueuedPage]) -> bool:
     """Return whether somebody has asked to escalate, or everybody in a step has missed their last contact method."""
-    people = [each for each in step if each.is_person]
-    if "escalated" in _outcomes((channel for each in people for channel in each.channels), sent):
+    people = [recipient for recipient in step if recipient.is_person]
+    if "escalated" in _outcomes(list_channels(people), sent):
         return True
-    last = [channel for each in people for channel in each.contacts[-1].channels]
+    last = list_channels(person.contacts[-1] for person in people)
     return bool(_outcomes(last, sent)) and _has_every_channel_failed(last, sent)
 
 
@@ -193,22 +194,22 @@ def _decisive(step: Step) -> list[list[str]]:
     At least one channel in each group must accept the page. If the step includes people, their channels form the only
     group. Reaching one person is then enough, and a message to a shared chat channel does not count.
     """
-    people = [channel for each in step if each.is_person for channel in each.channels]
-    return [people] if people else [list(each.channels) for each in step]
+    people = list_channels(recipient for recipient in step if recipient.is_person)
+    return [people] if people else [list(recipient.channels) for recipient in step]
 
 
-def _next_round_at(found: ChainProgress, pages: Sequence[QueuedPage], wait: timedelta) -> datetime | None:
+def _next_round_at(progress: ChainProgress, pages: Sequence[QueuedPage], wait: timedelta) -> datetime | None:
     """Return when the next round is due, or None while a page of this round is still pending."""
     sent = {(page.step, page.channel): page.delivered_at or page.failed_at for page in pages}
-    ends = [sent.get((each.step, each.channel)) for each in found.owed]
+    ends = [sent.get((page.step, page.channel)) for page in progress.owed]
     if None in ends:
         return None
-    return max((end + wait for end in ends if end and end <= found.now + CLOCK_TOLERANCE), default=found.now)
+    return max((end + wait for end in ends if end and end <= progress.now + CLOCK_TOLERANCE), default=progress.now)
 
 
 def _build_repeat_step(step: Step) -> Step:
     """Return the step to use when the chain repeats: its people, or its shared channels if it has no people."""
-    return tuple(each for each in step if each.is_person) or step
+    return tuple(recipient for recipient in step if recipient.is_person) or step
 
 
 def _delivered_at(channels: Iterable[str], sent: Mapping[str, QueuedPage]) -> datetime | None:

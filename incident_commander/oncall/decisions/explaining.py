@@ -65,7 +65,9 @@ def simulate_alert_paging(
 
     def conditions(at: datetime) -> tuple[tuple[Route, ...], Silence | None, Hashable]:
         own = (
-            each for each in silences if each.holds(at) and not each.incident and covers_alert(each, condition.criteria)
+            silence
+            for silence in silences
+            if silence.holds(at) and not silence.incident and covers_alert(silence, condition.criteria)
         )
         return routing.routes_for(condition.criteria, at), next(own, None), routing.state_at(at)
 

@@ -5,7 +5,7 @@ from datetime import datetime, timedelta
 
 from incident_commander.core.oncall.notification import QueuedPage
 
-from ..routes.directory import Recipient
+from ..routes.directory import Recipient, list_channels
 from ..routes.routing import Chain, RouteCriteria, Routing, Step
 from ..routes.routing_file import Route
 from .escalation import walk_escalation_chain
@@ -21,17 +21,17 @@ def find_needed_channels(routing: Routing, route: Route, chain: Chain, now: date
 
     If the route is meant for people, a chat does not count, but a paging service such as PagerDuty does.
     """
-    names = [person for name in (*route.notify, *route.then) for person in routing.names_of(name, now)]
+    names: list[str] = []
+    for name in (*route.notify, *route.then):
+        names += routing.names_of(name, now)
     is_for_people = any(routing.named[name].is_person for name in names)
-    recipients = [each for step in chain.steps for each in step]
+    recipients = chain.recipients
     if chain.is_unstaffed:  # those who stand in are paged, but do not count
         recipients = [routing.named[name] for name in names]
-    return {
-        name
-        for each in recipients
-        for name in each.channels
-        if each.is_person or not is_for_people or routing.channels[name].keeps_incidents
-    }
+    needed = set(list_channels(recipient for recipient in recipients if recipient.is_person or not is_for_people))
+    return needed.union(
+        name for name in list_channels(recipients) if name not in needed and routing.channels[name].keeps_incidents
+    )
 
 
 def find_unreachable_time(
@@ -41,11 +41,11 @@ def find_unreachable_time(
     needed = find_needed_channels(routing, route, chain, now)
     if not needed:
         return now
-    own = [each for each in pages if each.channel in needed]
+    own = [page for page in pages if page.channel in needed]
     if chain.rounds is not None and _has_ended(chain, pages, now):
         return _ended_unanswered_at(routing, chain, own, now)
-    failed = {each.channel: each.failed_at for each in own if each.failed_at}
-    if needed != failed.keys() or any(each.delivered_at and not each.has_failed for each in own):
+    failed = {page.channel: page.failed_at for page in own if page.failed_at}
+    if needed != failed.keys() or any(page.delivered_at and not page.has_failed for page in own):
         return None
     last = max(failed.values())
     return last + RETRIES_FIRST if last <= now else now  # the clock may have been set back
@@ -65,11 +65,11 @@ def build_fallback_chain(routing: Routing, chain: Chain, alert: RouteCriteria, n
     It leaves out the people in that chain. If there is no other admin and nobody else is on call, it has everybody. If
     there is nobody else at all and that chain stops, its own people are paged again.
     """
-    paged = {each for step in chain.steps for each in step}
+    paged = set(chain.recipients)
     first = _reachable(list_admin_recipients(routing, alert.established_services), paged)
     second = _reachable(list_on_call_recipients(routing, now), {*paged, *first})
     steps = tuple(step for step in (first, second) if step)
-    people = [each for each in routing.named.values() if each.is_person]
+    people = [recipient for recipient in routing.named.values() if recipient.is_person]
     steps = steps or (_reachable(people, paged) or _reachable(people if chain.rounds else (), ()),)
     return Chain(steps, (chain.wait,) * len(steps), rounds=None)
 
@@ -77,7 +77,7 @@ def build_fallback_chain(routing: Routing, chain: Chain, alert: RouteCriteria, n
 def list_admin_recipients(routing: Routing, services: Sequence[str] = ()) -> list[Recipient]:
     """Return the people who administer all services, or one of the given ones."""
     directory = routing.directory
-    names = (each.name for each in directory.accounts() if each.rights.has("administer", services))
+    names = (account.name for account in directory.accounts() if account.rights.has("administer", services))
     return [person for name in names if (person := directory.anybody(name))]
 
 
@@ -85,8 +85,13 @@ def list_on_call_recipients(routing: Routing, now: datetime) -> list[Recipient]:
     """Return the people who are on call in a schedule, or whom a route pages first."""
     if routing.file is None:
         return []
-    names = dict.fromkeys((*routing.file.schedules, *(name for route in routing.file.routes for name in route.notify)))
-    return [each for name in names for each in routing.recipients_of(name, now) if each.is_person]
+    names = list(routing.file.schedules)
+    for route in routing.file.routes:
+        names += route.notify
+    people: list[Recipient] = []
+    for name in dict.fromkeys(names):
+        people += (recipient for recipient in routing.recipients_of(name, now) if recipient.is_person)
+    return people
 
 
 def _has_ended(chain: Chain, pages: Sequence[QueuedPage], now: datetime) -> bool:
@@ -113,4 +118,4 @@ def _ended_unanswered_at(routing: Routing, chain: Chain, pages: Sequence[QueuedP
 
 
 def _reachable(people: Iterable[Recipient], besides: Collection[Recipient]) -> Step:
-    return tuple(dict.fromkeys(each for each in people if each.is_reachable and each not in besides))
+    return tuple(dict.fromkeys(person for person in people if person.is_reachable and person not in besides))

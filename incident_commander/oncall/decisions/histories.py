@@ -66,7 +66,7 @@ class Histories:
 
     def silences(self, now: datetime) -> tuple[Silence, ...]:
         """Return the active silences."""
-        return tuple(each for each in self._silences if each.holds(now))
+        return tuple(silence for silence in self._silences if silence.holds(now))
 
     def followed(self) -> Iterable[IncidentId]:
         """The incidents whose histories are cached."""
@@ -125,7 +125,10 @@ async def _read(unit: Unit, incident_id: IncidentId, last: int, conditions: Cond
     facts = await unit.paging.of_incident(incident_id, last, KINDS)
     # An acknowledgement also depends on the silences of its time. `_fold` reports an event that cannot be read.
     with suppress(TypeError, ValueError):
-        if earlier := [build_silence_matchers(each) for fact in facts for each in read_recorded_silences(fact)]:
+        earlier: list[tuple[Matcher, ...]] = []
+        for fact in facts:
+            earlier += map(build_silence_matchers, read_recorded_silences(fact))
+        if earlier:
             conditions = ConditionFactory(conditions.matchers.union(*earlier))
     history = PagingHistory(conditions)
     for fact in facts:

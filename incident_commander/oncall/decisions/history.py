@@ -130,11 +130,11 @@ class PagingHistory:
 
     def model_opinion(self, *, may_be_firing: bool = True) -> ModelOpinion | None:
         """Return the model's current conclusion, as in `IncidentRecord.model_opinion`."""
-        found = self._investigation
-        if found is None or (self._recurred_at is not None and found.started_at < self._recurred_at):
+        investigation = self._investigation
+        if investigation is None or (self._recurred_at is not None and investigation.started_at < self._recurred_at):
             return None
         return build_model_opinion(
-            found,
+            investigation,
             self._diagnosed_cause,
             is_labelled=self._is_labelled,
             confirmed_number=self._confirmed_number,
@@ -249,8 +249,8 @@ class PagingHistory:
 
     def _add_acknowledgement(self, acknowledgement: Acknowledgement) -> None:
         self.responsibility.acknowledge(acknowledgement)
-        oldest = min(each.seen for each in self.responsibility.acknowledgements)
-        self.ended = [each for each in self.ended if (each.ended or 0) > oldest]
+        oldest = min(given.seen for given in self.responsibility.acknowledgements)
+        self.ended = [episode for episode in self.ended if (episode.ended or 0) > oldest]
 
     def _rated(self, severity: Severity, fact: PagingEvent) -> None:
         """Apply a manually set severity to all current alerts.
@@ -264,12 +264,22 @@ class PagingHistory:
 
         before = tuple(self.firing.values())
         self._change_firing(fact, severity=severity, assumes_severity=False)
-        self._alerts = {key: (own, rated(each)) for key, (own, each) in self._alerts.items()}
-        for each in self.responsibility.acknowledgements:
-            if each.by == fact.actor and not each.handed_over:
-                unseen = {rated(one.condition) for one in before if not each.saw(one.began, one.condition)}
-                unseen -= {rated(one.condition) for one in before if each.saw(one.began, one.condition)}
-                self._add_acknowledgement(replace(each, seen=fact.sequence, at=fact.at, unseen=frozenset(unseen)))
+        self._alerts = {key: (own, rated(condition)) for key, (own, condition) in self._alerts.items()}
+        for acknowledgement in self.responsibility.acknowledgements:
+            if acknowledgement.by == fact.actor and not acknowledgement.handed_over:
+                unseen = {
+                    rated(episode.condition)
+                    for episode in before
+                    if not acknowledgement.saw(episode.began, episode.condition)
+                }
+                unseen -= {
+                    rated(episode.condition)
+                    for episode in before
+                    if acknowledgement.saw(episode.began, episode.condition)
+                }
+                self._add_acknowledgement(
+                    replace(acknowledgement, seen=fact.sequence, at=fact.at, unseen=frozenset(unseen))
+                )
 
     def _status_changed(self, fact: PagingEvent) -> None:
         before, status, code = (

@@ -17,6 +17,7 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.oncall.notification import NAMED_PREFIX, Escalation, EscalationStep, NotifiedState
 from incident_commander.core.oncall.slack_names import find_aliases
 
+from ..routes.directory import list_channels
 from ..routes.routing import Chain, Routing, Step, list_first_channels
 from .addressing import JUST_PAGED, Envelope
 from .escalation import ChainProgress, ChannelToPage, walk_escalation_chain
@@ -59,7 +60,9 @@ class LaterAlerts:
     @property
     def urgent_alerts(self) -> list[FiringEpisode]:
         """The critical and high alerts that every message lists, newest first. Some may have resolved already."""
-        alerts = {episode for routed in self._routes.values() for episode in _select_urgent(routed.active)}
+        alerts: set[FiringEpisode] = set()
+        for routed in self._routes.values():
+            alerts.update(_select_urgent(routed.active))
         for key, routed in self._routes.items():
             alerts.update(self._unnamed[key], self._find_brief_alerts(routed))
         return sorted(alerts, key=lambda episode: (-episode.newest, episode.identity))
@@ -77,7 +80,7 @@ class LaterAlerts:
 
         Call this last, because no update is needed for the channels that get one of the `addressed` messages.
         """
-        told = {name for envelope in addressed if not envelope.resets_pager for name in envelope.channels}
+        told = set(list_channels(envelope for envelope in addressed if not envelope.resets_pager))
         updates: list[Envelope] = []
         for key, routed in self._routes.items():
             if update := self._update_route(routed, told, addressed):
@@ -95,7 +98,7 @@ class LaterAlerts:
         records, before = self._plan.paged.of_named_alerts, self._before
         if stored := records.get(NAMED_PREFIX + routed.route.key):
             return stored
-        named = [name for record in records.values() for name in record.alerts]  # the route may have changed
+        named = _list_named_alerts(records.values())  # the route may have changed
         sequence = max((record.sequence for record in records.values()), default=0)
         acknowledgement = routed.acknowledgement
         known = [episode for episode in routed.held_episodes if acknowledgement and _has_seen(acknowledgement, episode)]
@@ -113,7 +116,7 @@ class LaterAlerts:
 
     def _find_unnamed_resolved(self, routed: AlertsToName) -> list[FiringEpisode]:
         """Return the alerts of a route that resolved before a message had named them, or their last recurrence."""
-        named = {name for record in self._records.values() for name in record.alerts}
+        named = set(_list_named_alerts(self._records.values()))
         holder, told_until = routed.acknowledgement, self._records[routed.route.key].sequence
         return [
             episode
@@ -216,7 +219,7 @@ class LaterAlerts:
         """Page the holder. Whenever all channels of a step have failed, page the next one instead."""
         lead = min(alerts, key=lambda episode: (*_rank_news(episode), -episode.newest))
         chain = self._chain_for_notice(routed, record, holder, lead)
-        channels = {name for step in chain.steps for recipient in step for name in recipient.channels}
+        channels = set(list_channels(chain.recipients))
         if any(page.channel in channels and page.delivered_at and not page.outcome for page in record.pages):
             return record
         owed = walk_escalation_chain(chain, record.pages, self._now, urgent=False).owed
@@ -240,13 +243,17 @@ class LaterAlerts:
         chain = routing.chain(routed.route, now)
         needed = find_needed_channels(routing, routed.route, chain, now)
         steps = [holder]
-        steps += (tuple(one for one in step if needed.intersection(one.channels)) for step in chain.steps)
-        channels = {name for step in steps for recipient in step for name in recipient.channels}
+        channels = set(list_channels(holder))
+        for step in chain.steps:
+            steps.append(tuple(recipient for recipient in step if needed.intersection(recipient.channels)))
+            channels.update(list_channels(steps[-1]))
         missed_at = find_all_missed_time([page for page in record.pages if page.channel in channels], now)
         has_fallen_back = any(page.step >= len(steps) for page in record.pages)
         if has_fallen_back or not channels or (missed_at is not None and self._has_come(missed_at)):
             steps += build_fallback_chain(routing, chain, lead.condition.criteria, now).steps
-        others = (tuple(recipient for recipient in step if recipient not in holder) for step in steps[1:])
+        others = []
+        for step in steps[1:]:
+            others.append(tuple(recipient for recipient in step if recipient not in holder))
         return Chain((holder, *others), (chain.wait,) * len(steps), rounds=1)
 
     def _update_route(self, routed: AlertsToName, told: set[str], addressed: Sequence[Envelope]) -> Envelope | None:
@@ -276,7 +283,7 @@ class LaterAlerts:
     def _paged_channels(self, key: str) -> list[str]:
         """Return the channels that a route has paged, and that still get the updates about the incident."""
         escalations = (self._plan.paged.escalations.get(name) for name in (key, FALLBACK + key))
-        paged = {name for escalation in escalations if escalation for name in escalation.channels}
+        paged = set(list_channels(filter(None, escalations)))
         return [name for name in dict.fromkeys((*self._plan.audience, *self._routing.always)) if name in paged]
 
     def _has_come(self, due: datetime) -> bool:
@@ -309,3 +316,10 @@ def _has_seen(acknowledgement: Acknowledgement, episode: FiringEpisode) -> bool:
 def _with_names(record: Escalation, episodes: Iterable[FiringEpisode]) -> Escalation:
     names = dict.fromkeys((*record.alerts, *(episode.identity for episode in episodes)))
     return record.updated({"alerts": tuple(names)})
+
+
+def _list_named_alerts(records: Iterable[Escalation]) -> list[str]:
+    names: list[str] = []
+    for record in records:
+        names += record.alerts
+    return names

@@ -37,7 +37,7 @@ def predict_new_alert_paging(
 ) -> PagingOutlook:
     """Return who would be paged if an alert opened a new incident now."""
     condition = ConditionFactory().of(build_alert_payload(alert, "") | {"alert": alert.model_dump(mode="json")})
-    return _outlook(condition, routing, [each for each in silences if not each.incident], now)
+    return _outlook(condition, routing, [silence for silence in silences if not silence.incident], now)
 
 
 async def load_alert_outlook(
@@ -48,21 +48,21 @@ async def load_alert_outlook(
         now = database.now()
         incident, history, known, silences, _ = await load_paging_inputs(unit, routing, incident_id, now)
         in_trial_mode = await load_active_trial_mode(unit, now) is not None
-    episode = next((each for each in history.firing.values() if alert in each.alerts), None)
+    episode = next((firing for firing in history.firing.values() if alert in firing.alerts), None)
     if episode is None or incident.ended_at is not None:
         return _nobody("the incident has already ended")
-    usual = _outlook(episode.condition, routing, [each for each in silences if each.applies_to(incident)], now)
+    usual = _outlook(episode.condition, routing, [silence for silence in silences if silence.applies_to(incident)], now)
     if not usual.pages:
         return usual
     plan = compute_paging_plan(incident, history, known, routing, silences, now, in_trial_mode=in_trial_mode)
-    routes = [each for each in plan.routes.values() if episode in each.active]
+    routes = [routed for routed in plan.routes.values() if episode in routed.active]
     if not routes:
         return _nobody("the incident is snoozed")
-    if not any(episode in each.unseen for each in routes):
+    if not any(episode in routed.unseen for routed in routes):
         return _describe_held(routes[0].holder, episode.condition.severity, routing)
-    if handover := next((each.handover for each in routes if each.handover), None):
+    if handover := next((routed.handover for routed in routes if routed.handover), None):
         return PagingOutlook(True, f"The incident is being handed over to {handover.to}.")
-    if all(each.lead.began < episode.began for each in routes):
+    if all(routed.lead.began < episode.began for routed in routes):
         return PagingOutlook(
             True, "The people on its route have already been notified, and nobody has acknowledged it yet."
         )
@@ -80,18 +80,21 @@ def _describe_held(holder: str, severity: Severity, routing: Routing) -> PagingO
 def _outlook(condition: Condition, routing: Routing, silences: Sequence[Silence], now: datetime) -> PagingOutlook:
     if condition.severity == "low":
         return _nobody("the severity is low")
-    if silence := next((each for each in silences if covers_alert(each, condition.criteria)), None):
+    if silence := next((silence for silence in silences if covers_alert(silence, condition.criteria)), None):
         return _nobody(f"{silence.by} has set a silence until {silence.ends_at:%d %b %H:%M} UTC")
     routes = routing.routes_for(condition.criteria, now)
-    chains = [routing.chain(each, now, condition.severity) for each in routes]
+    chains = [routing.chain(route, now, condition.severity) for route in routes]
     verb = "pages" if condition.severity in URGENT else "notifies"
-    if names := [*dict.fromkeys(each.name for chain in chains for each in chain.steps[0])]:
+    first_names: list[str] = []
+    for chain in chains:
+        first_names += (recipient.name for recipient in chain.steps[0])
+    if names := list(dict.fromkeys(first_names)):
         return PagingOutlook(True, f"This {verb} {format_shortened_list(names, _MAX_NAMES)}.")
     if routing.file is None and routing.always:
         return PagingOutlook(True, "This notifies the channels that get every incident.")
     if routing.file is None:
         return _nobody("no routes or channels are set up")
-    return _describe_muted_alert(condition, routing, now) if all(each.mutes for each in routes) else _later(chains[0])
+    return _describe_muted_alert(condition, routing, now) if all(route.mutes for route in routes) else _later(chains[0])
 
 
 def _describe_muted_alert(condition: Condition, routing: Routing, now: datetime) -> PagingOutlook:
@@ -99,11 +102,13 @@ def _describe_muted_alert(condition: Condition, routing: Routing, now: datetime)
     at = now
     while at < now + _WEEK:
         routes = routing.routes_for(condition.criteria, at)
-        if not all(each.mutes for each in routes):
+        if not all(route.mutes for route in routes):
             return PagingOutlook(
                 False, f"Nobody is paged now, because the route holds this incident until {at:%d %b %H:%M} UTC."
             )
-        ends = [end for route in routes for hours in route.hours or () if (end := hours.until(at))]
+        ends: list[datetime] = []
+        for route in routes:
+            ends += filter(None, (hours.until(at) for hours in route.hours or ()))
         if not ends:
             break
         at = min(ends)
@@ -116,7 +121,7 @@ def _later(chain: Chain) -> PagingOutlook:
         return PagingOutlook(
             False, f"Nobody is paged until the next shift begins ({chain.waits_until:%d %b %H:%M} UTC)."
         )
-    if names := [each.name for each in next(filter(None, chain.steps), ())]:
+    if names := [recipient.name for recipient in next(filter(None, chain.steps), ())]:
         wait = text.format_duration(chain.wait.total_seconds())
         return PagingOutlook(
             False, f"Nobody is paged now. After {wait}, this pages {format_shortened_list(names, _MAX_NAMES)}."

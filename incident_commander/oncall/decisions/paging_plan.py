@@ -90,12 +90,15 @@ class PagingPlan:
     @property
     def waiting_responder_channels(self) -> set[str]:
         """The channels of the responders who have not answered yet."""
-        return {name for each in self.responders.values() for name in each.waiting_channels}
+        channels: set[str] = set()
+        for asked in self.responders.values():
+            channels |= asked.waiting_channels
+        return channels
 
     @property
     def may_ask_approvers(self) -> bool:
         """Whether approvers may be paged. In trial mode, they are paged only for an alert that a person raised."""
-        return not self.in_trial_mode or any(each.condition.is_requested for each in self.active)
+        return not self.in_trial_mode or any(episode.condition.is_requested for episode in self.active)
 
     def wait_until(self, deadline: datetime | None) -> None:
         """Record a time at which the paging state may change."""
@@ -117,19 +120,19 @@ class PagingPlan:
             key: The key of the escalation.
             steps: The number of steps in one round of its chain.
         """
-        queued = {(each.step, each.channel) for each in escalation.pages}
-        new = [each for each in owed if (each.step, each.channel) not in queued]
+        queued = {(page.step, page.channel) for page in escalation.pages}
+        new = [page for page in owed if (page.step, page.channel) not in queued]
         # Whoever has gone off call is forgotten, so that they are paged again if they come back.
-        wanted, walked = {(each.step, each.channel) for each in owed}, {each.step for each in owed}
-        kept = [each for each in escalation.pages if each.step not in walked or (each.step, each.channel) in wanted]
-        for each in new:
-            of = EscalationStep(route=key, started_at=escalation.started_at, step=each.step)
-            why = "untaken" if (each.step or each.contact) and change not in _SAME_AT_EVERY_STEP else change
-            self.due.append(DuePage(of, each.channel, why, condition, *divmod(each.step, steps)))
-        pages = (*kept, *(QueuedPage(step=each.step, channel=each.channel) for each in new))
-        current = max((each.step for each in pages), default=0) // steps
-        pages = tuple(each for each in pages if each.step // steps == current)
-        paging = {each.channel for each in pages}
+        wanted, walked = {(page.step, page.channel) for page in owed}, {page.step for page in owed}
+        kept = [page for page in escalation.pages if page.step not in walked or (page.step, page.channel) in wanted]
+        for page in new:
+            of = EscalationStep(route=key, started_at=escalation.started_at, step=page.step)
+            why = "untaken" if (page.step or page.contact) and change not in _SAME_AT_EVERY_STEP else change
+            self.due.append(DuePage(of, page.channel, why, condition, *divmod(page.step, steps)))
+        pages = (*kept, *(QueuedPage(step=page.step, channel=page.channel) for page in new))
+        current = max((page.step for page in pages), default=0) // steps
+        pages = tuple(page for page in pages if page.step // steps == current)
+        paging = {page.channel for page in pages}
         return escalation.updated(
-            {"pages": pages, "earlier_channels": tuple(n for n in escalation.channels if n not in paging)}
+            {"pages": pages, "earlier_channels": tuple(name for name in escalation.channels if name not in paging)}
         )

@@ -8,6 +8,7 @@ from incident_commander.core.privacy.concealment import conceal_events
 from incident_commander.core.privacy.log_access import LogAccess, limit_logs_to
 from incident_commander.core.record import IncidentRecord
 
+from ..routes.directory import list_channels
 from ..routes.routing import Routing
 from .addressing import Envelope
 
@@ -16,7 +17,7 @@ def split_by_log_access(
     addressed: Sequence[Envelope], record: IncidentRecord, routing: Routing
 ) -> list[tuple[IncidentRecord, list[Envelope]]]:
     """Return each version of the record with the envelopes whose recipients may see it, in their original order."""
-    names = {name for envelope in addressed for name in envelope.channels}
+    names = set(list_channels(addressed))
     access_of = {name: routing.directory.find_log_access(routing.channels[name].person) for name in names}
     records = {access: _conceal_record(record, access) for access in {None, *access_of.values()}}
     # People from whom nothing is hidden share the message of everybody else.

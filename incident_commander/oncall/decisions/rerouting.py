@@ -32,7 +32,7 @@ async def list_rerouting_warnings(database: Database, before: Routing, after: Ro
                 paged.append(new)
     warnings = []
     if paged:
-        everybody = sorted({name for each in paged for name in each}, key=str.casefold)
+        everybody = sorted(set[str]().union(*paged), key=str.casefold)
         people = (
             join_with_and(everybody) if len(everybody) <= MAX_NAMED else format_shortened_list(everybody, MAX_NAMED)
         )
@@ -51,7 +51,7 @@ async def _due(unit: Unit, routing: Routing, incident_id: IncidentId, now: datet
     """Return the people and shared channels that these routes would page now, and have not paged yet."""
     incident, history, known, silences, _ = await load_paging_inputs(unit, routing, incident_id, now)
     plan = compute_paging_plan(incident, history, known, routing, silences, now, in_trial_mode=in_trial_mode)
-    if not (channels := {each.channel for each in plan.due}):
+    if not (channels := {page.channel for page in plan.due}):
         return set()
     everybody = (*routing.named.values(), *routing.directory.unlisted.values())
-    return {each.name for each in everybody if not channels.isdisjoint(each.channels)}
+    return {recipient.name for recipient in everybody if not channels.isdisjoint(recipient.channels)}

@@ -7,6 +7,7 @@ from datetime import datetime, timedelta
 from incident_commander.core.oncall.notification import Escalation
 from incident_commander.core.oncall.responders import ResponderRequest
 
+from ..routes.directory import list_channels
 from ..routes.routing import Chain, Recipient, Routing, list_first_channels
 from .escalation import ChainProgress, walk_escalation_chain
 
@@ -26,25 +27,29 @@ class AskedResponders:
     @classmethod
     def of(cls, request: ResponderRequest, routing: Routing) -> "AskedResponders":
         """Look up a request's recipients in the current routes."""
-        found = (routing.named.get(name) or routing.directory.unlisted.get(name) for name in request.recipients)
-        return cls(request, tuple(each for each in found if each is not None and each.is_reachable))
+        recipients = (routing.named.get(name) or routing.directory.unlisted.get(name) for name in request.recipients)
+        return cls(
+            request, tuple(recipient for recipient in recipients if recipient is not None and recipient.is_reachable)
+        )
 
     @property
     def audience(self) -> tuple[str, ...]:
         """The channels that get updates: those of the people who have answered, and the shared channels."""
         answered = self.request.answered_by
-        return list_first_channels(each for each in self.recipients if each.name in answered or not each.is_person)
+        return list_first_channels(
+            recipient for recipient in self.recipients if recipient.name in answered or not recipient.is_person
+        )
 
     @property
     def waiting_channels(self) -> set[str]:
         """The channels whose pages nobody has answered yet."""
         is_waiting = self.request.state == "waiting"
-        return {name for each in self.recipients for name in each.channels} if is_waiting else set()
+        return set(list_channels(self.recipients)) if is_waiting else set()
 
     def recipient(self, name: str, channels: Iterable[str]) -> str:
         """Return the recipient who has this name or one of these channels, or an empty string if there is none."""
         own = set(channels)
-        with_channel = (each.name for each in self.recipients if not own.isdisjoint(each.channels))
+        with_channel = (recipient.name for recipient in self.recipients if not own.isdisjoint(recipient.channels))
         return name if name in self.request.people else next(with_channel, "")
 
 
@@ -62,4 +67,4 @@ def compute_responder_progress(asked: AskedResponders, escalation: Escalation, n
     progress = walk_escalation_chain(
         Chain((asked.recipients,), (ROUND_WAIT,), ROUNDS + 1), escalation.pages, now, urgent=True
     )
-    return None if any(each.step >= ROUNDS for each in progress.owed) else progress
+    return None if any(page.step >= ROUNDS for page in progress.owed) else progress

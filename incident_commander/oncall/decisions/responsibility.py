@@ -26,8 +26,8 @@ class Scope(Value):
 
     def without(self, other: "Scope") -> "Scope | None":
         """Return what is left of this part without the other one, or None if nothing is left."""
-        routes = tuple(each for each in self.routes if each not in other.routes)
-        services = tuple(each for each in self.services if each not in other.services)
+        routes = tuple(route for route in self.routes if route not in other.routes)
+        services = tuple(service for service in self.services if service not in other.services)
         return Scope(routes=routes, services=services) if routes or services else None
 
 
@@ -111,34 +111,36 @@ class Responsibility:
     def acknowledge(self, new: Acknowledgement) -> None:
         """Add an acknowledgement. It replaces the earlier ones for the same part of the incident."""
         scope = new.scope
-        replaced = [each for each in self.acknowledgements if scope in (None, each.scope)]
-        new = replace(new, seen=max([new.seen, *(each.seen for each in replaced if each.scope == scope)]))
-        self.acknowledgements = [*(each for each in self.acknowledgements if each not in replaced), new]
-        self.handovers = [left for each in self.handovers if scope and (left := each.without(scope))]
+        replaced = [given for given in self.acknowledgements if scope in (None, given.scope)]
+        new = replace(new, seen=max([new.seen, *(given.seen for given in replaced if given.scope == scope)]))
+        self.acknowledgements = [*(given for given in self.acknowledgements if given not in replaced), new]
+        self.handovers = [left for handover in self.handovers if scope and (left := handover.without(scope))]
         self.attended |= dict.fromkeys(scope.routes if scope else (None,), new.seen)
 
     def hand_over(self, handover: Assignment) -> None:
         """Add a handover, which cancels the acknowledgements for its part of the incident."""
         scope = handover.given_up
         self.acknowledgements = [
-            replace(each, handed_over=(*each.handed_over, scope))
-            for each in self.acknowledgements
-            if scope and each.scope != scope
+            replace(given, handed_over=(*given.handed_over, scope))
+            for given in self.acknowledgements
+            if scope and given.scope != scope
         ]
-        self.handovers = [*(each for each in self.handovers if scope not in (None, each.scope)), handover]
+        self.handovers = [*(earlier for earlier in self.handovers if scope not in (None, earlier.scope)), handover]
         self.assignment = handover
 
     def release(self, person: str) -> None:
         """Withdraw what a person has acknowledged or handed over for their team. If there is none, withdraw all."""
-        own = [each.scope for each in self.acknowledgements if each.by == person]
-        own += (each.given_up for each in self.handovers if each.by == person)
+        own = [given.scope for given in self.acknowledgements if given.by == person]
+        own += (handover.given_up for handover in self.handovers if handover.by == person)
         if not own or None in own:
             self.end()
             self.attended.clear()
             return
-        self.acknowledgements = [each for each in self.acknowledgements if each.scope not in own]
-        self.handovers = [each for each in self.handovers if each.scope not in own]
-        released = {route for scope in own if scope for route in scope.routes}
+        self.acknowledgements = [given for given in self.acknowledgements if given.scope not in own]
+        self.handovers = [handover for handover in self.handovers if handover.scope not in own]
+        released: set[str] = set()
+        for scope in filter(None, own):
+            released.update(scope.routes)
         self.attended = {route: until for route, until in self.attended.items() if route not in released}
         self.assignment = None
 

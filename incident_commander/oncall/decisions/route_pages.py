@@ -23,7 +23,7 @@ If one of these alerts clears and fires again, the escalation continues instead 
 
 
 def add_route_pages(
-    found: PagingPlan,
+    plan: PagingPlan,
     incident: Incident,
     history: PagingHistory,
     known: NotifiedState | None,
@@ -32,23 +32,23 @@ def add_route_pages(
     escalations: Mapping[str, Escalation],
     now: datetime,
 ) -> dict[str, Escalation]:
-    """Add a route's due pages to `found`. Return its escalation and that of its fallback, if they run, by their keys.
+    """Add a route's due pages to `plan`. Return its escalation and that of its fallback, if they run, by their keys.
 
     Args:
         escalations: The escalations that were running before, by their keys.
     """
     key, chain = routed.route.key, _chain_of(routed, routing, now)
-    found.wait_until(chain.waits_until)
+    plan.wait_until(chain.waits_until)
     if routed.unseen and routed.lead.condition.severity != "low":
-        found.is_unanswered |= bool(routed.route.notify or routed.route.then or routing.always)
+        plan.is_unanswered |= bool(routed.route.notify or routed.route.then or routing.always)
     running, fallback = escalations.get(key), escalations.get(FALLBACK + key)
     if known is not None and known.paged is None and known.phase not in ENDED:
         running = _restore_legacy_escalation(known, chain, routing.always, history, now)
-    escalation = _escalate(found, incident, history, routed, chain, routing.always, running, now)
+    escalation = _escalate(plan, incident, history, routed, chain, routing.always, running, now)
     if escalation is not None or _later_start(incident, history, routed, chain, now) is None:
-        fallback = _fall_back(found, history, routed, routing, chain, escalation, fallback, now)
+        fallback = _fall_back(plan, history, routed, routing, chain, escalation, fallback, now)
     started = {key: escalation, FALLBACK + key: fallback}
-    return {name: each for name, each in started.items() if each is not None}
+    return {name: paged for name, paged in started.items() if paged is not None}
 
 
 def list_running_escalations(
@@ -56,11 +56,11 @@ def list_running_escalations(
 ) -> dict[str, Escalation]:
     """Return the escalations that have not ended. Those of the routes in `quiet` have."""
     followed = {
-        key: _update_escalation(each, routes.get(key.removeprefix(FALLBACK)), now)
-        for key, each in before.escalations.items()
+        key: _update_escalation(escalation, routes.get(key.removeprefix(FALLBACK)), now)
+        for key, escalation in before.escalations.items()
         if key.removeprefix(FALLBACK) not in quiet
     }
-    return {key: each for key, each in followed.items() if each is not None}
+    return {key: escalation for key, escalation in followed.items() if escalation is not None}
 
 
 def _update_escalation(escalation: Escalation, routed: RouteAlerts | None, now: datetime) -> Escalation | None:
@@ -74,7 +74,7 @@ def _update_escalation(escalation: Escalation, routed: RouteAlerts | None, now: 
         escalation = escalation.updated({"severity": escalation.remaining, "milder_since": None, "remaining": None})
     severity = min(routed.active, key=compute_episode_sort_key).condition.severity if routed else None
     if routed and severity and not is_worse(escalation.severity, severity):
-        is_same = any(each.identity in escalation.alerts for each in routed.active)
+        is_same = any(episode.identity in escalation.alerts for episode in routed.active)
         # `_escalate` starts again for another alert, of which the first step has not heard.
         return escalation.updated({"milder_since": None, "remaining": None}) if is_same else escalation
     return escalation.updated({"milder_since": escalation.milder_since or now, "remaining": severity})
@@ -86,7 +86,7 @@ def _chain_of(routed: RouteAlerts, routing: Routing, now: datetime) -> Chain:
 
 
 def _escalate(
-    found: PagingPlan,
+    plan: PagingPlan,
     incident: Incident,
     history: PagingHistory,
     routed: RouteAlerts,
@@ -95,7 +95,7 @@ def _escalate(
     running: Escalation | None,
     now: datetime,
 ) -> Escalation | None:
-    """Add a route's due pages to `found`. Return the route's escalation, or None if it has not started."""
+    """Add a route's due pages to `plan`. Return the route's escalation, or None if it has not started."""
     severity = routed.lead.condition.severity
     if severity == "low":
         return running
@@ -103,12 +103,12 @@ def _escalate(
     change = _reason_to_start(routed, running, attended)
     if running is not None and change is None:
         escalation = running
-    elif not routed.unseen and min(each.began for each in routed.active) <= found.paged.sequence:
+    elif not routed.unseen and min(episode.began for episode in routed.active) <= plan.paged.sequence:
         # Somebody has these alerts, and only their route has changed.
-        found.audience += list_first_channels(chain.steps[0])
+        plan.audience += list_first_channels(chain.steps[0])
         return None
     elif (starts_at := _later_start(incident, history, routed, chain, now)) is not None:
-        found.wait_until(starts_at)
+        plan.wait_until(starts_at)
         return running
     else:
         escalation = Escalation(
@@ -119,19 +119,20 @@ def _escalate(
             earlier_channels=running.channels if running else (),
         )
     owed, next_at = _channels_to_page(incident, history, routed, chain, always, escalation, now)
-    found.wait_until(next_at)
-    escalation = found.queue(
+    plan.wait_until(next_at)
+    escalation = plan.queue(
         routed.route.key, escalation, owed, routed.lead.condition, len(chain.steps), _why(change, routed, chain)
     )
-    paged = {each.channel for each in escalation.pages}
-    found.audience += list_first_channels(chain.steps[0])
-    found.audience += (name for step in chain.steps[1:] for name in list_first_channels(step) if name in paged)
+    paged = {page.channel for page in escalation.pages}
+    plan.audience += list_first_channels(chain.steps[0])
+    for step in chain.steps[1:]:
+        plan.audience += (name for name in list_first_channels(step) if name in paged)
     return escalation if escalation.pages else None
 
 
 def _why(change: Change | None, routed: RouteAlerts, chain: Chain) -> Change:
     """Return the reason that a route's pages give. People who stand in for an unreachable team are told so."""
-    has_stand_ins = chain.is_unstaffed and any(each.is_person for each in chain.steps[0])
+    has_stand_ins = chain.is_unstaffed and any(recipient.is_person for recipient in chain.steps[0])
     return "unreachable" if has_stand_ins and routed.unseen else change or "new"
 
 
@@ -142,7 +143,7 @@ def _attended_until(history: PagingHistory, routed: RouteAlerts) -> int:
 
 
 def _fall_back(
-    found: PagingPlan,
+    plan: PagingPlan,
     history: PagingHistory,
     routed: RouteAlerts,
     routing: Routing,
@@ -151,7 +152,7 @@ def _fall_back(
     running: Escalation | None,
     now: datetime,
 ) -> Escalation | None:
-    """Add the due pages of a route's fallback to `found`. Return its escalation, or None if it is not needed.
+    """Add the due pages of a route's fallback to `plan`. Return its escalation, or None if it is not needed.
 
     Once the fallback has started, it goes on until somebody acknowledges, even if the route's own channels recover.
     """
@@ -161,20 +162,18 @@ def _fall_back(
     if running is None or running.sequence <= attended:
         starts_at = find_unreachable_time(routing, routed.route, chain, escalation.pages if escalation else (), now)
         if starts_at is None or starts_at > now:
-            found.wait_until(starts_at)
+            plan.wait_until(starts_at)
             return None
         sequence = max(history.sequence, attended + 1)
         running = Escalation(started_at=now, sequence=sequence, severity=severity, alerts=(routed.lead.identity,))
-        found.starts_fallback = True
-    found.uses_fallback = True
+        plan.starts_fallback = True
+    plan.uses_fallback = True
     fallback = build_fallback_chain(routing, chain, routed.lead.condition.criteria, now)
     walked = walk_escalation_chain(fallback, running.pages, now, urgent=True)
-    found.wait_until(walked.next_at)
+    plan.wait_until(walked.next_at)
     key, steps = FALLBACK + routed.route.key, len(fallback.steps)
-    running = found.queue(key, running, walked.owed, routed.lead.condition, steps, "unreachable")
-    found.audience += (
-        name for step in fallback.steps for name in list_first_channels(step) if name in running.channels
-    )
+    running = plan.queue(key, running, walked.owed, routed.lead.condition, steps, "unreachable")
+    plan.audience += (name for name in list_first_channels(fallback.recipients) if name in running.channels)
     return running
 
 
@@ -196,7 +195,7 @@ def _channels_to_page(
     walked = walk_escalation_chain(
         chain, escalation.pages, now, urgent=routed.lead.condition.severity in URGENT, asked_at=asked_at
     )
-    is_first_round = all(each.step < len(chain.steps) for each in escalation.pages)
+    is_first_round = all(page.step < len(chain.steps) for page in escalation.pages)
     return [*walked.owed, *(ChannelToPage(0, 0, name) for name in always if is_first_round)], walked.next_at
 
 
@@ -239,7 +238,8 @@ def _restore_legacy_escalation(
     """Reconstruct an escalation from an earlier version's state, so that an upgrade does not page anyone twice."""
     reached = [number for number, step in enumerate(chain.steps) if step][: known.reminders + 1]
     channels = [(0, name) for name in always]
-    channels += ((number, name) for number in reached for name in list_first_channels(chain.steps[number]))
+    for number in reached:
+        channels += ((number, name) for name in list_first_channels(chain.steps[number]))
     pages = tuple(
         QueuedPage(step=step, channel=name, delivered_at=now) for step, name in channels if name in known.channels
     )

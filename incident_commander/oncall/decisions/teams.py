@@ -91,7 +91,7 @@ def compute_responder_share(plan: PagingPlan, responder: Responder) -> Share:
     their role covers.
     """
     share = _share_of_alerts(plan, responder)
-    named = ((each.request, each.recipient(responder.name, responder.channels)) for each in plan.responders.values())
+    named = ((group.request, group.recipient(responder.name, responder.channels)) for group in plan.responders.values())
     asked = [(request, name) for request, name in named if name]
     if not asked:
         return share
@@ -101,19 +101,28 @@ def compute_responder_share(plan: PagingPlan, responder: Responder) -> Share:
 
 
 def _share_of_alerts(plan: PagingPlan, responder: Responder) -> Share:
-    teams = {key: each for key, each in plan.routes.items() if _notifies(each)}
+    teams = {key: routed for key, routed in plan.routes.items() if _notifies(routed)}
     alerts = _active(teams.values()) or _firing(plan)
     chains = find_own_chains(plan, responder) & teams.keys()
-    own = {(key, each) for key, each in alerts if (key in chains if chains else responder.has_role_for(each.condition))}
+    own = {
+        (key, episode)
+        for key, episode in alerts
+        if (key in chains if chains else responder.has_role_for(episode.condition))
+    }
     if own == alerts and not find_foreign_alerts(plan, responder):
         return Share(holder=plan.holder)
-    paging = [each for key, each in teams.items() if wakes_somebody(each) and not own >= _on(key, each.unseen)]
+    still_paged: list[str] = []
+    for key, routed in teams.items():
+        if wakes_somebody(routed) and not own >= _on(key, routed.unseen):
+            still_paged += _first_names(routed)
     holders = {
-        "" if own & _on(key, each.unseen) else each.holder for key, each in teams.items() if own & _active([each])
+        "" if own & _on(key, routed.unseen) else routed.holder
+        for key, routed in teams.items()
+        if own & _active([routed])
     }
     return Share(
         _scope(plan, own, alerts),
-        tuple(dict.fromkeys(name for each in paging for name in _first_names(each))),
+        tuple(dict.fromkeys(still_paged)),
         holders.pop() if len(holders) == 1 else "",
     )
 
@@ -131,8 +140,10 @@ def find_own_chains(plan: PagingPlan, responder: Responder) -> set[str]:
     """Return the keys of the routes that have paged a person, or that the person has acknowledged."""
     channels = set(responder.channels)
     escalations = plan.paged.only_routes().escalations
-    paged = (key for key, each in escalations.items() if not channels.isdisjoint(each.channels))
-    held = (key for key, each in plan.routes.items() if channels and each.holder == responder.name and not each.unseen)
+    paged = (key for key, escalation in escalations.items() if not channels.isdisjoint(escalation.channels))
+    held = (
+        key for key, routed in plan.routes.items() if channels and routed.holder == responder.name and not routed.unseen
+    )
     return {*(key.removeprefix(FALLBACK) for key in paged), *held}
 
 
@@ -144,10 +155,10 @@ def find_foreign_alerts(plan: PagingPlan, responder: Responder) -> _Part:
     """
     chains = find_own_chains(plan, responder)
     return {
-        (key, each)
-        for key, each in _firing(plan)
-        if key not in chains and each.condition.severity != "low" and not responder.has_role_for(each.condition)
-        if each not in plan.muted
+        (key, episode)
+        for key, episode in _firing(plan)
+        if key not in chains and episode.condition.severity != "low" and not responder.has_role_for(episode.condition)
+        if episode not in plan.muted
     }
 
 
@@ -157,23 +168,29 @@ def _scope(plan: PagingPlan, own: _Part, alerts: _Part) -> Scope:
     A service that has a silenced alert on another route is left out too.
     """
     own_routes, others = {key for key, _ in own}, alerts - own
-    elsewhere = {(key, each) for key, each in _firing(plan) if key not in own_routes}
-    shared = {"", *(each.condition.original_service for _, each in others | elsewhere)}
+    elsewhere = {(key, episode) for key, episode in _firing(plan) if key not in own_routes}
+    shared = {"", *(episode.condition.original_service for _, episode in others | elsewhere)}
     routes = own_routes - {key for key, _ in others}
-    services = {each.condition.original_service for _, each in own} - shared
+    services = {episode.condition.original_service for _, episode in own} - shared
     return Scope(routes=tuple(sorted(routes)), services=tuple(sorted(services)))
 
 
 def _on(key: str, episodes: Iterable[FiringEpisode]) -> _Part:
-    return {(key, each) for each in episodes}
+    return {(key, episode) for episode in episodes}
 
 
 def _active(routes: Iterable[RouteAlerts]) -> _Part:
-    return {(routed.route.key, each) for routed in routes for each in routed.active}
+    part: _Part = set()
+    for routed in routes:
+        part |= _on(routed.route.key, routed.active)
+    return part
 
 
 def _firing(plan: PagingPlan) -> _Part:
-    return {(key, each) for key, routed in plan.all_routes.items() for each in routed.episodes if each.ended is None}
+    part: _Part = set()
+    for key, routed in plan.all_routes.items():
+        part |= _on(key, routed.firing)
+    return part
 
 
 def _first_names(routed: RouteAlerts) -> tuple[str, ...]:

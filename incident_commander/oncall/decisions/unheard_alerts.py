@@ -15,7 +15,7 @@ from incident_commander.core.incident import Incident
 from ..routes.routing import Routing
 from ..routes.routing_file import Route
 from ..silenced import covers_alert
-from .attention import RouteAlerts, find_acknowledgement, is_silenced
+from .attention import RouteAlerts, find_acknowledgement, is_silenced, list_active_episodes
 from .history import FiringEpisode, PagingHistory
 from .paging_plan import PagingPlan
 from .responsibility import Acknowledgement
@@ -76,7 +76,7 @@ class UnheardAlerts:
         for episode in self._history.firing.values() if self._incident.ended_at is None else ():
             if episode.condition.severity in URGENT and episode not in active:
                 self._add_paused(episode)
-        listed = (episode for routed in self._routes.values() for episode in routed.active)
+        listed = list_active_episodes(self._routes.values())
         firing = {episode.identity for episode in listed if episode.condition.severity in URGENT}
         for episode in self._history.resolved.values():
             if episode.identity not in firing:

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from incident_commander.core.base import IncidentId
-from incident_commander.core.oncall.notification import Delivery, EscalationStep
+from incident_commander.core.oncall.notification import Delivery, EscalationStep, IncidentEscalations
 from incident_commander.core.store import Database
 from incident_commander.core.store.repositories.trial_mode import load_active_trial_mode
 
@@ -40,21 +40,15 @@ async def predict_next_page(
     if known is None:
         return None
     everybody = (*routing.named.values(), *routing.directory.unlisted.values())
-    recipients = [each for each in everybody if each.name not in besides]
+    recipients = [recipient for recipient in everybody if recipient.name not in besides]
     for _ in range(MAX_SIMULATED_STEPS):
         plan = compute_paging_plan(incident, history, known, routing, silences, now, in_trial_mode=in_trial_mode)
-        due = {each.channel for each in plan.due if each.change != "responder"}
-        paged = (each.name for each in recipients if due.intersection(each.channels))
+        due = {page.channel for page in plan.due if page.change != "responder"}
+        paged = (recipient.name for recipient in recipients if due.intersection(recipient.channels))
         if names := tuple(paged):
             return UpcomingPage(names, now)
         known = known.updated({"paged": plan.paged})
-        sending = [
-            Delivery(channel=each.channel, next_at=now, pages=(step,))
-            for route, escalation in plan.paged.escalations.items()
-            for each in escalation.pages
-            if each.delivered_at is None and each.failed_at is None
-            for step in [EscalationStep(route=route, started_at=escalation.started_at, step=each.step)]
-        ]
+        sending = _list_pending_deliveries(plan.paged, now)
         for delivery in sending:
             known = apply_delivery_result(known, delivery, now, delivered=True)
         if not sending:
@@ -62,3 +56,13 @@ async def predict_next_page(
                 return None
             now = plan.look_again_at
     return None
+
+
+def _list_pending_deliveries(paged: IncidentEscalations, now: datetime) -> list[Delivery]:
+    deliveries = []
+    for route, escalation in paged.escalations.items():
+        for page in escalation.pages:
+            if page.delivered_at is None and page.failed_at is None:
+                step = EscalationStep(route=route, started_at=escalation.started_at, step=page.step)
+                deliveries.append(Delivery(channel=page.channel, next_at=now, pages=(step,)))
+    return deliveries

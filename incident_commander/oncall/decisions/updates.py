@@ -128,13 +128,15 @@ def build_notified_state(
     kept.
     """
     phase = determine_notified_phase(incident, is_acting=history.is_acting)
-    alerts = [each.condition for each in active[:1]] or (() if phase in ENDED else history.last_firing)
+    alerts = [episode.condition for episode in active[:1]] or (() if phase in ENDED else history.last_firing)
     cause, cause_key = history.cause or history.place, history.cause_key
     if known and known.cause and not history.cause:
         cause, cause_key = known.cause, known.cause_key
     return NotifiedState(
         phase=phase,
-        severity=min((each.severity for each in alerts), key=SEVERITIES.index, default=(known or incident).severity),
+        severity=min(
+            (condition.severity for condition in alerts), key=SEVERITIES.index, default=(known or incident).severity
+        ),
         services=incident.services,
         cause=cause,
         cause_key=cause_key,
@@ -192,9 +194,9 @@ def _due(
         return incident.opened_at
     began_at = None
     if change in ("new", "worse"):
-        began_at = _first(each for each in active if each.condition.severity == current.severity)
+        began_at = _first(episode for episode in active if episode.condition.severity == current.severity)
     elif change == "service" and known is not None:
-        began_at = _first(each for each in active if each.condition.service not in ("", *known.services))
+        began_at = _first(episode for episode in active if episode.condition.service not in ("", *known.services))
     elif change in ("cause", "back"):
         began_at = history.diagnosed_at if change == "cause" else history.returned_at
     severity: Severity = "medium" if change == "service" else current.severity
@@ -202,4 +204,4 @@ def _due(
 
 
 def _first(episodes: Iterable[FiringEpisode]) -> datetime | None:
-    return min((each.began_at for each in episodes), default=None)
+    return min((episode.began_at for episode in episodes), default=None)

@@ -90,7 +90,7 @@ class Watcher:
         """The time since which a critical or high incident has been waiting to be evaluated, or None if none is
         waiting.
         """
-        return min((at for each, at in self._waiting.items() if self._is_urgent(each)), default=None)
+        return min((at for incident_id, at in self._waiting.items() if self._is_urgent(incident_id)), default=None)
 
     def wake(self, incidents: Iterable[IncidentId]) -> None:
         """Re-evaluate incidents for which a page was delivered or has failed."""
@@ -142,20 +142,22 @@ class Watcher:
             await self._note_changes(unit, now)
             batch = [] if self._histories.is_behind else self._next_batch()
             dispatches = await self._prepare(unit, batch, now) if batch else []
-        await self._apply([each for each in dispatches if each.changes_something], now)
+        await self._apply([dispatch for dispatch in dispatches if dispatch.changes_something], now)
         pagers = {name for name, channel in self._routing.channels.items() if channel.acknowledges}
-        for each in dispatches:
-            plan = each.paging
+        for dispatch in dispatches:
+            plan = dispatch.paging
             is_held = plan.holder or any(routed.holder and not routed.unseen for routed in plan.routes.values())
             answered = pagers - (plan.waiting_responder_channels if plan.holder else plan.unanswered_channels)
-            if is_held and answered and await queue_acknowledgement(self._database, each.incident.id, answered):
+            if is_held and answered and await queue_acknowledgement(self._database, dispatch.incident.id, answered):
                 self._queued()
         self.looked_at = time.monotonic()
 
     async def _note_changes(self, unit: Unit, now: datetime) -> None:
         for fact in await self._histories.follow(unit, now):
             stated = (fact.payload.get("severity"), fact.payload.get("to"), self._severities.get(fact.incident_id))
-            self._severities[fact.incident_id] = next((each for each in SEVERITIES if each in stated), "high")
+            self._severities[fact.incident_id] = next(
+                (severity for severity in SEVERITIES if severity in stated), "high"
+            )
             self._mark([fact.incident_id], now)
         if self._now is None:
             self._severities |= await unit.paging.unsettled(RECENT_INCIDENTS)
@@ -165,12 +167,12 @@ class Watcher:
         if conditions != self._conditions or (self._now is not None and now < self._now):
             self._mark(self._histories.followed(), now)
         self._conditions, self._now = conditions, now
-        self._mark([each for each, at in self._deadlines.items() if at <= now], now)
+        self._mark([incident_id for incident_id, at in self._deadlines.items() if at <= now], now)
 
     def _mark(self, incidents: Iterable[IncidentId], now: datetime) -> None:
-        for each in incidents:
-            self._deadlines.pop(each, None)
-            self._waiting.setdefault(each, now)
+        for incident_id in incidents:
+            self._deadlines.pop(incident_id, None)
+            self._waiting.setdefault(incident_id, now)
 
     def _is_urgent(self, incident_id: IncidentId) -> bool:
         return self._severities.get(incident_id, "high") in URGENT
@@ -178,11 +180,13 @@ class Watcher:
     def _next_batch(self) -> list[IncidentId]:
         """Take the most severe of the waiting incidents. Urgent incidents are never batched with less severe ones."""
         first = heapq.nsmallest(
-            INCIDENTS_AT_ONCE, self._waiting, key=lambda each: SEVERITIES.index(self._severities.get(each, "high"))
+            INCIDENTS_AT_ONCE,
+            self._waiting,
+            key=lambda waiting_id: SEVERITIES.index(self._severities.get(waiting_id, "high")),
         )
-        batch = [each for each in first if self._is_urgent(each)] or first
-        for each in batch:
-            del self._waiting[each]
+        batch = [incident_id for incident_id in first if self._is_urgent(incident_id)] or first
+        for incident_id in batch:
+            del self._waiting[incident_id]
         return batch
 
     async def _prepare(self, unit: Unit, batch: list[IncidentId], now: datetime) -> list[Dispatch]:
@@ -192,17 +196,17 @@ class Watcher:
             await asyncio.sleep(0)  # SQLite is read in the event loop
             settled.remove(incident.id)
             try:
-                found = await self._dispatch(unit, incident, known, now)
+                dispatch = await self._dispatch(unit, incident, known, now)
             except Exception as error:  # noqa: BLE001 - one incident must not hold up the others
                 self._failed(incident.id, error, now)
                 continue
             self.failing.discard(incident.id)
-            dispatches.append(found)
-            self._emergency.observe(found)
-            active = (found.rehearsal.plan if found.rehearsal else found.paging).active
+            dispatches.append(dispatch)
+            self._emergency.observe(dispatch)
+            active = (dispatch.rehearsal.plan if dispatch.rehearsal else dispatch.paging).active
             self._severities[incident.id] = active[0].condition.severity if active else "medium"
-            if found.look_again_at is not None:
-                self._deadlines[incident.id] = found.look_again_at
+            if dispatch.look_again_at is not None:
+                self._deadlines[incident.id] = dispatch.look_again_at
             elif incident.ended_at is not None:
                 settled.add(incident.id)
         for incident_id in settled:
@@ -215,13 +219,13 @@ class Watcher:
         history, trial = await self._histories.of(unit, incident.id), self._trial_mode
         inputs = incident, history, known, self._routing, self._histories.silences(now)
         may_quote = self._message_text.may_quote_model
-        found = await prepare_dispatch(
+        dispatch = await prepare_dispatch(
             unit, *inputs, self._page, now, may_quote_model=may_quote, in_trial_mode=trial is not None
         )
         if trial is not None:
             rehearsal = await rehearse_escalations(unit, trial, *inputs, now)
-            await add_rehearsal(unit, found, rehearsal, history, self._routing, self._page, now)
-        return found
+            await add_rehearsal(unit, dispatch, rehearsal, history, self._routing, self._page, now)
+        return dispatch
 
     async def _apply(self, dispatches: list[Dispatch], now: datetime) -> None:
         """Store the dispatches in one transaction. If that fails, store each in a separate transaction."""
@@ -229,22 +233,22 @@ class Watcher:
             return
         try:
             async with self._database.write(
-                urgent=any(self._is_urgent(each.incident.id) for each in dispatches)
+                urgent=any(self._is_urgent(dispatch.incident.id) for dispatch in dispatches)
             ) as unit:
                 outdated = await store_dispatches(unit, dispatches, now)
-                stored = [each for each in dispatches if each.incident.id not in outdated]
+                stored = [dispatch for dispatch in dispatches if dispatch.incident.id not in outdated]
                 announced = await self._emergency.announce(unit, stored, now)
         except Exception as error:  # noqa: BLE001 - one incident must not hold up the others
             if len(dispatches) == 1 or is_unavailable(error):
-                for each in dispatches:
-                    self._failed(each.incident.id, error, now)
+                for dispatch in dispatches:
+                    self._failed(dispatch.incident.id, error, now)
             else:
-                for each in dispatches:
-                    await self._apply([each], now)
+                for dispatch in dispatches:
+                    await self._apply([dispatch], now)
             return
         self._mark(outdated, now)
         self._emergency.began(stored)
-        if announced or any(each.notifications for each in dispatches):
+        if announced or any(dispatch.notifications for dispatch in dispatches):
             self._queued()
 
     def _failed(self, incident_id: IncidentId, error: Exception, now: datetime) -> None:

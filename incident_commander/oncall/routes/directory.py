@@ -252,6 +252,19 @@ class Directory:
         return self._entries[name].recipient
 
 
+class _HasChannels(Protocol):
+    @property
+    def channels(self) -> Iterable[str]: ...
+
+
+def list_channels(owners: Iterable[_HasChannels]) -> list[str]:
+    """Return the names of the owners' channels in order. A channel that several of them have is repeated."""
+    names: list[str] = []
+    for owner in owners:
+        names += owner.channels
+    return names
+
+
 def list_first_channels(recipients: Iterable[Recipient]) -> tuple[str, ...]:
     """Return the channels on which the recipients are notified first. These channels also receive updates."""
     return tuple(channel for each in recipients for channel in each.contacts[0].channels)

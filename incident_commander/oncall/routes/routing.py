@@ -52,6 +52,11 @@ class Chain:
         """The wait after the first step, which also applies after a handover and in the fallback."""
         return self.waits[0]
 
+    @property
+    def recipients(self) -> list[Recipient]:
+        """The recipients of all steps, in order."""
+        return [recipient for step in self.steps for recipient in step]
+
 
 @dataclass(frozen=True, slots=True)
 class Recipients:
