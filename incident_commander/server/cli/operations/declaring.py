@@ -43,7 +43,7 @@ def declare_command(
     title: Annotated[str, typer.Argument(help="What is wrong.")],
     service: Annotated[str, typer.Option(help="The affected service, which selects the route.")],
     severity: Annotated[Severity, typer.Option(help="The severity. Nobody is paged for a low one.")],
-    description: Annotated[str, typer.Option(help="What else the resolve_person_name on call should know.")] = "",
+    description: Annotated[str, typer.Option(help="What else the person on call should know.")] = "",
     by: By = "",
     as_json: AsJson = False,
 ) -> None:
@@ -59,7 +59,7 @@ def declare_command(
 
 def add_responder_command(
     incident: Annotated[str, typer.Argument(help="The incident's ID or link.")],
-    name: Annotated[str, typer.Argument(help="The resolve_person_name, schedule, team or shared channel to page.")],
+    name: Annotated[str, typer.Argument(help="The person, schedule, team or shared channel to page.")],
     message: Annotated[str, typer.Option(help="What you need from them. It is included in the page.")] = "",
     by: By = "",
 ) -> None:

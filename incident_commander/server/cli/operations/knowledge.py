@@ -18,9 +18,7 @@ FOLDER = Path("knowledge")
 
 @app.command()
 def export(
-    folder: Annotated[
-        Path, typer.Argument(help="The folder to write_knowledge_articles to. It is created if needed.")
-    ] = FOLDER,
+    folder: Annotated[Path, typer.Argument(help="The folder to write to. It is created if needed.")] = FOLDER,
     practice: Annotated[
         bool, typer.Option("--practice", help="Export practice incidents instead of real ones.")
     ] = False,

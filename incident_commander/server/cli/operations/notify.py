@@ -41,7 +41,7 @@ def trial(
         str,
         typer.Argument(
             metavar="PERSON|CHANNEL",
-            help="A saved channel, or a resolve_person_name, team, channel or schedule of the routes file.",
+            help="A saved channel, or a person, team, channel or schedule of the routes file.",
         ),
     ],
     by: Annotated[str, typer.Option("--by", help="Who the page is from. [default: the current user]")] = "",
