@@ -98,6 +98,6 @@ def format_or_dash(value: float | None, form: str) -> str:
 
 
 def describe_seeds(first_seed: int, seeds: int) -> str:
-    """Return a sentence, without final punctuation, that describes which practice runs were evaluated."""
+    """Return a sentence, without final punctuation, that describes which demo runs were evaluated."""
     last_seed = first_seed + seeds - 1
-    return f"Seeds {first_seed} to {last_seed} of each scenario of the simulated practice company"
+    return f"Seeds {first_seed} to {last_seed} of each scenario of the simulated demo company"

@@ -1,4 +1,4 @@
-"""Runs practice incidents in this process, on a temporary database, with the same services as the server."""
+"""Runs demo incidents in this process, on a temporary database, with the same services as the server."""
 
 import asyncio
 import contextlib
@@ -27,12 +27,12 @@ STANDSTILL_SECONDS = 120.0
 
 
 class RunHung(Exception):
-    """A practice run did not finish. The message identifies the run."""
+    """A demo run did not finish. The message identifies the run."""
 
 
 @dataclass(frozen=True, slots=True)
 class WatchedRun:
-    """A finished practice run, with the data that is needed to evaluate it.
+    """A finished demo run, with the data that is needed to evaluate it.
 
     Attributes:
         alerts: The alerts of its incident. Empty if there was no incident.
@@ -74,7 +74,7 @@ async def open_practice_services(
     Args:
         sns: A replacement for SNS.
         without: The kinds of telemetry to hide from the agents.
-        services: The practice company's services, or None to use those in its file.
+        services: The demo company's services, or None to use those in its file.
     """
     with tempfile.TemporaryDirectory(prefix="incident-commander-bench-") as folder:
         defaults = Settings.model_validate({"data_dir": Path(folder), "cache_dir": Path(folder) / "cache"})

@@ -24,7 +24,7 @@ DECLARED_SOURCE = "declared"
 """The source of the alerts that people create by declaring an incident. No endpoint or plugin can have this name."""
 
 PRACTICE_RUN_LABEL = "practice_run"
-"""The label that holds the ID of the practice run in a simulated alert."""
+"""The label that holds the ID of the demo run in a simulated alert."""
 
 DECLARED_BY = "declared_by"
 """The annotation with the person who declared an incident. It counts only in an alert from `DECLARED_SOURCE`."""
@@ -134,7 +134,7 @@ class Alert(Value):
 
     @property
     def practice_run(self) -> RunId | None:
-        """The ID of the practice run in the alert's labels, or None. The caller must check that the run exists."""
+        """The ID of the demo run in the alert's labels, or None. The caller must check that the run exists."""
         run = self.labels.get(PRACTICE_RUN_LABEL)
         return RunId(run) if run else None
 
@@ -161,7 +161,7 @@ class Alert(Value):
 
     @property
     def traits(self) -> Traits:
-        """The traits of the alert's environment (live or practice), as determined from the alert's labels."""
+        """The traits of the alert's environment (live or demo), as determined from the alert's labels."""
         return get_environment_traits(self.practice_run)
 
     @property

@@ -49,7 +49,7 @@ class Incident(Value):
     Attributes:
         status: `resolved` means that a certified action ran, its checks passed, and no alert is firing.
         clock: The kind of clock that `opened_at` and `ended_at` were read from.
-        practice_run: The practice run that the incident belongs to, or None for a real incident.
+        practice_run: The demo run that the incident belongs to, or None for a real incident.
         stage: The stage of the response that is running. None before the first stage and after the last.
         namespace: The Kubernetes namespace of the affected workload, if all alerts have the same one.
         environment: The environment, such as `production`. If it is unknown, the cluster, account or tenant is used.
@@ -111,7 +111,7 @@ class Incident(Value):
 
     @property
     def traits(self) -> Traits:
-        """The traits of the environment, live or practice, in which the incident happened."""
+        """The traits of the environment, live or demo, in which the incident happened."""
         return FIX_AHEAD if self.risk else get_environment_traits(self.practice_run)
 
     def names_of(self, service: ServiceName) -> tuple[ServiceName, ...]:

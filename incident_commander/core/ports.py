@@ -92,7 +92,7 @@ class Clock(Protocol):
     def translate(self, stamp: datetime) -> datetime:
         """Convert an alert source's timestamp to this clock.
 
-        The timestamp changes only if a practice run is running faster than real time.
+        The timestamp changes only if a demo run is running faster than real time.
         """
         ...
 
@@ -307,7 +307,7 @@ class Policy(Protocol):
 
 
 class Approver(Protocol):
-    """Answers approval requests immediately. Practice runs use it to simulate an operator."""
+    """Answers approval requests immediately. Demo runs use it to simulate an operator."""
 
     async def answer(self, incident: Incident, plan: Plan, asked_at: datetime) -> ApprovalAnswer:
         """Answer an approval request. The answer is timestamped with the incident's clock."""
@@ -334,7 +334,7 @@ class MemoryPort(Protocol):
         """Return the past incidents whose symptoms are most similar to the given ones, best match first.
 
         Args:
-            run: The practice run of the current incident, or None for a real incident.
+            run: The demo run of the current incident, or None for a real incident.
         """
         ...
 
@@ -400,7 +400,7 @@ class Listing(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class Environment:
-    """The environment of an incident, which is either the live environment or a practice run.
+    """The environment of an incident, which is either the live environment or a demo run.
 
     The lifecycle calls these ports. Agents receive only the resulting observations.
 
@@ -462,12 +462,12 @@ class Environment:
 
 
 class UnknownPracticeRun(Exception):
-    """Raised when no practice run has the given ID."""
+    """Raised when no demo run has the given ID."""
 
 
 class Environments(Protocol):
     async def environment(self, run: RunId | None) -> Environment:
-        """Return the environment of a practice run, or the live environment if `run` is None.
+        """Return the environment of a demo run, or the live environment if `run` is None.
 
         Raises:
             UnknownPracticeRun: There is no such run.

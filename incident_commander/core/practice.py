@@ -1,4 +1,4 @@
-"""Defines practice runs, which simulate an incident at a fictional company.
+"""Defines demo runs, which simulate an incident at a fictional company.
 
 A run can be rebuilt from its scenario, its seed and the actions that it received.
 """
@@ -17,13 +17,13 @@ from .provenance import Provenance
 ApproverKind = Literal["modelled", "person"]
 
 WAS_RESET = "The practice run was reset before the response finished."
-"""The reason recorded for closing an incident whose practice run was aborted. Statistics use this text to recognise
+"""The reason recorded for closing an incident whose demo run was aborted. Statistics use this text to recognise
 such incidents.
 """
 
 
 class Pacing(Value):
-    """The settings that slow down the response in a practice run so that people can watch it.
+    """The settings that slow down the response in a demo run so that people can watch it.
 
     Attributes:
         seconds: Approximately how long the response takes in real time. 0 means full speed.
@@ -38,7 +38,7 @@ class Pacing(Value):
 
 
 class PracticeRun(Value):
-    """One practice run.
+    """One demo run.
 
     Attributes:
         pace: The number of simulated seconds that pass per second of real time. None if simulated time advances only on
@@ -87,7 +87,7 @@ class JournalEntry(Value):
 
 
 class TrueCause(Value):
-    """The true cause of a practice incident, which is used to score the response afterwards. Agents cannot access it.
+    """The true cause of a demo incident, which is used to score the response afterwards. Agents cannot access it.
 
     Attributes:
         service: The faulty service, or None if there is no fault.
@@ -109,7 +109,7 @@ class TrueCause(Value):
 
 
 class Baseline(Value):
-    """The results of a practice run in two baseline cases: with a simulated human responder, and with no responder.
+    """The results of a demo run in two baseline cases: with a simulated human responder, and with no responder.
 
     Durations are in simulated seconds.
 
@@ -188,7 +188,7 @@ class Course(Value):
 
 
 class Courses(Value):
-    """The customer impact of the same practice run with each of the three responders, in simulated time.
+    """The customer impact of the same demo run with each of the three responders, in simulated time.
 
     Attributes:
         start: The time of the first scrape, which is when the fault began. A run without a fault simulates a harmless

@@ -17,7 +17,7 @@ class Provenance(Value):
 
     Attributes:
         kind: `live` if the value was measured now, `recorded` if it was measured earlier, `simulated` if it comes from
-            a practice run, and `assumed` if it is cited from a document.
+            a demo run, and `assumed` if it is cited from a document.
         source: `local`, `loopback`, the name of an AWS service, or the source document of an assumption.
         available: Whether the source could provide the value.
         reason: Why the value is not available, or what an assumption is based on.

@@ -22,7 +22,7 @@ Payloads, by event kind (`reason_codes.py` describes the fields that accompany a
 - `evidence.cited`: `{evidence: [Evidence]}`, all evidence that the round's ballots refer to, without duplicates;
   `ballot.cast`: SignedBallot, with the sender as actor; `ballot.rejected`: Rejection;
   `quorum.reached` and `quorum.failed`: Tally; `agent.quarantined`: Quarantined; `agent.released`: Released. For real
-  incidents, the last two are events of the installation. A practice incident holds its own `agent.quarantined` events.
+  incidents, the last two are events of the installation. A demo incident holds its own `agent.quarantined` events.
 - `round.opened`: Round; `plan.edited`: `{plan: Plan, edited: Digest, by, reason}`
 - `authorisation.decided`: `{plan: Digest, authorisation: Authorisation}`;
   `approval.requested`: ApprovalRequest; `approval.answered`: ApprovalAnswer;
@@ -85,7 +85,7 @@ V = TypeVar("V", bound=Value)
 
 
 class Comparison(Value):
-    """The customer cost of a practice incident with and without Incident Commander, in USD.
+    """The customer cost of a demo incident with and without Incident Commander, in USD.
 
     This is the payload of `impact.compared`.
 
@@ -482,7 +482,7 @@ class IncidentRecord:
 
     @property
     def comparison(self) -> Comparison | None:
-        """The cost of an ended practice incident, compared with the simulated baselines."""
+        """The cost of an ended demo incident, compared with the simulated baselines."""
         return self._value(Comparison, "impact.compared")
 
     @property

@@ -89,7 +89,7 @@ class Settings(BaseSettings):
     data_dir: Path = Field(default=Path(".data"), description="The folder for the databases and keys.")
     cache_dir: Path | None = Field(
         default=None,
-        description="The folder for the built pages, the manual, build tools and the baselines of practice "
+        description="The folder for the built pages, the manual, build tools and the baselines of demo "
         "runs. If unset, `~/.cache/incident-commander` is used.",
     )
     database_url: str = Field(
@@ -221,7 +221,7 @@ class Settings(BaseSettings):
         "webhooks are refused.",
     )
     recordings_dir: Path = Field(
-        default=RECORDINGS, description="The folder of the recorded practice runs that the Transparency page shows."
+        default=RECORDINGS, description="The folder of the recorded demo runs that the Transparency page shows."
     )
     alert_senders: Annotated[list[Path], NoDecode, BeforeValidator(_paths)] = Field(
         default=[],
@@ -244,7 +244,7 @@ class Settings(BaseSettings):
     memory: MemoryMode = Field(
         default="own",
         description="Which incidents can use the outcomes of earlier incidents. With `own`, only real incidents can. "
-        "With `shared`, practice runs can also use the outcomes of other practice runs. `off` disables memory.",
+        "With `shared`, demo runs can also use the outcomes of other demo runs. `off` disables memory.",
     )
     voters: Literal["together", "processes"] = Field(
         default="together",
@@ -475,7 +475,7 @@ class Settings(BaseSettings):
         description="Whether notifications, the card and Slack may contain the model's own title and summary. If "
         "unset, the answer that was saved on the Setup page applies.",
     )
-    ai_practice: bool = Field(default=False, description="Whether practice incidents use AI services too.")
+    ai_practice: bool = Field(default=False, description="Whether demo incidents use AI services too.")
     ai_region: str = Field(
         default="",
         pattern=REGION_PATTERN,
@@ -525,7 +525,7 @@ class Settings(BaseSettings):
     )
     agentcore_namespace: str = Field(
         default="/incidents/{actorId}",
-        # Without {actorId}, all services and practice runs would share one memory.
+        # Without {actorId}, all services and demo runs would share one memory.
         pattern=r"\{actorId\}",
         description="The namespace in the AgentCore memory. `{actorId}` is replaced by the service's name.",
     )
@@ -611,13 +611,13 @@ class Settings(BaseSettings):
         "signature. If unset, anybody who can reach the server can send alerts.",
     )
     practice_runs: int = Field(
-        default=20, ge=1, description="How many practice runs visitors may have running at the same time."
+        default=20, ge=1, description="How many demo runs visitors may have running at the same time."
     )
     demo_seconds: float = Field(
         default=45,
         ge=0,
         le=600,
-        description="The approximate duration of a practice incident that is started in the web interface. With 0, "
+        description="The approximate duration of a demo incident that is started in the web interface. With 0, "
         "it runs without pauses.",
     )
     public_url: PublicUrl = Field(

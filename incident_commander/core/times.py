@@ -72,7 +72,7 @@ class IncidentTimes(Value):
         first_sign_at: When the problem first showed in the telemetry of the faulty service, if that was clearly before
             the start. Customers may not have been affected yet, so no duration is measured from it.
         recovered_at: When the symptoms ended. Also None if the incident was closed while alerts were firing.
-        handed_over_at: When a practice incident was handed over to a person, which ends the incident. Such an incident
+        handed_over_at: When a demo incident was handed over to a person, which ends the incident. Such an incident
             has no resolution time.
     """
 

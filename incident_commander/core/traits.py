@@ -1,7 +1,7 @@
-"""Defines the traits that distinguish the live environment from a practice run.
+"""Defines the traits that distinguish the live environment from a demo run.
 
 Code whose behaviour differs between environments should check the specific trait that it depends on. It should never
-check whether an incident is a practice incident.
+check whether an incident is a demo incident.
 """
 
 from dataclasses import dataclass, replace
@@ -18,7 +18,7 @@ class Traits:
 
     Attributes:
         world: Selects the trust levels, policy rules, knowledge articles and analysis workers that incidents use.
-        simulated: Whether incidents are labelled as practice. The figures of practice incidents are never combined with
+        simulated: Whether incidents are labelled as simulated. The figures of demo incidents are never combined with
             those of real incidents.
         staffed: Whether people are on call. If so, they are paged, and they can acknowledge, regroup and close an
             incident or order an action. If not, the response stages send the updates, and an incident ends when it is
@@ -79,7 +79,7 @@ FIX_AHEAD = replace(LIVE, staffed=False, followed_up=False, learns=False, priced
 
 
 def get_environment_traits(run: RunId | None) -> Traits:
-    """Return the traits of a practice run, or of the live environment if `run` is None.
+    """Return the traits of a demo run, or of the live environment if `run` is None.
 
     This function does not load the environment, because that could require restoring a simulation.
     """

@@ -1,1 +1,1 @@
-"""Runs the demo and the practice incidents in a simulated company."""
+"""Runs the demo: incidents in a simulated company."""

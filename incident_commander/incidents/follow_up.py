@@ -161,7 +161,7 @@ class FollowUp:
         self._hurry.set()
 
     async def fill(self, queue: InvestigationQueue) -> None:
-        """Queue the real incidents that changed or became due, and start new practice incidents.
+        """Queue the real incidents that changed or became due, and start new demo incidents.
 
         Runs until cancelled.
         """

@@ -72,7 +72,7 @@ If the step still fails, its workflow is restarted.
 
 
 class Lifecycle:
-    """Runs the response to each incident, and each practice run, as a durable workflow.
+    """Runs the response to each incident, and each demo run, as a durable workflow.
 
     Workflows run only on the leader. Starting a workflow on another worker has no effect, because the leader finds the
     pending work in the database and starts the workflow itself.
@@ -145,11 +145,11 @@ class Lifecycle:
             del self._turns[incident_id, round]
 
     async def practise(self, run: RunId) -> None:
-        """Start a practice run. Starting it again has no effect."""
+        """Start a demo run. Starting it again has no effect."""
         await self.engine.start(self._practise_workflow, f"practise/{run}", run)
 
     async def take_up(self) -> None:
-        """Start any missing workflows for practice runs and practice incidents after a crash or a failed start.
+        """Start any missing workflows for demo runs and their incidents after a crash or a failed start.
 
         `FollowUp` does the same for real incidents.
         """

@@ -1,4 +1,4 @@
-"""Writes short updates about a practice incident."""
+"""Writes short updates about a demo incident."""
 
 from collections.abc import Sequence
 from typing import Literal
@@ -30,7 +30,7 @@ _SUBJECTS: dict[Moment, str] = {
 
 
 def draft_update(moment: Moment, incident: Incident, events: Sequence[Event]) -> Update:
-    """Draft a status update for a practice incident from the events so far. The update is not sent."""
+    """Draft a status update for a demo incident from the events so far. The update is not sent."""
     body = {"opened": _describe_opening, "diagnosed": _describe_diagnosis, "acting": _acting}.get(
         moment, _describe_ending
     )

@@ -44,7 +44,7 @@ class Workers:
     """A small pool of worker processes, started at the first use.
 
     Args:
-        processes: The number of concurrent computations for real incidents. Practice runs can use the same number in
+        processes: The number of concurrent computations for real incidents. Demo runs can use the same number in
             addition.
         idle_seconds: Idle workers are stopped after this time and started again when needed. None disables this.
         patient: Whether the workers run at low priority, for results that nobody is waiting for.
@@ -79,7 +79,7 @@ class Workers:
     ) -> Timed[T]:
         """Call a function in a worker process like `run`, with `case` as its first argument.
 
-        Practice runs have a separate queue, so they never delay real incidents.
+        Demo runs have a separate queue, so they never delay real incidents.
         """
         async with self._places[case.incident.traits.world]:
             return await self._run(function, case, *args, **kwargs)
@@ -97,7 +97,7 @@ class Workers:
 
     async def warm(self) -> None:
         """Start the workers and import the agents in them, so that the first incident is not delayed."""
-        async with self._places["practice"]:  # or a first practice run would start a second process meanwhile
+        async with self._places["practice"]:  # or a first demo run would start a second process meanwhile
             await asyncio.gather(*(self.run(_import_agents) for _ in range(self.processes)))
 
     def open(self) -> None:

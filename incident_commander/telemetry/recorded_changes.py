@@ -16,7 +16,7 @@ _MAX_DEPLOYS = 50
 class RecordedChanges:
     """Provides the stored changes as evidence for real incidents. Implements `ChangesPort`.
 
-    Practice runs have their own port and never see these changes.
+    Demo runs have their own port and never see these changes.
     """
 
     def __init__(self, database: Database) -> None:

@@ -50,8 +50,8 @@ def test_one_click_shows_the_agents_fix_a_demo_incident(viewer: Viewer, axe) -> 
     expect(page.locator(f"[data-agent][data-state=done] a[href='{incident}']")).to_have_count(6)
     expect(page.locator("[data-agent=diagnosis]")).to_contain_text("Root cause")
     expect(page.locator("[data-agent=resolution]")).to_contain_text("Applied")
-    expect(page.locator("#vote[data-state=reached]")).to_contain_text("Practice")
-    expect(page.locator("[data-figure=handled]")).to_contain_text("Practice1")
+    expect(page.locator("#vote[data-state=reached]")).to_contain_text("Demo")
+    expect(page.locator("[data-figure=handled]")).to_contain_text("Demo1")
     expect(page.locator("[data-figure=recovery] [data-known=true]")).to_be_visible()
     expect(page.locator("#tiles header .chip")).to_have_text(["Local"] * 4)
 

@@ -77,7 +77,7 @@ def test_while_the_kill_switch_is_on_everyone_is_told_and_nothing_is_done(releas
         expect(page.locator("#kill-banner")).to_have_count(0)
         expect(page.locator("#kill-switch")).to_contain_text("Turned off by Ada Lovelace")
     acting.get_by_role("button", name="Settings").click()
-    acting.get_by_role("link", name="Practice").click()
+    acting.get_by_role("link", name="Scenarios").click()
     went_on = ended(released, start_scenario(acting, SCENARIO, SEED))
     assert went_on["status"] == "resolved", reasons(released, went_on["id"])
     assert "action.received" in kinds(released, went_on["id"])
@@ -118,9 +118,9 @@ def test_trust_is_set_by_hand_and_its_history_is_seen_by_everyone(server: Server
 
 def test_a_reset_of_practice_is_for_operators(server: Server, viewer: Viewer) -> None:
     page = viewer.open("/ops/practice")
-    page.get_by_text("Reset the practice data").click()
-    expect(page.get_by_role("button", name="End all practice runs")).to_have_count(0)
+    page.get_by_text("Reset the demo data").click()
+    expect(page.get_by_role("button", name="End all demo runs")).to_have_count(0)
     sign_in(page)
-    page.get_by_role("button", name="End all practice runs").click()
-    expect(page.locator("[data-control=practice]")).to_contain_text("All practice runs are ended")
+    page.get_by_role("button", name="End all demo runs").click()
+    expect(page.locator("[data-control=practice]")).to_contain_text("All demo runs are ended")
     assert viewer.errors == []

@@ -34,7 +34,7 @@ def test_what_an_incident_taught_is_shown_corrected_and_forgotten(server: Server
     wait_until(lambda: incident in remembered(server), END_SECONDS, f"that {incident} is remembered")
     for page in (acting, watching):
         shown = page.locator("#memory [data-world=practice]")
-        expect(shown).to_contain_text("Practice")
+        expect(shown).to_contain_text("Demo")
         expect(shown.locator(f"[data-incident='{incident}']")).to_be_visible()
         expect(shown).to_contain_text("worked in")
     expect(watching.locator("#memory")).to_contain_text("Sign in")

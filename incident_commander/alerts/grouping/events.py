@@ -28,7 +28,7 @@ _PATHS: LRUCache[int, CallPaths] = LRUCache(4)
 
 @dataclass(frozen=True)
 class GroupingContext:
-    """The state of the live environment, or of a practice run, at the time when an alert is received.
+    """The state of the live environment, or of a demo run, at the time when an alert is received.
 
     Attributes:
         note: A warning about anything that limits grouping, such as a missing topology. May be empty.
@@ -170,7 +170,7 @@ def build_alert_event_key(
 
     Each delivery leaves at most one event, and an expiry lies between two deliveries. If a person moves an alert away
     and it later returns to the incident, its deliveries are counted from one again, so the key also has the time of
-    the first delivery. Nobody can move the alerts of a practice run.
+    the first delivery. Nobody can move the alerts of a demo run.
     """
     key = f"{incident_id}/{kind}/{alert.fingerprint}/{count_alert_deliveries(doors)}"
     since = min((each.first_received_at for each in doors), default=None) if alert.traits.staffed else None

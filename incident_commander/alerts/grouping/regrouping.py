@@ -63,7 +63,7 @@ async def merge_into_incident(
 
     Raises:
         UnknownIncident: There is no such incident.
-        CannotRegroup: The incidents are the same, the target has ended, or either incident belongs to a practice run.
+        CannotRegroup: The incidents are the same, the target has ended, or either incident belongs to a demo run.
     """
     if into == merged:
         raise CannotRegroup(f"incident {into!r} cannot be merged with itself")
@@ -102,7 +102,7 @@ async def move_to_incident(
     Raises:
         UnknownIncident: There is no such incident.
         CannotRegroup: The alert is not in the incident, or the target is invalid. The target must be a different
-            incident that has not ended and does not belong to a practice run.
+            incident that has not ended and does not belong to a demo run.
     """
     if incident_id == to:
         raise CannotRegroup(f"the alert is in incident {to!r} already")
@@ -130,7 +130,7 @@ async def split_off_incident(
 
     Raises:
         UnknownIncident: There is no such incident.
-        CannotRegroup: An alert is not in the incident, no alert would remain, or the incident belongs to a practice
+        CannotRegroup: An alert is not in the incident, no alert would remain, or the incident belongs to a demo
             run.
     """
     async with database.write() as unit:
@@ -211,7 +211,7 @@ async def _real(unit: Unit, incident_id: IncidentId) -> Incident:
     if incident.risk is not None:
         raise CannotRegroup(f"{incident_id!r} is the fix of a risk, which has no alerts; choose an incident")
     if not incident.traits.staffed:
-        raise CannotRegroup(f"incident {incident_id!r} belongs to a practice run, whose alerts cannot be regrouped")
+        raise CannotRegroup(f"incident {incident_id!r} belongs to a demo run, whose alerts cannot be regrouped")
     return incident
 
 

@@ -22,7 +22,7 @@ def causes(
         list[str] | None, typer.Option("--set", help="Use only this set, such as lab or lab/SYSTEM. Can be repeated.")
     ] = None,
     seeds: Annotated[
-        int, typer.Option(min=0, help="How many seeds to run for each practice scenario. Use 0 to skip them.")
+        int, typer.Option(min=0, help="How many seeds to run for each demo scenario. Use 0 to skip them.")
     ] = 10,
     first_seed: FirstSeed = 1,
     shipped: Annotated[

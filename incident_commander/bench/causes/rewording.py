@@ -1,4 +1,4 @@
-"""Rewords the log lines of practice incidents, so that no rule benefits from knowing the simulator's wording."""
+"""Rewords the log lines of demo incidents, so that no rule benefits from knowing the simulator's wording."""
 
 import re
 import zlib
@@ -58,4 +58,4 @@ def _paraphrase(record: LogRecord, seed: int) -> str:
         if match := sentence.pattern.fullmatch(record.message):
             choice = zlib.crc32(f"{seed} {record.service} {sentence.original}".encode()) % len(sentence.paraphrases)
             return Template(sentence.paraphrases[choice]).substitute(match.groupdict())
-    raise ValueError(f"The practice company wrote {record.message!r}, which has no paraphrase. Add one to {FILE.name}.")
+    raise ValueError(f"The demo company wrote {record.message!r}, which has no paraphrase. Add one to {FILE.name}.")

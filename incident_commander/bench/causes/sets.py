@@ -24,11 +24,11 @@ RECORDINGS = Path(__file__).parents[3] / "tests" / "diagnosis" / "recorded"
 
 
 def find_sets(data: Sequence[Path] = (), seeds: Sequence[int] = (), only: Sequence[str] = ()) -> list[LabelledSet]:
-    """Return the labelled sets from the given folders, the checkout's recordings and practice runs, sorted by name.
+    """Return the labelled sets from the given folders, the checkout's recordings and demo runs, sorted by name.
 
     Args:
         data: Folders that each contain one set or several sets.
-        seeds: The seeds to run for each practice scenario. If empty, practice runs are left out.
+        seeds: The seeds to run for each demo scenario. If empty, demo runs are left out.
         only: If given, the names of the sets to return.
 
     Raises:

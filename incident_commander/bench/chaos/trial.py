@@ -123,7 +123,7 @@ def _count(site: Installation, work: ChaosWorkload) -> tuple[int, int]:
     lost = work.dropped
     if work.run:
         report = f"/api/practice/{work.run}"
-        wait_until(lambda: site.get(report).status_code == 200, PATIENCE_SECONDS, "the end of the practice incident")
+        wait_until(lambda: site.get(report).status_code == 200, PATIENCE_SECONDS, "the end of the demo incident")
         lost += site.get(report).json()["status"] != "resolved"
     with open_database_snapshot(site.database_url) as database:
         stored = Counter(database.scalars(text("SELECT name FROM alerts")))

@@ -1,4 +1,4 @@
-"""Generates the load during a chaos fault: a stream of alerts, and a practice incident with an approved action."""
+"""Generates the load during a chaos fault: a stream of alerts, and a demo incident with an approved action."""
 
 import contextlib
 import itertools
@@ -69,7 +69,7 @@ class ChaosWorkload:
         sending.result()
 
     def begin_action(self) -> None:
-        """Start a practice incident, approve its plan, and return when its action has been requested."""
+        """Start a demo incident, approve its plan, and return when its action has been requested."""
         site = self._site
         started = site.post("/api/incidents/demo", {"scenario": "storage_failure", "seed": 1, "approver": "person"})
         self.run = started.json()["run_id"]

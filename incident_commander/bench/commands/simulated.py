@@ -161,8 +161,8 @@ def learning(
 
 
 def robustness(
-    data: Annotated[Path | None, typer.Option(help="A folder of recorded incidents, instead of practice ones.")] = None,
-    seeds: Annotated[int, typer.Option(min=1, help="How many seeds to run for each practice scenario.")] = 5,
+    data: Annotated[Path | None, typer.Option(help="A folder of recorded incidents, instead of the demo.")] = None,
+    seeds: Annotated[int, typer.Option(min=1, help="How many seeds to run for each demo scenario.")] = 5,
     first_seed: Annotated[int, typer.Option(min=1, help="The first seed. Further seeds count up from it.")] = 701,
     as_json: Json = False,
 ) -> None:
@@ -179,7 +179,7 @@ def robustness(
 
 def calibration(
     data: Annotated[Path | None, typer.Option(help="Also report on this data set, or folder of data sets.")] = None,
-    seeds: Annotated[int, typer.Option(min=2, help="How many seeds to run for each practice scenario.")] = 20,
+    seeds: Annotated[int, typer.Option(min=2, help="How many seeds to run for each demo scenario.")] = 20,
     first_seed: Annotated[int, typer.Option(min=1, help="The first seed. Further seeds count up from it.")] = 301,
     write: Annotated[
         bool, typer.Option("--write", help="Save the result as the report that the Transparency page shows.")

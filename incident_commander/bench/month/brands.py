@@ -1,4 +1,4 @@
-"""Enlarges the practice company by adding brands behind its gateway. Each brand has a copy of the shop's services."""
+"""Enlarges the demo company by adding brands behind its gateway. Each brand has a copy of the shop's services."""
 
 from incident_commander.core.base import ServiceName
 from incident_commander.demo.simulator.topology import Company, ServiceSpec
@@ -20,7 +20,7 @@ def enlarge_company(shop: Company, count: int) -> Company:
     own = [service for service in behind if not service.external]
     most = len(shop.services) + len(BRANDS) * len(own)
     if not len(shop.services) <= count <= most:
-        raise ValueError(f"the practice company can have {len(shop.services)} to {most} services, not {count}")
+        raise ValueError(f"the demo company can have {len(shop.services)} to {most} services, not {count}")
     brands, left_over = divmod(count - len(shop.services), len(own))
     copied = {service.name for service in own}
     added = [_copy(service, brand, copied) for brand in BRANDS[:brands] for service in own]

@@ -28,7 +28,7 @@ CHROMIUM_OPTIONS = (
 
 
 async def measure_practice_runs(runs: int) -> tuple[BenchmarkFigure, ...]:
-    """Measure practice runs in this process: time to a signed plan, whole scenarios, and the event loop's lag.
+    """Measure demo runs in this process: time to a signed plan, whole scenarios, and the event loop's lag.
 
     Args:
         runs: The number of seeds to run for each scenario.
@@ -41,7 +41,7 @@ async def measure_practice_runs(runs: int) -> tuple[BenchmarkFigure, ...]:
 
 
 def summarise_practice(runs: Sequence[WatchedRun]) -> tuple[BenchmarkFigure, ...]:
-    """Compute the speed figures from finished practice runs."""
+    """Compute the speed figures from finished demo runs."""
     planned = [run.alert_to_plan_seconds for run in runs if run.alert_to_plan_seconds is not None]
     lags = [lag for run in runs for lag in run.lags_ms]
     return (

@@ -1,4 +1,4 @@
-"""Repeats the votes on one practice incident with different faulty voters, using the real action gate.
+"""Repeats the votes on one demo incident with different faulty voters, using the real action gate.
 
 The expensive steps run only once: the simulation, the diagnosis, the plans, each voter's judgement, and the true effect
 of every action. Only the signing, the vote count and the gate are repeated.

@@ -1,7 +1,7 @@
 """`bench calibration`: measures how well predicted probabilities match the outcomes.
 
 The correction is fitted on one half of the seeds or folds and evaluated on the other. The probabilities come from
-practice runs (the leading cause and the other listed causes) and from forecasts of simulated series. If a folder is
+demo runs (the leading cause and the other listed causes) and from forecasts of simulated series. If a folder is
 given, its data sets are recognised by their layout and included. Their time series are forecast, and their labelled
 incidents are diagnosed.
 """
@@ -51,7 +51,7 @@ class Halves:
 
 
 def collect_practice_predictions(runs: Iterable[ScoredDiagnosis], seeds: range) -> list[Halves]:
-    """Return the causes predicted in practice runs. A prediction is true if its service and kind of fault are right."""
+    """Return the causes predicted in demo runs. A prediction is true if its service and kind of fault are right."""
     span = f"seeds of {seeds[0]} to {seeds[-1]}"
     lead, others = (
         Halves(name, f"practice runs, even {span}", f"practice runs, odd {span}")

@@ -1,4 +1,4 @@
-"""Measures how often the diagnosis of a practice simulation is right at the time of the first alarm.
+"""Measures how often the diagnosis of a demo simulation is right at the time of the first alarm.
 
 `bench scenarios` also votes, acts, verifies and tries every action to find the right answer. This benchmark runs only
 the diagnosis, which is about ten times faster. It can therefore use many seeds, and can be repeated with some kinds of

@@ -1,4 +1,4 @@
-"""`bench learning`: runs the same practice incidents without memory, with memory, and with a person's corrections.
+"""`bench learning`: runs the same demo incidents without memory, with memory, and with a person's corrections.
 
 The three variants ("arms") see the same simulations in the same order. Each incident is diagnosed with what was learned
 from earlier ones, and only the second half of the seeds is evaluated. The true effect of an action is simulated and

@@ -23,7 +23,7 @@ LABELS = (5, 10, 20)
 MIN_SCORED_INCIDENTS = 3
 """The minimum number of incidents that must remain for scoring after the training incidents are taken from a set."""
 PRACTICE_SEEDS = range(1, 11)
-"""The seeds of the practice incidents that are used to fit the initial weights, as in `bench causes`."""
+"""The seeds of the demo incidents that are used to fit the initial weights, as in `bench causes`."""
 SPREAD = (10, 90)
 """The percentiles that are reported for a score's change across the train-test splits."""
 _NOTE = f"""\
@@ -85,7 +85,7 @@ def gather_examples(sets: Iterable[LabelledSet]) -> dict[str, list[TrainingExamp
 
 
 def measure_local_learning(examples: Mapping[str, Sequence[TrainingExample]], seeds: range) -> LocalLearning:
-    """Score each real set on one train-test split for each seed. Practice incidents affect only the initial weights.
+    """Score each real set on one train-test split for each seed. Demo incidents affect only the initial weights.
 
     Raises:
         BadData: no real set has enough incidents.

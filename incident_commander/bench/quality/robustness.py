@@ -44,7 +44,7 @@ class RobustnessScores(Value):
 
 
 def build_practice_inputs(seeds: Iterable[int]) -> Iterator[tuple[str, DiagnosisInput]]:
-    """Yield the name and diagnosis input of every practice scenario and seed that raises an alarm."""
+    """Yield the name and diagnosis input of every demo scenario and seed that raises an alarm."""
     for seed in seeds:
         for scenario in load_scenarios():
             if question := capture_first_alarm_input(generate_episode(load_company(), scenario, seed)):

@@ -19,9 +19,9 @@ from .findings import Evidence, FaultKind, Probability, Verdict
 MemoryMode = Literal["own", "shared", "off"]
 """The setting that determines which past incidents are recalled for a new incident.
 
-With `own`, a real incident recalls real incidents, and a practice incident recalls incidents from the same practice
-run. With `shared`, a practice incident also recalls incidents from other practice runs. With `off`, nothing is
-recalled. Real and practice incidents are never mixed.
+With `own`, a real incident recalls real incidents, and a demo incident recalls incidents from the same demo
+run. With `shared`, a demo incident also recalls incidents from other demo runs. With `off`, nothing is
+recalled. Real and demo incidents are never mixed.
 """
 Proof = Literal["proven", "refuted", "open"]
 """Whether an action worked.
@@ -57,7 +57,7 @@ class Remembered(Value):
     """A past incident as it is stored in incident memory. This is the payload of `outcome.remembered`.
 
     Attributes:
-        run: The practice run that the incident belongs to, or None for a real incident.
+        run: The demo run that the incident belongs to, or None for a real incident.
         symptoms: The symptoms, normalised so that they can be compared with those of other incidents.
         verdict: The verdict of the diagnosis.
         leading: The cause in the most likely hypothesis, regardless of the verdict. None if there was no hypothesis, or
@@ -101,7 +101,7 @@ class Remembered(Value):
 
     @property
     def world(self) -> World:
-        """Whether the incident was real or part of a practice run."""
+        """Whether the incident was real or part of a demo run."""
         return "live" if self.run is None else "practice"
 
 

@@ -56,7 +56,7 @@ class TrustChange(Value):
 
 
 class TrustRow(Value):
-    """The trust level of one class of actions in the live or the practice environment.
+    """The trust level of one class of actions in the live or the demo environment.
 
     Attributes:
         highest: The highest level that can be reached. It is below `auto` only for actions that cannot be undone.

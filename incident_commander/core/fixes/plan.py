@@ -329,7 +329,7 @@ class ApprovalRequest(Value):
 
 
 class ApprovalAnswer(Value):
-    """The answer to an approval request. `by` is the person who answered, or the simulated operator in a practice run.
+    """The answer to an approval request. `by` is the person who answered, or the simulated operator in a demo run.
 
     Attributes:
         plan: The only plan for which the answer is valid. None in events that were stored before this field existed.

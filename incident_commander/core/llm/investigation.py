@@ -114,7 +114,7 @@ class ModelFix(Value):
         reason: Why the model expects the action to help, in its own words.
         evidence: The cited metrics, object states or changes that show the fault in the action's target.
         withheld: Why the action is not proposed, in our own words. It is empty if the action is proposed.
-        opinions: What each agent thinks of the plan. It is empty if the plan is withheld, and in a practice incident.
+        opinions: What each agent thinks of the plan. It is empty if the plan is withheld, and in a demo incident.
         dependents: The services that depend on the action's target, nearest first. It is None if `opinions` is empty.
     """
 

@@ -23,7 +23,7 @@ class Asked:
 
     Attributes:
         incident_id: The incident, or None if the question is not about an incident.
-        practice: Whether this is a practice incident. The outcomes of practice incidents are stored separately.
+        practice: Whether this is a demo incident. The outcomes of demo incidents are stored separately.
     """
 
     agent: str

@@ -75,7 +75,7 @@ _log = logging.getLogger(__name__)
 _UNAVAILABLE = (OperationalError, InterfaceError, InternalError, TimeoutError, LedgerBroken)
 _NEWEST = select(func.coalesce(func.max(EventRow.sequence), 0))
 _PROGRESS = _NEWEST.add_columns(select(func.count()).where(col(PracticeRunRow.ended).is_(False)).scalar_subquery())
-"""The query for the newest ledger event and the number of practice runs.
+"""The query for the newest ledger event and the number of demo runs.
 
 The runs are counted separately, because starting or ending a run does not write an event.
 """

@@ -14,12 +14,12 @@ class NotPossible(Exception):
 
 
 async def require_real_incident(unit: Unit, incident_id: IncidentId) -> Incident:
-    """Return an incident, checking that it is not part of a practice run. Raises UnknownIncident or NotPossible."""
+    """Return an incident, checking that it is not part of a demo run. Raises UnknownIncident or NotPossible."""
     incident = await unit.incidents.get(incident_id)
     if incident.risk is not None:
         raise NotPossible(f"{incident_id!r} is the fix of a risk, not an incident; it can only be approved or denied")
     if not incident.traits.staffed:
-        raise NotPossible(f"incident {incident_id!r} belongs to a practice run, which does not support this change")
+        raise NotPossible(f"incident {incident_id!r} belongs to a demo run, which does not support this change")
     return incident
 
 
@@ -41,7 +41,7 @@ async def record_manual_change(
     simulated_at: datetime | None = None,
     key_suffix: str = "",
 ) -> None:
-    """Record a person's change in the ledger. Its timestamp is now, or `simulated_at` for a practice incident."""
+    """Record a person's change in the ledger. Its timestamp is now, or `simulated_at` for a demo incident."""
     await unit.ledger.append(
         NewEvent(
             key=f"{incident_id}/{kind}/{secrets.token_hex(8)}{key_suffix}",

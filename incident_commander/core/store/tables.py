@@ -205,7 +205,7 @@ class LedgerHeadRow(SQLModel, table=True):
 
 
 class PracticeRunRow(SQLModel, table=True):
-    """A practice run of the simulated company."""
+    """A demo run of the simulated company."""
 
     __tablename__ = "practice_runs"
 
@@ -216,7 +216,7 @@ class PracticeRunRow(SQLModel, table=True):
 
 
 class JournalRow(SQLModel, table=True):
-    """An action that a practice run received. There is one row per idempotency key."""
+    """An action that a demo run received. There is one row per idempotency key."""
 
     __tablename__ = "practice_journal"
     __table_args__ = (UniqueConstraint("run", "idempotency_key", name="uq_practice_journal_key"),)

@@ -211,7 +211,7 @@ def format_utc_date_time(moment: datetime) -> str:
 def format_incident_time(incident: Incident, moment: datetime) -> str:
     """Format a time on an incident's clock.
 
-    Simulated times are shown without a date, because a practice run has its own calendar.
+    Simulated times are shown without a date, because a demo run has its own calendar.
     """
     return (
         f"{format_utc_time(moment)} simulated time"

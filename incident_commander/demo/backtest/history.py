@@ -1,4 +1,4 @@
-"""Sets up a backtest on the simulated practice company, where the effect of every action is known."""
+"""Sets up a backtest on the simulated demo company, where the effect of every action is known."""
 
 from collections.abc import Callable, Sequence
 from functools import partial

@@ -1,4 +1,4 @@
-"""Simulates an incident history for practice backtests. A simulated engineer fixes each incident."""
+"""Simulates an incident history for demo backtests. A simulated engineer fixes each incident."""
 
 from collections.abc import Callable, Iterator
 from contextlib import suppress

@@ -1,4 +1,4 @@
-"""Exports a practice incident as a case folder.
+"""Exports a demo incident as a case folder.
 
 The folder contains the telemetry up to shortly after the alert, and nothing about the response to the incident.
 """

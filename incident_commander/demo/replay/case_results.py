@@ -1,4 +1,4 @@
-"""Defines the outcomes of practice runs. `bench scenarios --save` stores them, and the /demo page shows them."""
+"""Defines the outcomes of demo runs. `bench scenarios --save` stores them, and the /demo page shows them."""
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
@@ -43,7 +43,7 @@ class CaseFigures(Value):
 
 
 class CaseResult(Value):
-    """The outcome of one practice run. Results that an earlier version saved have no `figures`."""
+    """The outcome of one demo run. Results that an earlier version saved have no `figures`."""
 
     scenario: str
     seed: int

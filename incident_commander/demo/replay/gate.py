@@ -1,4 +1,4 @@
-"""Simulates the practice company's policy gate, to find out which plans it would let through after a repeated vote."""
+"""Simulates the demo company's policy gate, to find out which plans it would let through after a repeated vote."""
 
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
@@ -34,7 +34,7 @@ from .rebuilding import RebuiltIncident
 class SimulatedGate:
     """Decides whether the plans of a rebuilt incident would be allowed to run.
 
-    It applies the rules of the response stages, the practice policy and the trust levels. `verify` is the function that
+    It applies the rules of the response stages, the demo policy and the trust levels. `verify` is the function that
     verifies certificates.
     """
 

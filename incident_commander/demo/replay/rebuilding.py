@@ -1,6 +1,6 @@
-"""Uses a scenario and seed to rebuild a practice incident up to its vote, without a database or a running clock.
+"""Uses a scenario and seed to rebuild a demo incident up to its vote, without a database or a running clock.
 
-A practice run depends only on its scenario, its seed and the actions it received. Its vote can therefore be repeated,
+A demo run depends only on its scenario, its seed and the actions it received. Its vote can therefore be repeated,
 either with all the data or with some of it withheld. The benchmark does this for many seeds, and a what-if question
 does it for one run.
 """

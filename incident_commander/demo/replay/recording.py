@@ -1,4 +1,4 @@
-"""Reads and writes recordings. A recording is a JSON file with everything needed to show and verify a practice run.
+"""Reads and writes recordings. A recording is a JSON file with everything needed to show and verify a demo run.
 
 A recording can be played without a database or a running service. /demo plays the recording of the viewer's own run,
 and /transparency plays the files in `assets/scenarios/`, which `incident-commander record-scenarios` creates.

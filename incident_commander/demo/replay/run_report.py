@@ -1,4 +1,4 @@
-"""Builds the report of a finished practice run, which compares its findings and actions with the real cause."""
+"""Builds the report of a finished demo run, which compares its findings and actions with the real cause."""
 
 from typing import Literal
 

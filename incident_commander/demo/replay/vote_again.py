@@ -1,6 +1,6 @@
-"""Repeats the vote on a practice incident under changed conditions, and finds what would have changed the decision.
+"""Repeats the vote on a demo incident under changed conditions, and finds what would have changed the decision.
 
-A practice run depends only on its scenario, its seed and the actions it received. Its case can therefore be rebuilt and
+A demo run depends only on its scenario, its seed and the actions it received. Its case can therefore be rebuilt and
 the vote repeated: without one voter, with a signal withheld from all agents, at a different threshold, or with a faulty
 voter. All functions are pure and meant for a worker process. The unchanged replay is also compared with the recorded
 vote. They can differ if another version of this program made the recording. The result reports any difference.
@@ -49,7 +49,7 @@ class NotReplayable(ValueError):
 
 @dataclass(frozen=True, slots=True)
 class RevoteInput:
-    """The data that is needed to repeat the vote on a practice incident. Instances can be pickled.
+    """The data that is needed to repeat the vote on a demo incident. Instances can be pickled.
 
     Attributes:
         figures: The simulation's assumptions, or None for the defaults.
@@ -76,7 +76,7 @@ class RevoteInput:
 
     @classmethod
     def of(cls, run: PracticeRun, record: IncidentRecord, figures: Assumptions | None = None) -> Self:
-        """Extract the data for a replay from the incident of a practice run.
+        """Extract the data for a replay from the incident of a demo run.
 
         Raises:
             NotReplayable: The incident ended before a vote.

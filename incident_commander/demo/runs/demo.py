@@ -1,4 +1,4 @@
-"""Starts the demo, which is the practice run shown in the demo panel on /ops."""
+"""Starts the demo run that the panel on /ops shows."""
 
 import asyncio
 import contextlib
@@ -84,7 +84,7 @@ class Demos:
             return run if first else None
 
     async def reset(self) -> None:
-        """End all practice runs, and stop showing the last demo."""
+        """End all demo runs, and stop showing the last one."""
         await self.company.reset()
         async with self.database.write() as unit:
             await unit.values.delete(_NEWEST)

@@ -1,4 +1,4 @@
-"""Advances a practice run to its first alert, waits for its incidents to finish, and then ends the run."""
+"""Advances a demo run to its first alert, waits for its incidents to finish, and then ends the run."""
 
 import asyncio
 import contextlib
@@ -12,14 +12,14 @@ from ..simulator import PracticeCompany
 
 
 class PracticeDriver:
-    """Drives a practice run to its end. After a crash, the run resumes from the environment's previous state."""
+    """Drives a demo run to its end. After a crash, the run resumes from the environment's previous state."""
 
     def __init__(self, database: Database, company: PracticeCompany) -> None:
         self._database = database
         self._company = company
 
     async def drive(self, run_id: RunId) -> None:
-        """Drive a practice run, and return when it has ended."""
+        """Drive a demo run, and return when it has ended."""
         async with self._database.read() as unit:
             run = await unit.practice.get(run_id)
         if run.ended:

@@ -1,4 +1,4 @@
-"""Slows down the response to a practice incident, so that a person can follow it.
+"""Slows down the response to a demo incident, so that a person can follow it.
 
 A paced stage does the same work and writes the same events as an unpaced stage, but pauses between the events. The
 simulated clock is stopped during a pause, so pacing does not change any result. No worker or transaction is held during

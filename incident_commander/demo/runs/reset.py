@@ -1,4 +1,4 @@
-"""Resets the agents: removes injected faults and ends practice runs. Real incidents and quarantines are not changed."""
+"""Resets the agents: removes injected faults and ends demo runs. Real incidents and quarantines are not changed."""
 
 from incident_commander.core.event import INSTALLATION
 from incident_commander.core.fixes.ballot import Voter

@@ -1,4 +1,4 @@
-"""Scores the predictions of a practice incident after it ends, and compares the incident's cost with the baselines."""
+"""Scores the predictions of a demo incident after it ends, and compares the incident's cost with the baselines."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -32,7 +32,7 @@ SOURCE = Provenance(
 
 @dataclass(frozen=True, slots=True)
 class RunHindsight:
-    """The HindsightPort of a practice run, which simulates the same scenario again with other responses."""
+    """The HindsightPort of a demo run, which simulates the same scenario again with other responses."""
 
     database: Database
     company: PracticeCompany
@@ -67,7 +67,7 @@ class RunHindsight:
 async def compare_run(
     company: PracticeCompany, run: PracticeRun, incident: Incident | None, predictions: tuple[Prediction, ...] = ()
 ) -> Comparison:
-    """Compare a practice run's durations and customer cost with two baselines, in simulated time.
+    """Compare a demo run's durations and customer cost with two baselines, in simulated time.
 
     One baseline models a human responder. In the other, nobody responds.
 
@@ -96,7 +96,7 @@ async def compare_run(
 
 
 class HindsightScorer:
-    """Computes the baselines and outcomes of ended practice runs in worker processes."""
+    """Computes the baselines and outcomes of ended demo runs in worker processes."""
 
     def __init__(self, workers: Workers, cache: Path | None = None, company: Company | None = None) -> None:
         self._workers = workers

@@ -1,4 +1,4 @@
-"""Loads the trust rules of both the live environment and the practice company."""
+"""Loads the trust rules of both the live environment and the demo company."""
 
 from incident_commander.fixes.catalogue import Catalogue
 from incident_commander.fixes.policy.ladder import Ladder

@@ -1,4 +1,4 @@
-"""Simulates the practice company: a small shop that has faults, telemetry and alerts, and reacts to actions."""
+"""Simulates the demo company: a small shop that has faults, telemetry and alerts, and reacts to actions."""
 
 from .assumptions import Assumptions, load_assumptions, override_assumptions
 from .company import POLICY_FILE, TRUST_FILE, PracticeCompany

@@ -1,4 +1,4 @@
-"""Provides the metric that triggered each of the practice company's alerts."""
+"""Provides the metric that triggered each of the demo company's alerts."""
 
 from collections.abc import Sequence
 from datetime import datetime
@@ -11,7 +11,7 @@ from .alarms import SimulatedAlertRule, load_rules
 
 
 class PracticeRules:
-    """Implements `AlertRulesPort` for a practice run."""
+    """Implements `AlertRulesPort` for a demo run."""
 
     async def signals(
         self, alerts: Sequence[Alert], window: Window, metrics: Sequence[MetricSeries]

@@ -1,4 +1,4 @@
-"""Evaluates the practice company's alert rules on scraped metrics, as Prometheus and Alertmanager would."""
+"""Evaluates the demo company's alert rules on scraped metrics, as Prometheus and Alertmanager would."""
 
 from collections.abc import Callable
 from copy import copy

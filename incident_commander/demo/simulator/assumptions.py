@@ -1,4 +1,4 @@
-"""Loads the assumptions of the practice company, each with its source, from `assumptions.toml`."""
+"""Loads the assumptions of the demo company, each with its source, from `assumptions.toml`."""
 
 import math
 from collections.abc import Mapping
@@ -28,7 +28,7 @@ class Assumed(Value):
 
 
 class Assumptions(Value):
-    """All assumed values of the practice company. Each name includes its unit."""
+    """All assumed values of the demo company. Each name includes its unit."""
 
     scrape_interval_seconds: Assumed
     alert_for_critical_seconds: Assumed

@@ -1,4 +1,4 @@
-"""Provides the clock of a practice run, which is either set explicitly or runs at a multiple of real time."""
+"""Provides the clock of a demo run, which is either set explicitly or runs at a multiple of real time."""
 
 import asyncio
 from collections.abc import Callable
@@ -59,7 +59,7 @@ class Dial:
 
 
 class PracticeClock:
-    """Implements the `Clock` port for a practice run."""
+    """Implements the `Clock` port for a demo run."""
 
     def __init__(self, dial: Dial, line: SimulationQueue) -> None:
         self._dial = dial

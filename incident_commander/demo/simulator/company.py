@@ -1,4 +1,4 @@
-"""Starts, restores and ends practice runs, and provides the right answers. The agents cannot read these answers."""
+"""Starts, restores and ends demo runs, and provides the right answers. The agents cannot read these answers."""
 
 import asyncio
 import math
@@ -40,7 +40,7 @@ from .world import DAY_SECONDS, HISTORY_SECONDS, World
 
 POLICY_FILE = Path(__file__).parent / "policy.toml"
 TRUST_FILE = Path(__file__).parent / "trust.toml"
-"""The file that defines what is allowed in the practice company, in the format of the action policy."""
+"""The file that defines what is allowed in the demo company, in the format of the action policy."""
 MAX_PACE = 600.0
 _REMEMBERED = 64
 ENDED_IN_MEMORY = 4
@@ -103,10 +103,10 @@ class _Simulation:
 
 
 class PracticeCompany:
-    """All practice runs of this installation.
+    """All demo runs of this installation.
 
     Args:
-        policy: The action policy for practice runs.
+        policy: The action policy for demo runs.
         post_alerts: Posts an Alertmanager webhook v4 body to the same endpoint as real alerts.
         wall: The wall clock.
         compute: Runs the simulated trials that find the right answer. If None, they run in a thread of this process.

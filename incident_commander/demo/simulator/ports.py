@@ -1,4 +1,4 @@
-"""Implements the domain's ports for a practice run.
+"""Implements the domain's ports for a demo run.
 
 The ports read scraped data and run actions, but cannot see the injected fault. They never return data from the future:
 no window extends past the current simulated time, and the archive contains only the past.
@@ -73,7 +73,7 @@ class _View:
 
 
 class PracticeMetrics:
-    """Implements `MetricsPort` for a practice run."""
+    """Implements `MetricsPort` for a demo run."""
 
     def __init__(self, view: _View) -> None:
         self._view = view
@@ -83,7 +83,7 @@ class PracticeMetrics:
 
 
 class PracticeLogs:
-    """Implements `LogsPort` for a practice run."""
+    """Implements `LogsPort` for a demo run."""
 
     def __init__(self, view: _View) -> None:
         self._view = view
@@ -93,7 +93,7 @@ class PracticeLogs:
 
 
 class PracticeTraces:
-    """Implements `TracesPort` for a practice run."""
+    """Implements `TracesPort` for a demo run."""
 
     def __init__(self, view: _View) -> None:
         self._view = view
@@ -103,7 +103,7 @@ class PracticeTraces:
 
 
 class PracticeChanges:
-    """Implements `ChangesPort` for a practice run."""
+    """Implements `ChangesPort` for a demo run."""
 
     def __init__(self, view: _View) -> None:
         self._view = view
@@ -114,7 +114,7 @@ class PracticeChanges:
 
 
 class PracticeTopology:
-    """Implements `TopologyPort` for a practice run."""
+    """Implements `TopologyPort` for a demo run."""
 
     def __init__(self, topology: Topology) -> None:
         self._topology = topology
@@ -124,7 +124,7 @@ class PracticeTopology:
 
 
 class PracticeImpact:
-    """Implements `ImpactPort` for a practice run. The customer impact is simulated, and its cost is assumed."""
+    """Implements `ImpactPort` for a demo run. The customer impact is simulated, and its cost is assumed."""
 
     def __init__(self, view: _View, assumptions: Assumptions) -> None:
         self._view = view
@@ -153,7 +153,7 @@ def compute_simulated_impact(archive: SampleArchive, window: Window, assumptions
 
 
 class PracticeExecutor:
-    """Implements `Executor` for a practice run."""
+    """Implements `Executor` for a demo run."""
 
     def __init__(self, line: SimulationQueue) -> None:
         self._line = line

@@ -72,7 +72,7 @@ def check_action(
     name = action.name
     if name not in _ARGUMENTS:
         raise ImpossibleInSimulation(
-            f"{name} is not modelled in the practice company; choose one of {', '.join(_ARGUMENTS)}"
+            f"{name} is not modelled in the demo company; choose one of {', '.join(_ARGUMENTS)}"
         )
     _known_arguments(action)
     was_deployed = target in deployed and deployed[target] <= at

@@ -1,4 +1,4 @@
-"""Stores practice runs: a row for each run and the journal of its actions."""
+"""Stores demo runs: a row for each run and the journal of its actions."""
 
 from datetime import datetime
 
@@ -9,7 +9,7 @@ from incident_commander.core.store import Database
 
 
 class Runs:
-    """Stores practice runs in the database. Each method uses one short transaction."""
+    """Stores demo runs in the database. Each method uses one short transaction."""
 
     def __init__(self, database: Database) -> None:
         self._database = database

@@ -149,7 +149,7 @@ class ScenarioEpisode:
     Attributes:
         service: The service at fault, or None if there is no fault.
         start_hour: Hour of the day when the simulation begins.
-        day: Days after the first day of the practice calendar.
+        day: Days after the first day of the demo calendar.
         onset: When the problem begins, in seconds since the simulation began.
         memory_start: The percentage of memory in use when the simulation begins, by service index. Only services with
             an unusual value are listed.

@@ -1,4 +1,4 @@
-"""Connects the ports of a practice run with its simulation through a message queue.
+"""Connects the ports of a demo run with its simulation through a message queue.
 
 The simulation, including all random choices made from the seed, is a local variable of the task that receives the
 messages. A port has access only to this queue and the archive of scraped data.
@@ -60,7 +60,7 @@ class SimulationQueue:
         while not self._messages.empty():
             message = self._messages.get_nowait()
             if not message.done.done():
-                message.done.set_exception(EnvironmentClosed("the practice run was stopped before it could answer"))
+                message.done.set_exception(EnvironmentClosed("the demo run was stopped before it could answer"))
 
     async def advance(self, until: datetime, *, stop_at_alert: bool = False) -> bool:
         """Advance the simulation to `until`, and return whether it has posted any alerts by then."""
@@ -90,5 +90,5 @@ class SimulationQueue:
 
     def _put(self, message: Message) -> None:
         if self._closed:
-            raise EnvironmentClosed("the practice run was stopped")
+            raise EnvironmentClosed("the demo run was stopped")
         self._messages.put_nowait(message)

@@ -1,4 +1,4 @@
-"""Runs the simulation of one practice run: advances it, applies actions and posts its alerts."""
+"""Runs the simulation of one demo run: advances it, applies actions and posts its alerts."""
 
 import asyncio
 import logging
@@ -53,7 +53,7 @@ async def serve_simulation(
             try:
                 await keeper.advance(dial.now(), stop_at_alert=False)
             except Exception:
-                log.exception("the practice run could not be advanced, trying again", extra={"run": run.id})
+                log.exception("the demo run could not be advanced, trying again", extra={"run": run.id})
         elif message.done.done():
             continue
         elif isinstance(message, Advance):
@@ -70,7 +70,7 @@ async def _answer(done: "asyncio.Future[T]", work: Awaitable[T]) -> None:
     except asyncio.CancelledError:
         # Cancelling the future would look to the caller as if the caller itself had been cancelled.
         if not done.done():
-            done.set_exception(EnvironmentClosed("the practice run was stopped before it could answer"))
+            done.set_exception(EnvironmentClosed("the demo run was stopped before it could answer"))
         raise
     except Exception as error:  # noqa: BLE001 - the caller receives it
         if not done.done():

@@ -1,4 +1,4 @@
-"""Loads and validates the practice company's services from `company.toml`."""
+"""Loads and validates the demo company's services from `company.toml`."""
 
 from functools import cached_property
 from pathlib import Path

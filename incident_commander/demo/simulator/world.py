@@ -1,4 +1,4 @@
-"""Simulates the practice company for one run.
+"""Simulates the demo company for one run.
 
 The result depends only on the scenario, the seed, and the received actions with their times.
 """
@@ -22,11 +22,11 @@ from .state import TICK_SECONDS, Influence, SimulationState
 from .topology import Company
 
 CALENDAR_STARTS = datetime(2026, 3, 2, tzinfo=UTC)
-"""The first day of the practice company's calendar, which is a Monday."""
+"""The first day of the demo company's calendar, which is a Monday."""
 HISTORY_SECONDS = 3600.0
 """Length of the quiet history before a run starts."""
 DAY_SECONDS = 3 * 3600.0
-"""The length of a simulated practice day. If no alert has fired by the end of the day, no alert fires later."""
+"""The length of a simulated demo day. If no alert has fired by the end of the day, no alert fires later."""
 
 _NOISE_BLOCK = 64
 _FELT = 6

@@ -11,7 +11,7 @@ from incident_commander.core.fixes.ballot import Ballot, SignedBallot, Voter
 MAX_BALLOT_BYTES = 4096
 """The maximum size of a ballot's canonical JSON. AWS KMS cannot sign a longer message.
 
-Ballots in practice runs have 600 to 2600 bytes.
+Ballots in demo runs have 600 to 2600 bytes.
 """
 
 

@@ -32,10 +32,10 @@ SHOWN_CHANGES = 1000
 
 
 class Ladder:
-    """The trust levels for live and practice incidents. Every method works within the caller's transaction.
+    """The trust levels for live and demo incidents. Every method works within the caller's transaction.
 
     Args:
-        rules: The rules for live and for practice incidents.
+        rules: The rules for live and for demo incidents.
     """
 
     def __init__(self, rules: Mapping[World, TrustRules], catalogue: Catalogue) -> None:
@@ -142,7 +142,7 @@ class Ladder:
         return change
 
     async def rows(self, unit: Unit) -> tuple[TrustRow, ...]:
-        """Return the trust level and recent changes of every class of actions, for live and practice incidents."""
+        """Return the trust level and recent changes of every class of actions, for live and demo incidents."""
         recent = await unit.ledger.recent("trust.changed", SHOWN_CHANGES)
         changes = [TrustChange.model_validate(event.payload) for event in recent]
         rows: list[TrustRow] = []

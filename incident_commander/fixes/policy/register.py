@@ -62,7 +62,7 @@ class GateTransaction(Protocol):
     async def history(self, incident: Incident, since: datetime, without: str) -> tuple[PastAction, ...]:
         """Return all recent actions, plus this incident's older actions. Exclude the action with key `without`.
 
-        Practice actions and live actions have separate histories.
+        Demo actions and live actions have separate histories.
         """
         ...
 

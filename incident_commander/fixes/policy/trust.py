@@ -38,7 +38,7 @@ class BeyondTrust(ValueError):
 
 
 class TrustRules(Value):
-    """The rules that raise and lower the trust level of a class of actions, for live or for practice incidents.
+    """The rules that raise and lower the trust level of a class of actions, for live or for demo incidents.
 
     Attributes:
         agreements: The number of agreements (confirmed successes) that raise the level by one step.

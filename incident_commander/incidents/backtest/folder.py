@@ -40,7 +40,7 @@ class BacktestRequest(Value):
 
     Attributes:
         exports: Exported alert files to read instead of querying the connected sources.
-        practice: The number of practice incidents to simulate, or 0 to read real alerts.
+        practice: The number of demo incidents to simulate, or 0 to read real alerts.
     """
 
     days: float = 90
@@ -74,7 +74,7 @@ class Backtest(Value):
 
     @property
     def world(self) -> World:
-        """The kind of incidents that the backtest covers: practice or live."""
+        """The kind of incidents that the backtest covers: demo or live."""
         return "practice" if self.request.practice else "live"
 
 

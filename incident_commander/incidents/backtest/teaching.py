@@ -21,7 +21,7 @@ async def create_backtest_labels(database: Database, folder: Folder, by: str) ->
     outages in other backtests.
 
     Raises:
-        Stopped: The backtest covers practice incidents.
+        Stopped: The backtest covers demo incidents.
     """
     backtest = await asyncio.to_thread(folder.backtest)
     require_real(backtest)
@@ -42,10 +42,10 @@ async def create_backtest_labels(database: Database, folder: Folder, by: str) ->
 
 
 def require_real(backtest: Backtest) -> None:
-    """Raise Stopped for a backtest of the practice company."""
+    """Raise Stopped for a backtest of the demo company."""
     if backtest.world != "live":
         raise BacktestStopped(
-            f"the backtest {backtest.id} covers practice incidents; weights learn only from real incidents"
+            f"the backtest {backtest.id} covers demo incidents; weights learn only from real incidents"
         )
 
 

@@ -54,11 +54,11 @@ async def collect_incident_case(
         lookups: What a model has looked up in AWS during the incident.
 
     Raises:
-        NotExportable: It is a practice incident, no alert was firing at that moment, or the sources have no data.
+        NotExportable: It is a demo incident, no alert was firing at that moment, or the sources have no data.
     """
     if not record.incident.traits.own_monitoring:
         raise NotExportable(
-            "This is a practice incident. Export its scenario with `scenario export NAME --seed N --out FOLDER`."
+            "This is a demo incident. Export its scenario with `scenario export NAME --seed N --out FOLDER`."
         )
     at = moment if isinstance(moment, datetime) else _diagnosed_at(record, moment)
     if at > await environment.clock.now():

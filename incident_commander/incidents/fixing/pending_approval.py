@@ -63,7 +63,7 @@ class PendingApproval(Value):
         votes: A description of which agents voted for the plan.
         denied_before: Earlier denials of the same action on the same target in other incidents, newest first.
         requested_at: When approval was requested. Like `expires_at`, this is real time, not simulated time.
-        simulated: Whether the request belongs to a practice incident.
+        simulated: Whether the request belongs to a demo incident.
         hosts: The hosts that the action runs on, if any.
         proposed_by: Who proposed the plan. If only the model did, the plan runs as the approver's order, its arguments
             cannot be changed, and `disagreement` also says if the model no longer proposes it.

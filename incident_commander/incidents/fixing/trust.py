@@ -95,7 +95,7 @@ class TrustStore:
             return await self._ladder.disagreed(unit, incident, plan.digest, name, by, reason)
 
     async def rows(self) -> tuple[TrustRow, ...]:
-        """Return the trust level of every class of actions, for real and for practice incidents."""
+        """Return the trust level of every class of actions, for real and for demo incidents."""
         async with self._database.read() as unit:
             return await self._ladder.rows(unit)
 

@@ -50,7 +50,7 @@ class IncidentFacts:
         counted_at: The wall-clock time at which the incident was opened. The incident is counted in the reporting
             periods that contain this time.
         began_at: The start of the incident, as `core/times.py` defines it.
-        onset_known: False for a practice incident in which no fault was injected, and for a declared incident unless
+        onset_known: False for a demo incident in which no fault was injected, and for a declared incident unless
             metrics show when it began. Such an incident has no time-to-detect figure.
         alerted_at: When the first alert began to fire.
         acknowledged_at: When a person first responded.
@@ -59,7 +59,7 @@ class IncidentFacts:
         recovery_unknown: Whether a person ended an alert, or closed the incident while alerts were firing.
         measuring_since: The wall-clock time at which the incident ended, until its impact has been measured. The
             measurement can move the incident's start.
-        handed_over: Whether this is a practice incident that ended because a person was called.
+        handed_over: Whether this is a demo incident that ended because a person was called.
         measured_usd: The part of a real incident's `cost_usd` that is backed by metrics.
         asked_at, answered_at: When a person was first needed, and when a person then acknowledged the incident or
             answered.
@@ -111,7 +111,7 @@ class IncidentFacts:
     def counts(self) -> bool:
         """Whether the incident is included in the metrics.
 
-        Merged incidents, aborted practice runs and test alerts are excluded.
+        Merged incidents, aborted demo runs and test alerts are excluded.
         """
         return self.ending not in ("merged", "aborted") and not self.is_test
 

@@ -26,7 +26,7 @@ _SEVERITIES = {"incident": " of any severity", "outage": " of high or critical s
 def compute_incident_figures(
     incidents: Sequence[IncidentFacts], *, practice: bool, amounts: Amounts = "measured"
 ) -> dict[str, Figure]:
-    """Compute the figures for a list of incidents, which must not mix real and practice incidents.
+    """Compute the figures for a list of incidents, which must not mix real and demo incidents.
 
     By default, `amounts` includes only the costs that are suitable for display.
     """

@@ -1,4 +1,4 @@
-"""Computes the results of a period from the ledger. Real and practice incidents are always reported separately."""
+"""Computes the results of a period from the ledger. Real and demo incidents are always reported separately."""
 
 import asyncio
 import logging
@@ -66,7 +66,7 @@ class ListedIncident(Value):
 
 
 class EnvironmentResults(Value):
-    """The results of either the real or the practice incidents that were opened in the period.
+    """The results of either the real or the demo incidents that were opened in the period.
 
     Attributes:
         open: The number of incidents that have not ended. They have no duration or cost yet.

@@ -1,6 +1,6 @@
 """Summarises the number, latency and cost of the AI calls in the usage ledger.
 
-Real incidents and practice runs are reported separately. AWS services and their local substitutes are also reported
+Real incidents and demo runs are reported separately. AWS services and their local substitutes are also reported
 separately.
 """
 
@@ -22,7 +22,7 @@ class AttributedCall:
     """A call to an AI service, with the information needed to include it in the usage figures.
 
     Attributes:
-        practice: Whether the call was made for a practice incident.
+        practice: Whether the call was made for a demo incident.
         compared: What the call's tokens would have cost with the model that is used for comparison. It is UNPRICED if
             no comparison is made.
     """
@@ -118,7 +118,7 @@ class Savings(Value):
 
 
 class WorldUsage(Value):
-    """The calls for either real or practice incidents. Calls that belong to no incident are counted as real."""
+    """The calls for either real or demo incidents. Calls that belong to no incident are counted as real."""
 
     world: World
     incidents: int
@@ -144,7 +144,7 @@ class UsageFigures(Value):
 def compute_usage_figures(
     calls: Sequence[AttributedCall], most: int, goals_ms: Mapping[str, float], compared_with: str
 ) -> UsageFigures:
-    """Return the usage figures, separately for real and practice incidents.
+    """Return the usage figures, separately for real and demo incidents.
 
     Args:
         calls: Up to `most` calls, oldest first.

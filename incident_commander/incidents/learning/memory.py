@@ -67,7 +67,7 @@ class NotRemembered(LookupError):
 
 
 class Learned(Value):
-    """A summary of what memory has learned from real or from practice incidents.
+    """A summary of what memory has learned from real or from demo incidents.
 
     Attributes:
         incidents: The number of incidents in memory.
@@ -129,7 +129,7 @@ class LocalMemory:
         return await asyncio.to_thread(recollection.find_similar_incidents, symptoms, reached, limit)
 
     async def learned(self) -> tuple[Learned, ...]:
-        """Return what was learned from real incidents and from practice incidents."""
+        """Return what was learned from real incidents and from demo incidents."""
         held, forgotten = await self._load()
         summaries = (_summarise_memories(world, self.mode, held, forgotten) for world in WORLDS)
         return tuple(learned.updated({"latest": tuple(map(conceal_memory, learned.latest))}) for learned in summaries)

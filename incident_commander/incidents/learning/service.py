@@ -33,7 +33,7 @@ _FINDINGS: tuple[EventKind, ...] = ("diagnosis.made", "model.finished", "inciden
 
 
 class Learning:
-    """Manages an installation's labels and local weights. Practice incidents neither affect nor use them."""
+    """Manages an installation's labels and local weights. Demo incidents neither affect nor use them."""
 
     def __init__(self, database: Database) -> None:
         self._database = database
@@ -60,7 +60,7 @@ class Learning:
 
         Raises:
             UnknownIncident: There is no such incident.
-            NotPossible: It is a practice incident, or its diagnosis identifies no cause or has changed.
+            NotPossible: It is a demo incident, or its diagnosis identifies no cause or has changed.
         """
         async with self._database.write() as unit:
             record = await _real_record(unit, incident_id)
@@ -83,7 +83,7 @@ class Learning:
 
         Raises:
             UnknownIncident: There is no such incident.
-            NotPossible: It is a practice incident, or the model has no conclusion or has a newer one.
+            NotPossible: It is a demo incident, or the model has no conclusion or has a newer one.
         """
         async with self._database.write() as unit:
             record = await _real_record(unit, incident_id)
@@ -142,7 +142,7 @@ class Learning:
 async def _real_record(unit: Unit, incident_id: IncidentId) -> IncidentRecord:
     incident = await unit.incidents.get(incident_id)
     if not incident.traits.learns:
-        raise NotPossible("This is a practice incident. The weights learn only from real incidents.")
+        raise NotPossible("This is a demo incident. The weights learn only from real incidents.")
     return IncidentRecord(incident, await unit.ledger.of_incidents([incident_id], _FINDINGS))
 
 

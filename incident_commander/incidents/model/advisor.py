@@ -63,7 +63,7 @@ class AiAdvisor:
     continues without that service, and the returned answer gives the reason.
 
     Args:
-        practice: Whether to ask about practice incidents too.
+        practice: Whether to ask about demo incidents too.
         remembers: Whether to store the outcome of incidents in the AI service's memory.
     """
 

@@ -45,8 +45,8 @@ class ModelInvestigations:
     """Runs and records an investigation.
 
     Attributes:
-        practice: Whether practice incidents are investigated too.
-        even_if_confirmed: Whether a practice incident is investigated even if its cause is confirmed.
+        practice: Whether demo incidents are investigated too.
+        even_if_confirmed: Whether a demo incident is investigated even if its cause is confirmed.
     """
 
     database: Database

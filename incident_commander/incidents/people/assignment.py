@@ -160,7 +160,7 @@ async def record_handover(
 
     Raises:
         UnknownIncident: There is no incident with this id.
-        NotPossible: The incident has ended or belongs to a practice run.
+        NotPossible: The incident has ended or belongs to a demo run.
         UnknownPerson: The new holder cannot be paged.
     """
     _require_reachable(routing, to)

@@ -44,7 +44,7 @@ class ManualControl:
 
         Raises:
             UnknownIncident: There is no such incident.
-            NotPossible: The incident has ended, or belongs to a practice run.
+            NotPossible: The incident has ended, or belongs to a demo run.
         """
         async with self._database.write() as unit:
             await require_open_real_incident(unit, incident_id)
@@ -70,7 +70,7 @@ class ManualControl:
 
         Raises:
             UnknownIncident: There is no such incident.
-            NotPossible: The incident has already ended, or belongs to a practice run.
+            NotPossible: The incident has already ended, or belongs to a demo run.
         """
         async with self._database.write(urgent=True) as unit:
             incident = await require_open_real_incident(unit, incident_id)
@@ -97,7 +97,7 @@ class ManualControl:
 
         Raises:
             UnknownIncident: There is no such incident.
-            NotPossible: The incident is still open, has no alerts left, or belongs to a practice run.
+            NotPossible: The incident is still open, has no alerts left, or belongs to a demo run.
         """
         async with self._database.write() as unit:
             incident = await require_real_incident(unit, incident_id)

@@ -82,7 +82,7 @@ class Permission:
 
     @contextlib.asynccontextmanager
     async def place_for_a_run(self, who: Operator) -> AsyncIterator[None]:
-        """Reserve a slot while a practice run starts.
+        """Reserve a slot while a demo run starts.
 
         Anonymous visitors can use only half the slots. Raises TooManyRuns.
         """
@@ -90,7 +90,7 @@ class Permission:
         async with self._starting:
             async with self._database.read() as unit:
                 if len(await unit.practice.active()) >= most:
-                    raise TooManyRuns(f"{most} practice runs are in progress, which is the limit; wait for one to end")
+                    raise TooManyRuns(f"{most} demo runs are in progress, which is the limit; wait for one to end")
             yield
 
     async def _allows(

@@ -52,7 +52,7 @@ async def add_responder(
 
     Raises:
         UnknownIncident: There is no incident with this ID.
-        NotPossible: The incident has ended, belongs to a practice run, or has too many requests.
+        NotPossible: The incident has ended, belongs to a demo run, or has too many requests.
         UnknownPerson: The name is unknown, or none of its people can be paged now.
     """
     async with database.write(urgent=True) as unit:

@@ -50,7 +50,7 @@ def write_confidentiality_note(record: IncidentRecord) -> Iterator[str]:
 def _heading_facts(incident: Incident, times: IncidentTimes) -> str:
     day = times.started_at
     facts = [f"**{incident.severity.capitalize()} severity**"]
-    if not times.practice:  # the practice company has its own calendar
+    if not times.practice:  # the demo company has its own calendar
         facts.append(f"{day.day} {day:%B %Y}")
     if times.duration:
         facts.append(f"{times.duration.label}: {times.duration.text}")

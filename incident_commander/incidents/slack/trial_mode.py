@@ -14,5 +14,5 @@ async def is_held_back(unit: Unit, incident: Incident | None, now: datetime) -> 
 
 
 def is_real(incident: Incident) -> bool:
-    """Return whether an incident is neither a practice run nor declared by a person."""
+    """Return whether an incident is neither a demo run nor declared by a person."""
     return incident.traits.world == "live" and DECLARED_SOURCE not in incident.sources

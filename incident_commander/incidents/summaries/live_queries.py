@@ -122,7 +122,7 @@ def _check(incident: Incident, query: LiveQuery, rights: Rights) -> None:
     if not rights.has("respond", (query.service,)):
         raise QueryRefused(f"You need the responder role for {query.service} to query its {query.signal}.")
     if not incident.traits.own_monitoring:
-        raise QueryRefused("A practice incident has no sources to query.")
+        raise QueryRefused("A demo incident has no sources to query.")
     if incident.ended_at is not None:
         raise QueryRefused("This incident has ended, so only what was stored for it can be shown.")
 

@@ -39,7 +39,7 @@ class _Request:
 
     @property
     def rank(self) -> tuple[bool, int]:
-        """Real incidents come before practice, and severe ones before others."""
+        """Real incidents come before demo incidents, and severe ones before others."""
         incident = self.case.incident
         return incident.traits.simulated, SEVERITIES.index(incident.severity)
 

@@ -1,4 +1,4 @@
-"""Manages the faults that are injected into voters, either for a practice run or by an operator for real incidents."""
+"""Manages the faults that are injected into voters, either for a demo run or by an operator for real incidents."""
 
 from collections.abc import Iterable, Mapping
 

@@ -1,6 +1,6 @@
 """Tracks which voters are quarantined, which means that their ballots do not count. The state is stored in the ledger.
 
-A quarantine from a practice run applies to that incident only. Otherwise anyone who may start a practice run could
+A quarantine from a demo run applies to that incident only. Otherwise anyone who may start a demo run could
 exclude voters from real incidents.
 """
 

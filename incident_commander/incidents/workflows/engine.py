@@ -156,7 +156,7 @@ class Engine:
                     await DBOS.start_workflow_async(workflow, *args, **kwargs)
             return known is None
 
-        # In a task and context of its own: a practice environment resumed within a step posts its alerts as part of
+        # In a task and context of its own: a demo environment resumed within a step posts its alerts as part of
         # that step, where no workflow can be started.
         try:
             return await asyncio.create_task(start(), context=Context())

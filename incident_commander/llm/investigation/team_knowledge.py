@@ -64,7 +64,7 @@ class TeamKnowledge:
     async def about(self, asked: Asked, alerts: Sequence[Alert]) -> AsyncIterator[IncidentKnowledge]:
         """Yield the runbooks and tools for these alerts. The tools can be called until the block ends.
 
-        A practice incident gets no linked runbooks and no MCP tools, because a visitor may have started it.
+        A demo incident gets no linked runbooks and no MCP tools, because a visitor may have started it.
         """
         search = await RunbookSearch(asked, self.knowledge_base).with_folder(self.folder)
         (linked, unread), (found, unsearched) = await asyncio.gather(

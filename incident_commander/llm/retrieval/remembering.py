@@ -247,11 +247,11 @@ async def load_outcome_passages(database: Database) -> tuple[Passage, ...]:
 
 
 def _memory_name(asked: Asked, service: ServiceName | None) -> str:
-    """Return the name of a service's memory. Practice incidents use different memories from real incidents."""
+    """Return the name of a service's memory. Demo incidents use different memories from real incidents."""
     name = _name(service or "unknown-service")
     if asked.practice:
         return _name(f"{_PRACTICE}{name}")
-    # A live service's name may start like this; it must not share a memory with practice incidents.
+    # A live service's name may start like this; it must not share a memory with demo incidents.
     return _name(f"real-{name}") if name.startswith(_PRACTICE) else name
 
 

@@ -1,4 +1,4 @@
-"""Sends updates about practice incidents to every configured channel and records each channel's result."""
+"""Sends updates about demo incidents to every configured channel and records each channel's result."""
 
 import asyncio
 from collections.abc import Sequence

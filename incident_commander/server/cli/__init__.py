@@ -65,7 +65,7 @@ _COMMANDS = {
     ),
     "record-scenarios": (
         ".demo.recordings:record_scenarios",
-        "Record the practice runs that the Demo and Transparency pages show, one file for each scenario and seed.",
+        "Record the demo runs that the Demo and Transparency pages show, one file for each scenario and seed.",
     ),
     "scenario": (".demo.scenario:app", "Run, record and replay incidents in a simulated company."),
     "report": (".reports:app", "Write postmortems, executive reports and the status page."),

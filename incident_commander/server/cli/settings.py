@@ -56,7 +56,7 @@ _SECTIONS = {
     "Repositories and issue trackers": "REPOSITORIES|GITHUB_|GITLAB_|JIRA_",
     "Decisions and actions": "MEMORY|VOTER|APPROVAL_|POLICY_|RESOURCES_|KUBERNETES_|HOSTS_|RUNBOOK_SECRETS",
     "Language models": "AI|MODEL_|KNOWLEDGE_|Q_|AGENTCORE_|DIAGNOSIS_|RUNBOOKS_|RUNBOOK_(URLS|HEADERS)|MCP_",
-    "Practice runs": "PRACTICE_|DEMO_|RECORDINGS_",
+    "Demo runs": "PRACTICE_|DEMO_|RECORDINGS_",
     "Plugins": "DISABLED_PLUGINS|PLUGIN_",
 }
 """The sections of the settings page, each with a pattern that matches the prefixes of its variables.

@@ -1,4 +1,4 @@
-"""`incident-commander up`: serves the pages, the API and the practice company on one port, in the foreground."""
+"""`incident-commander up`: serves the pages, the API and the demo company on one port, in the foreground."""
 
 import os
 import re

@@ -43,13 +43,13 @@ def build_commander(
     """Create and connect all services, without starting them or using the network.
 
     Args:
-        awaited: Whether someone is waiting for the scores of practice runs. If true, the scores are computed
+        awaited: Whether someone is waiting for the scores of demo runs. If true, the scores are computed
             immediately rather than when the machine is idle.
         summarises: Whether to summarise each incident's telemetry for the Investigate tab. Only a server needs that.
-        assumptions: The assumed figures of the simulated practice company. If None, the bundled figures are used.
-        services: The services of the practice company. If None, they are read from the company's file.
+        assumptions: The assumed figures of the simulated demo company. If None, the bundled figures are used.
+        services: The services of the demo company. If None, they are read from the company's file.
         sns: The client for SNS certificates and subscription confirmations. If None, the real Amazon SNS is used.
-        without: The kinds of telemetry to hide from the agents in practice runs, to measure how much each kind helps.
+        without: The kinds of telemetry to hide from the agents in demo runs, to measure how much each kind helps.
         memory: Which past incidents the agents recall. If None, the value in the settings is used.
         recorded_model: The model that investigates a recorded run, instead of the model in the settings.
 

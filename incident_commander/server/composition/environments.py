@@ -1,4 +1,4 @@
-"""Creates the environments in which incidents happen: the live environment and the simulated practice environments."""
+"""Creates the environments in which incidents happen: the live environment and the simulated demo environments."""
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 
 
 class OwnEndpoint:
-    """Posts the practice company's alerts to the same HTTP routes that real senders use."""
+    """Posts the demo company's alerts to the same HTTP routes that real senders use."""
 
     def __init__(self) -> None:
         self._client: httpx.AsyncClient | None = None
@@ -59,7 +59,7 @@ class AllEnvironments:
 
     Attributes:
         connect: Makes a new set of telemetry sources, which the caller must close.
-        without: The signals that are hidden from the agents in practice runs.
+        without: The signals that are hidden from the agents in demo runs.
     """
 
     database: Database
@@ -72,7 +72,7 @@ class AllEnvironments:
     without: frozenset[Signal]
 
     async def environment(self, run: RunId | None) -> Environment:
-        """Return the environment of a practice run, or the live environment if `run` is None."""
+        """Return the environment of a demo run, or the live environment if `run` is None."""
         if run is None:
             return self.connections.environment
         # These two ports lead to the injected fault. Only the lifecycle calls them, and agents receive no port.

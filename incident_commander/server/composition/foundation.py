@@ -26,7 +26,7 @@ from ..operating.leadership import Leadership
 from ..operating.part_monitor import PartMonitor
 
 JUDGES_REST_SECONDS = 30.0
-"""How long the processes that score practice runs and verify the ledger stay alive after their last job."""
+"""How long the processes that score demo runs and verify the ledger stay alive after their last job."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,7 +35,7 @@ class Foundation:
 
     Attributes:
         analysts: The worker processes in which the agents run.
-        judges: The worker process that scores practice runs, repeats votes and forecasts risks.
+        judges: The worker process that scores demo runs, repeats votes and forecasts risks.
         verifiers: The worker process that verifies the ledger. That can take minutes, so it has no other job.
         message_text: Whether notifications, the card and Slack may contain a model's own words.
     """
@@ -66,7 +66,7 @@ class Foundation:
 def build_foundation(settings: Settings, *, awaited: bool) -> Foundation:
     """Create the services that all other services depend on.
 
-    If `awaited` is true, practice runs are scored immediately rather than when the machine is idle.
+    If `awaited` is true, demo runs are scored immediately rather than when the machine is idle.
     """
     database, catalogue, analysts = build_database(settings), load_catalogue(), Workers(settings.analysis_processes)
     load_all(settings)

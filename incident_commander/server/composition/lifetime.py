@@ -27,7 +27,7 @@ from . import optional, spreading
 from .commander import Commander
 
 TIDY_SECONDS = 1.0
-"""How often alerts are expired, practice simulations are advanced and missing workflows are started."""
+"""How often alerts are expired, demo simulations are advanced and missing workflows are started."""
 OTHERS_SECONDS = 0.5
 """How often a worker checks for changes that other processes have made."""
 

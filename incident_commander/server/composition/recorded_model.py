@@ -1,4 +1,4 @@
-"""Defines the model that investigates a practice run while the run is being recorded."""
+"""Defines the model that investigates a demo run while the run is being recorded."""
 
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING

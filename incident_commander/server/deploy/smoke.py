@@ -1,4 +1,4 @@
-"""Tests a deployed installation from outside: health, pages, WebSocket and a practice incident."""
+"""Tests a deployed installation from outside: health, pages, WebSocket and a demo incident."""
 
 import base64
 import re

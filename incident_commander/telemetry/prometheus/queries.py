@@ -62,7 +62,7 @@ class Queries(Value):
         scrapers: Patterns for the names of monitoring tools. Such a name is used as the service name only if no label
             provides a different name.
         recorded: The units of precomputed metrics, keyed by exact metric name. Each such metric has one series per
-            service. Practice runs and your own recording rules provide such metrics.
+            service. Demo runs and your own recording rules provide such metrics.
         readings: The metric definitions. If several define the same metric, each service uses the first definition that
             returns data for it.
         requests: The names of servers' request metrics, from which further definitions are derived.

@@ -61,7 +61,7 @@ class PrometheusAt:
             as a tenant ID.
         match: Matchers for every selector, such as `cluster="prod"`.
         queries: A user-supplied queries file.
-        run: The practice run whose metrics to read. If it is empty, the metrics of all practice runs are excluded.
+        run: The demo run whose metrics to read. If it is empty, the metrics of all demo runs are excluded.
         sigv4: The AWS service and region to sign for, such as `aps:eu-west-1`. By default they are taken from the URL.
         is_saved: Whether the settings came from the Setup page or `init`, rather than from the environment.
     """

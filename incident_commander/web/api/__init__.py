@@ -1,4 +1,4 @@
-"""The HTTP API: alerts, incidents, operators' controls, practice runs and health."""
+"""The HTTP API: alerts, incidents, operators' controls, demo runs and health."""
 
 from .alerts.lost_alerts import LostAlerts
 from .alerts.shortcut import create_alert_shortcut

@@ -1,4 +1,4 @@
-"""Routes to start practice runs, read their reports, reset them, and scrape the practice company's metrics."""
+"""Routes to start demo runs, read their reports, reset them, and scrape the demo company's metrics."""
 
 from typing import Annotated, Literal
 
@@ -23,7 +23,7 @@ EXPOSITION = "text/plain; version=0.0.4; charset=utf-8"
 
 
 class DemoRequest(BaseModel):
-    """A request to start a practice scenario. All fields are optional.
+    """A request to start a demo scenario. All fields are optional.
 
     An empty request starts the demo, which plays on the /ops page in about 45 seconds. The demo switches to full speed
     as soon as a program reads incidents or a run's report through this API.
@@ -48,7 +48,7 @@ class DemoRequest(BaseModel):
 
 
 class DemoUrls(BaseModel):
-    """The URLs at which a practice run can be followed. The incident's URLs are null until the first alert fires."""
+    """The URLs at which a demo run can be followed. The incident's URLs are null until the first alert fires."""
 
     run: str
     ops: str
@@ -57,7 +57,7 @@ class DemoUrls(BaseModel):
 
 
 class DemoStarted(BaseModel):
-    """A practice run that was started."""
+    """A demo run that was started."""
 
     run_id: str
     scenario: str
@@ -67,7 +67,7 @@ class DemoStarted(BaseModel):
 
 
 class UnderWay(BaseModel):
-    """The response for a practice run that has not finished yet. Retry the request later."""
+    """The response for a demo run that has not finished yet. Retry the request later."""
 
     run_id: str
     status: Literal["running"] = "running"
@@ -82,7 +82,7 @@ def build_practice_router(services: ApiServices, permission: Permission) -> APIR
         status_code=202,
         response_model=DemoStarted,
         responses={code: {"model": Problem} for code in (400, 413, 422, 429, 503)},
-        summary="Start a practice run",
+        summary="Start a demo run",
         openapi_extra=build_model_body_schema(DemoRequest, required=False),
     )
     async def demo(request: Request) -> JSONResponse:
@@ -127,7 +127,7 @@ def build_practice_router(services: ApiServices, permission: Permission) -> APIR
             202: {"model": UnderWay, "description": "The run is still running."},
             404: {"model": Problem, "description": "There is no such run."},
         },
-        summary="A practice run's report, once it has ended",
+        summary="A demo run's report, once it has ended",
     )
     async def report(run_id: Annotated[str, Path(pattern=ID_PATTERN)]) -> Response:
         await services.operations.demos.hurry()
@@ -140,12 +140,12 @@ def build_practice_router(services: ApiServices, permission: Permission) -> APIR
         "/api/practice/reset",
         status_code=204,
         responses=GUARDED,
-        summary="End all practice runs; their events stay in the ledger",
+        summary="End all demo runs; their events stay in the ledger",
     )
     async def reset(_: Acting) -> None:
         await services.operations.company.reset()
 
-    @router.get("/sandbox/metrics", response_class=PlainTextResponse, summary="The practice company's metrics")
+    @router.get("/sandbox/metrics", response_class=PlainTextResponse, summary="The demo company's metrics")
     async def metrics() -> Response:
         return Response(services.operations.company.exposition(), media_type=EXPOSITION)
 

@@ -202,9 +202,9 @@ def map_errors(app: FastAPI) -> None:
     @app.exception_handler(UnknownPracticeRun)
     async def unknown_run(request: Request, error: UnknownPracticeRun) -> JSONResponse:
         value = format_rejected_value(request.path_params.get("run_id"))
-        remedy = "POST /api/incidents/demo starts a practice run and answers with its id"
+        remedy = "POST /api/incidents/demo starts a demo run and answers with its id"
         return build_error_response(
-            404, Fault(field="run_id", value=value, problem="there is no such practice run", remedy=remedy)
+            404, Fault(field="run_id", value=value, problem="there is no such demo run", remedy=remedy)
         )
 
     @app.exception_handler(HTTPException)

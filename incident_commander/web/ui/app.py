@@ -117,7 +117,7 @@ def create_reflex_app(
         (render_dashboard_page, PATHS["list"], "Operations"),
         (render_incident_page, f"{INCIDENTS}[incident_id]", "Incident"),
         (render_automation_page, PATHS["automation"], "Automation"),
-        (render_practice_page, PATHS["practice"], "Practice"),
+        (render_practice_page, PATHS["practice"], "Scenarios"),
         (render_system_page, PATHS["system"], "System"),
     ):
         on_load = (

@@ -14,7 +14,7 @@ LINES = 6
 """The number of recent progress lines that are shown."""
 
 STEP_WORDS: dict[Step, str] = {
-    "start": "Starting a practice company",
+    "start": "Starting a demo company",
     "company": "Simulating the time up to the first alert",
     "detect": "Looking for abnormal metrics",
     "diagnose": "Finding the cause",

@@ -10,7 +10,7 @@ from ..views.recording.folder import RecordingsFolder
 
 @dataclass(frozen=True, slots=True)
 class Recordings:
-    """Provides practice runs in separate processes, stored recordings, and variations of those recordings.
+    """Provides demo runs in separate processes, stored recordings, and variations of those recordings.
 
     Processes are started only when they are first used.
     """

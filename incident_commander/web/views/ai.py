@@ -87,7 +87,7 @@ class BudgetView(Value):
 
 
 class AiWorldView(Value):
-    """The calls for real or for practice incidents. `told` says how many outcomes were stored in AWS memory."""
+    """The calls for real or for demo incidents. `told` says how many outcomes were stored in AWS memory."""
 
     world: World
     label: str
@@ -103,7 +103,7 @@ class AiWorldView(Value):
 class AiView(Value):
     """The state of the AI services, formatted for display.
 
-    `worlds` has separate entries for real and practice incidents. An entry without calls is omitted. Each
+    `worlds` has separate entries for real and demo incidents. An entry without calls is omitted. Each
     field whose name ends in `_how` explains how to enable a service, and is empty if that service is enabled.
     """
 

@@ -17,8 +17,8 @@ from incident_commander.incidents.event_text.words import format_cause_title
 from incident_commander.incidents.learning.memory import Learned
 
 SHOWN_PATTERNS, SHOWN_WINDOWS, SHOWN_INCIDENTS = 8, 6, 8
-"""The row limits, which apply separately to real and practice incidents. `GET /api/memory` returns all rows."""
-WORLD_WORDS: dict[World, str] = {"live": "Real incidents", "practice": "Practice runs, simulated"}
+"""The row limits, which apply separately to real and demo incidents. `GET /api/memory` returns all rows."""
+WORLD_WORDS: dict[World, str] = {"live": "Real incidents", "practice": "Demo runs, simulated"}
 PROOF_WORDS: dict[Proof, str] = {"proven": "worked", "refuted": "did not work", "open": "unknown whether it worked"}
 
 
@@ -63,7 +63,7 @@ class MemoryRow(Value):
 
 
 class MemoryView(Value):
-    """What was learned from real or from practice incidents."""
+    """What was learned from real or from demo incidents."""
 
     world: World
     label: str
@@ -75,7 +75,7 @@ class MemoryView(Value):
 
 
 def build_memory_views(learned: Sequence[Learned]) -> tuple[MemoryView, ...]:
-    """Return what was learned from real and from practice incidents, formatted for display."""
+    """Return what was learned from real and from demo incidents, formatted for display."""
     return tuple(_view(each) for each in learned)
 
 

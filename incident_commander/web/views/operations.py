@@ -1,4 +1,4 @@
-"""Bundles the running services, and implements operations that need several of them, such as practice runs."""
+"""Bundles the running services, and implements operations that need several of them, such as demo runs."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping, Sequence
@@ -104,7 +104,7 @@ class Operations:
         return LedgerResults(self.database)
 
     def scenario_names(self) -> Sequence[str]:
-        """Return the practice scenarios that can be started."""
+        """Return the demo scenarios that can be started."""
         return tuple(scenario.name for scenario in self.company.scenarios())
 
     @property
@@ -123,7 +123,7 @@ class Operations:
         faults: Mapping[Voter, VoterFault] | None = None,
         watched: bool = False,
     ) -> PracticeRun:
-        """Start a practice run as a durable workflow. An omitted scenario or seed is chosen automatically.
+        """Start a demo run as a durable workflow. An omitted scenario or seed is chosen automatically.
 
         Args:
             pace: Simulated seconds per real second. If None, simulated time stops while the agents compute.
@@ -151,13 +151,13 @@ class Operations:
         return run
 
     async def incident_of(self, run_id: RunId) -> Incident | None:
-        """Return the first incident of a practice run, or None before its first alert."""
+        """Return the first incident of a demo run, or None before its first alert."""
         async with self.database.read() as unit:
             found = await unit.incidents.page(limit=100, practice_run=run_id)
         return found[-1] if found else None
 
     async def first_incident(self, run_id: RunId) -> Incident | None:
-        """Wait for the first incident of a practice run.
+        """Wait for the first incident of a demo run.
 
         Return None if the run ends without an incident. Raises TimeoutError if the wait takes too long.
         """
@@ -170,7 +170,7 @@ class Operations:
                 await asyncio.sleep(0.1)
 
     async def run_report(self, run_id: RunId) -> RunReport | None:
-        """Return the scored report of a practice run, or None while the run or its incident response is still in
+        """Return the scored report of a demo run, or None while the run or its incident response is still in
         progress.
 
         Raises:

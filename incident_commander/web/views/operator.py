@@ -28,7 +28,7 @@ _CHANGES = {
     "demoted": "{by} reported a failure, which lowered the level from {before} to {after}.",
     "set": "{by} set the level to {after}.",
 }
-_WORLDS = {"live": "real incidents", "practice": "practice incidents"}
+_WORLDS = {"live": "real incidents", "practice": "demo incidents"}
 
 
 class ArgumentRow(Value):
@@ -90,7 +90,7 @@ class KillSwitchView(Value):
 
 
 class TrustCell(Value):
-    """The trust in one class of actions, for real or for practice incidents."""
+    """The trust in one class of actions, for real or for demo incidents."""
 
     level: str
     highest: str
@@ -107,7 +107,7 @@ class TrustChangeRow(Value):
 
 
 class TrustClassRow(Value):
-    """The trust in one class of actions, for real and practice incidents, with its latest changes."""
+    """The trust in one class of actions, for real and demo incidents, with its latest changes."""
 
     action: str
     label: str
@@ -186,7 +186,7 @@ def build_kill_switch_view(switch: KillSwitch | None) -> KillSwitchView:
 
 
 def build_trust_rows(rows: Sequence[TrustRow]) -> tuple[TrustClassRow, ...]:
-    """Return one row for each class of actions, in catalogue order. Each row covers real and practice incidents."""
+    """Return one row for each class of actions, in catalogue order. Each row covers real and demo incidents."""
     live = {row.action: row for row in rows if row.world == "live"}
     practice = {row.action: row for row in rows if row.world == "practice"}
     return tuple(

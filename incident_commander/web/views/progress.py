@@ -1,4 +1,4 @@
-"""Reports the progress of a practice run to a waiting viewer: its stages as they start and end, and their findings."""
+"""Reports the progress of a demo run to a waiting viewer: its stages as they start and end, and their findings."""
 
 from collections.abc import Sequence
 from typing import Literal

@@ -116,7 +116,7 @@ def describe_reporting_period(trend: Trend) -> str:
 
 
 def build_trend_rows(trend: Trend, *, practice: bool = False, at: datetime | None = None) -> dict[str, TrendRow]:
-    """Return the figures for real or practice incidents by key. Durations that are not final `at` have no value."""
+    """Return the figures for real or demo incidents by key. Durations that are not final `at` have no value."""
     now, steps = (trend.results.practice, trend.practice) if practice else (trend.results.live, trend.live)
     before = trend.before and (trend.before.practice if practice else trend.before.live)
     measuring = at and now.measuring_since and abs(at - now.measuring_since) < MAX_MEASUREMENT_TIME

@@ -123,7 +123,7 @@ def test_the_table_has_a_line_for_each_scenario_and_one_for_all() -> None:
     assert [line.split()[0] for line in lines[2:4]] == ["database_cascade", "all"]
     assert "33%" in lines[3]
     assert "1 + 2" in lines[3]
-    assert "Seeds 101 to 104 of each scenario of the simulated practice company. Hidden from the agents: logs." in told
+    assert "Seeds 101 to 104 of each scenario of the simulated demo company. Hidden from the agents: logs." in told
 
 
 def test_a_plan_that_never_was_signed_adds_no_sample() -> None:

@@ -107,7 +107,7 @@ async def test_what_went_wrong_is_told_and_the_control_works_again(running: Runn
     running.operations.company.start.side_effect = ValueError(reason)
     state = Background()
     await background("start_scenario", state, {"scenario": "x"})
-    assert state.problem == f"The practice run did not start: {reason}"
+    assert state.problem == f"The demo run did not start: {reason}"
     assert state.busy == ""
 
 

@@ -342,9 +342,9 @@ class Alerts:
         return (await self._session.execute(query)).first() is not None
 
     async def past_end(self, now: datetime) -> tuple[StoredAlert, ...]:
-        """Return the firing alerts whose end time has passed, and all firing practice alerts that have an end time.
+        """Return the firing alerts whose end time has passed, and all firing demo alerts that have an end time.
 
-        Practice runs have their own clocks, so the caller must compare each practice alert's end time with its run's
+        Demo runs have their own clocks, so the caller must compare each demo alert's end time with its run's
         clock.
         """
         return await self._read(_PAST_END, now=now)

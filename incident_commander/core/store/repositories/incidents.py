@@ -137,7 +137,7 @@ class Incidents:
             await self._session.execute(_UPDATE, changed)
 
     async def is_titled(self, title: str, practice_run: RunId | None) -> bool:
-        """Return whether an incident of the practice run has exactly this title.
+        """Return whether an incident of the demo run has exactly this title.
 
         If the run is None, check real incidents.
         """
@@ -179,7 +179,7 @@ class Incidents:
 
         Args:
             statuses: The statuses to include. If empty, all are included.
-            practice: True for practice incidents only, False for real ones only.
+            practice: True for demo incidents only, False for real ones only.
             practice_run: Include only the incidents of this run.
             within: Include only the incidents with one of these services. None includes all.
             search: Include only the incidents that match this text, using the same search as the incident list.
@@ -213,7 +213,7 @@ class Incidents:
         return (await self._session.execute(query, execution_options={SCANS: bool(search)})).scalar_one()
 
     async def any_real(self) -> bool:
-        """Return whether any incident exists other than practice incidents and tests from the Setup page."""
+        """Return whether any incident exists other than demo incidents and tests from the Setup page."""
         return bool(await self._read(_DOCUMENTS.where(*_filters((), False, None), ~IS_TEST).limit(1)))
 
     async def real_between(self, window: Window) -> tuple[Incident, ...]:

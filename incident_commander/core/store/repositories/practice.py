@@ -1,4 +1,4 @@
-"""Stores practice runs and the journal of the actions that each received."""
+"""Stores demo runs and the journal of the actions that each received."""
 
 from datetime import datetime
 
@@ -19,7 +19,7 @@ class ActionKeyReused(Exception):
 
 
 class PracticeRuns(Repository):
-    """Provides access to the practice runs within one transaction."""
+    """Provides access to the demo runs within one transaction."""
 
     async def add(self, run: PracticeRun) -> None:
         self._session.add(
@@ -28,7 +28,7 @@ class PracticeRuns(Repository):
         await self._session.flush()
 
     async def get(self, run_id: RunId) -> PracticeRun:
-        """Return the practice run with this id.
+        """Return the demo run with this id.
 
         Raises:
             UnknownPracticeRun: no run has this id.
@@ -36,7 +36,7 @@ class PracticeRuns(Repository):
         return PracticeRun.model_validate_json((await self._row(run_id)).document)
 
     async def find(self, run_id: RunId | None) -> PracticeRun | None:
-        """Return the practice run with this id, or None if there is none."""
+        """Return the demo run with this id, or None if there is none."""
         row = await self._session.get(PracticeRunRow, run_id) if run_id else None
         return None if row is None else PracticeRun.model_validate_json(row.document)
 
@@ -113,7 +113,7 @@ class PracticeRuns(Repository):
     async def _row(self, run_id: RunId) -> PracticeRunRow:
         row = await self._session.get(PracticeRunRow, run_id)
         if row is None:
-            raise UnknownPracticeRun(f"there is no practice run {run_id!r}")
+            raise UnknownPracticeRun(f"there is no demo run {run_id!r}")
         return row
 
     async def _journal_row(self, run_id: RunId, idempotency_key: str) -> JournalRow | None:

@@ -145,7 +145,7 @@ class Ties:
     ) -> list[Incident]:
         """Return the incidents that have a grouping key. Call `read_keys` first.
 
-        If `run` is set, only the incidents of that practice run are included. Otherwise, only real incidents are
+        If `run` is set, only the incidents of that demo run are included. Otherwise, only real incidents are
         included.
 
         Args:

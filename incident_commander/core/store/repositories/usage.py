@@ -22,7 +22,7 @@ class CountedCall:
 
     Attributes:
         number: The call's sequence number. Later calls have higher numbers.
-        practice: Whether the call was for a practice incident.
+        practice: Whether the call was for a demo incident.
     """
 
     number: int

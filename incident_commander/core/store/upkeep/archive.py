@@ -86,7 +86,7 @@ def _events_of(incidents: Sequence[IncidentId]) -> ColumnElement[bool]:
 def _other_rows(incidents: Sequence[IncidentId]) -> Iterator[tuple[Table, ColumnElement[bool]]]:
     """Yield the incidents' rows outside the ledger, in deletion order.
 
-    A practice run is removed with its last incident.
+    A demo run is removed with its last incident.
     """
     values, journal = _TABLES["named_values"], _TABLES["practice_journal"]
     alerts = _TABLES["alerts"].c

@@ -1,1 +1,1 @@
-"""Works out what would have happened in a practice run after each possible action."""
+"""Works out what would have happened in a demo run after each possible action."""

@@ -63,7 +63,7 @@ _STRETCH_SECONDS = 150.0
 
 @dataclass(slots=True)
 class CourseSimulation:
-    """One simulation of the practice company, together with the state of its alarms."""
+    """One simulation of the demo company, together with the state of its alarms."""
 
     world: World
     alarms: Alarms

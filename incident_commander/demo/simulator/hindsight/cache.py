@@ -1,6 +1,6 @@
 """Caches the right answer and the baselines of each scenario and seed on disk.
 
-Computing these results accounts for a third of a practice run's duration.
+Computing these results accounts for a third of a demo run's duration.
 """
 
 import hashlib
@@ -41,7 +41,7 @@ def load_or_compute_hindsight(
         for old in sorted(folder.glob("*.json"), key=os.path.getmtime)[:-MAX_CACHED_FILES]:
             old.unlink(missing_ok=True)
     except OSError as error:
-        log.info("the baselines of a practice run are not cached: %s", error)
+        log.info("the baselines of a demo run are not cached: %s", error)
     return found
 
 

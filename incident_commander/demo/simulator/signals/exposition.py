@@ -1,4 +1,4 @@
-"""Exports the metrics of running practice simulations in Prometheus text format."""
+"""Exports the metrics of running demo simulations in Prometheus text format."""
 
 from collections.abc import Mapping
 

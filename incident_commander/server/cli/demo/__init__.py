@@ -1,1 +1,1 @@
-"""Holds the commands that run, record and replay practice incidents."""
+"""Holds the commands that run, record and replay demo incidents."""

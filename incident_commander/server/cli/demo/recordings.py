@@ -1,4 +1,4 @@
-"""`incident-commander record-scenarios`: records the practice runs that /transparency shows."""
+"""`incident-commander record-scenarios`: records the demo runs that /transparency shows."""
 
 import asyncio
 import contextlib
@@ -57,7 +57,7 @@ def record_scenarios(
         Path | None, typer.Option(metavar="FOLDER", help="Take the model's answers from this folder.")
     ] = None,
 ) -> None:
-    """Record the practice runs that the Demo and Transparency pages show, one file for each scenario and seed."""
+    """Record the demo runs that the Demo and Transparency pages show, one file for each scenario and seed."""
     known = [scenario.name for scenario in load_scenarios()]
     if only and only not in known:
         exit_with_message(f"there is no scenario {only!r}; choose one of {', '.join(known)}")

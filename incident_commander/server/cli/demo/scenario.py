@@ -1,4 +1,4 @@
-"""`incident-commander scenario`: lists, runs, records, exports and replays practice scenarios."""
+"""`incident-commander scenario`: lists, runs, records, exports and replays demo scenarios."""
 
 import asyncio
 import contextlib
@@ -59,7 +59,7 @@ def run(
     server: str = typer.Option("", help="The URL of a server on which to run the scenario. Default: this process."),
     faults: Faults = None,
 ) -> None:
-    """Run a practice incident, and compare the result with the injected fault, which the agents cannot see."""
+    """Run a demo incident, and compare the result with the injected fault, which the agents cannot see."""
     _require_scenario(name)
     made_to_fail = parse_fault_options(faults)
     log_to_stderr()
@@ -104,7 +104,7 @@ def record(
     model = create_recorded_model(settings, services, record_to, replay_from)
     log_to_stderr()
     tell: Tell = _print_progress if progress else lambda _: None
-    tell(build_step_start_progress("start", "A practice company is being set up"))
+    tell(build_step_start_progress("start", "A demo company is being set up"))
     try:
         recording = asyncio.run(_recorded_in_process(name, seed, tell, figures, made_to_fail, services, model))
         if model is not None:
@@ -210,7 +210,7 @@ async def _on_server(server: str, name: str, seed: int, faults: Mapping[Voter, V
 async def run_and_report(
     client: httpx.AsyncClient, name: str, seed: int, faults: Mapping[Voter, VoterFault] | None = None
 ) -> RunReport:
-    """Start a practice run through the HTTP API, and wait for its report.
+    """Start a demo run through the HTTP API, and wait for its report.
 
     Raises:
         httpx.HTTPError: the server rejected the request, or cannot be reached.

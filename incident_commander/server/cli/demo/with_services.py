@@ -1,4 +1,4 @@
-"""Defines the option `--with`, which lets a practice run call AI services, and the settings that it needs."""
+"""Defines the option `--with`, which lets a demo run call AI services, and the settings that it needs."""
 
 import json
 from pathlib import Path

@@ -75,7 +75,7 @@ def add_responder_command(
 
 @dataclass(frozen=True, slots=True)
 class _OnlyLive:
-    """Implements the Environments port for alerts that belong to no practice run."""
+    """Implements the Environments port for alerts that belong to no demo run."""
 
     live: Environment
 

@@ -19,9 +19,7 @@ FOLDER = Path("knowledge")
 @app.command()
 def export(
     folder: Annotated[Path, typer.Argument(help="The folder to write to. It is created if needed.")] = FOLDER,
-    practice: Annotated[
-        bool, typer.Option("--practice", help="Export practice incidents instead of real ones.")
-    ] = False,
+    practice: Annotated[bool, typer.Option("--practice", help="Export demo incidents instead of real ones.")] = False,
 ) -> None:
     """Write each ended incident as a Markdown article without secrets. Unchanged articles are not rewritten.
 

@@ -22,7 +22,7 @@ app = typer.Typer(invoke_without_command=True)
 _ACTION = typer.Argument(help="The action.")
 _LEVEL = typer.Argument(help="The new trust level.")
 _REASON = typer.Option(..., "--reason", help="Your reason, which is recorded in the ledger.")
-_IN = typer.Option("live", "--world", help="Whether the level applies to real (live) or practice incidents.")
+_IN = typer.Option("live", "--world", help="Whether the level applies to real (live) or demo incidents.")
 
 
 @app.callback()

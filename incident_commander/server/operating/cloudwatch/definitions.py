@@ -28,7 +28,7 @@ class MetricOrigin:
 
 
 def build_own_metric_sources(installation: str) -> dict[str, MetricOrigin]:
-    """Return the sources of the metrics that the leader publishes. Real and practice incidents have separate series."""
+    """Return the sources of the metrics that the leader publishes. Real and demo incidents have separate series."""
     named = {"Installation": installation}
     by_environment = {each: MetricOrigin(NAMESPACE, named | {"Environment": each}) for each in ("live", "practice")}
     return {"own": MetricOrigin(NAMESPACE, named), **by_environment}

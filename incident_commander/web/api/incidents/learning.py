@@ -66,7 +66,7 @@ def build_learning_router(services: ApiServices) -> APIRouter:
     """Create the routes under `/api/learning`."""
     router = APIRouter(tags=["learning"])
     learning = services.operations.learning
-    refusals = build_incident_error_docs("It is a practice incident, or has nothing to confirm or withdraw.")
+    refusals = build_incident_error_docs("It is a demo incident, or has nothing to confirm or withdraw.")
 
     @router.get(
         "/api/learning",

@@ -50,7 +50,7 @@ class Requested(BaseModel):
 def build_manual_router(services: ApiServices, manual: ManualControl) -> APIRouter:
     """Create the routes `POST /api/incidents/{incident_id}/investigate`, `/close` and `/reopen`."""
     router = APIRouter(tags=["incidents"])
-    refusals = build_incident_error_docs("The incident's status does not allow this, or it belongs to a practice run.")
+    refusals = build_incident_error_docs("The incident's status does not allow this, or it belongs to a demo run.")
 
     @router.post(
         "/api/incidents/{incident_id}/investigate",

@@ -61,7 +61,7 @@ class CorrectionAsked(ForgettingAsked):
 
 
 class Memories(BaseModel):
-    """The knowledge gained from past incidents, listed separately for real incidents and practice runs."""
+    """The knowledge gained from past incidents, listed separately for real incidents and demo runs."""
 
     learned: tuple[Learned, ...]
 

@@ -166,11 +166,9 @@ def build_incidents_router(services: ApiServices) -> APIRouter:
             list[IncidentStatus],
             Query(description="Return only incidents with this status. Repeat the parameter for several statuses."),
         ] = [],  # noqa: B006
-        practice: Annotated[
-            bool | None, Query(description="true: only practice incidents; false: only real ones")
-        ] = None,
+        practice: Annotated[bool | None, Query(description="true: only demo incidents; false: only real ones")] = None,
         practice_run: Annotated[
-            str | None, Query(pattern=ID_PATTERN, description="Return only the incidents of this practice run")
+            str | None, Query(pattern=ID_PATTERN, description="Return only the incidents of this demo run")
         ] = None,
         q: Annotated[str, Query(max_length=MAX_SEARCH_LENGTH, description=SEARCH)] = "",
     ) -> IncidentPage:

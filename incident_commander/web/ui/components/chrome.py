@@ -21,7 +21,7 @@ from .toasts import render_toasts
 _PAGES = {
     ON_CALL_PATH: ("On call", "phone-call"),
     "/ops/automation": ("Automation", "bot"),
-    "/ops/practice": ("Practice", "flask-conical"),
+    "/ops/practice": ("Scenarios", "flask-conical"),
     "/ops/setup": ("Setup", "list-checks"),
     "/ops/system": ("System", "server"),
     "/demo": ("Demo", "presentation"),

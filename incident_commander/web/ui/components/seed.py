@@ -8,7 +8,7 @@ _SEEDS_TO_DRAW_FROM = 10_000
 
 
 class SeedState(rx.State, mixin=True):
-    """The random seed of a practice run. This is a mixin for the states that compute runs.
+    """The random seed of a demo run. This is a mixin for the states that compute runs.
 
     Attributes:
         seed_problem: The validation error for the seed. It is empty if the seed is valid.

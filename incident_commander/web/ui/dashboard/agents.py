@@ -45,7 +45,7 @@ def render_agents_tab() -> rx.Component:
             render_muted_text(
                 "Five of the six agents vote. The verification agent does not vote, because it checks whether the "
                 "chosen fix worked. The table shows their recent work on ",
-                rx.cond(LiveState.only_practice, "practice incidents.", "real incidents."),
+                rx.cond(LiveState.only_practice, "demo incidents.", "real incidents."),
             ),
             render_scrollable(
                 render_table(("Agent", "Job", "Votes", *numbers), LiveState.agents, _run), panel_name="agent-runs"
@@ -71,7 +71,7 @@ def render_agent_name(name: str) -> rx.Component:
 def render_incident_link(incident: IncidentLink, tab: str = "") -> rx.Component:
     """Render a line with a link to an incident. The line is empty if there is no incident."""
     return rx.el.p(
-        rx.cond(incident.practice, render_chip("Practice", "simulated", "clock")),
+        rx.cond(incident.practice, render_chip("Demo", "simulated", "clock")),
         rx.cond(
             incident.id != "",
             rx.el.a(incident.title, href=f"{INCIDENTS}{incident.id}{tab and f'?tab={tab}'}", title=incident.title),

@@ -14,7 +14,7 @@ _RESULTS = f"{PATHS['automation']}?tab=results&window={WINDOW}"
 def render_figures_strip() -> rx.Component:
     """Render the key figures of real incidents.
 
-    If there has been no real incident yet, render the figures of practice incidents and label them as practice.
+    If there has been no real incident yet, render the figures of demo incidents and label them as such.
     """
     return rx.el.section(
         rx.el.ul(rx.foreach(create_row_list_var(LiveState.key_figures), _figure)),
@@ -25,7 +25,7 @@ def render_figures_strip() -> rx.Component:
 
 def _figure(figure: KeyFigure) -> rx.Component:
     known = figure.value != ""
-    label = (figure.label, rx.el.span(rx.cond(figure.practice, "Practice", f"{DAYS} days"), class_name="key-period"))
+    label = (figure.label, rx.el.span(rx.cond(figure.practice, "Demo", f"{DAYS} days"), class_name="key-period"))
     return rx.el.li(
         # Viewers who are limited to some services get no health, and cannot open the results either.
         rx.el.h3(rx.cond(LiveState.health_summary.state != "", rx.el.a(*label, href=_RESULTS), rx.el.span(*label))),

@@ -29,7 +29,7 @@ RELEASE = "release-"
 class ResetState(OperatorState):
     @rx.event(background=True)
     async def reset_agents(self, form: dict[str, str]) -> None:
-        """Remove injected faults, end practice runs, and release the quarantined agents that are selected in the
+        """Remove injected faults, end demo runs, and release the quarantined agents that are selected in the
         form.
         """
 
@@ -55,7 +55,7 @@ def render_reset_button() -> rx.Component:
             "reset-agents",
             "Reset the agents?",
             rx.el.p(
-                "This removes all injected faults, ends all practice runs, and clears practice incidents from the "
+                "This removes all injected faults, ends all demo runs, and clears demo incidents from the "
                 "cards. Real incidents, memory and the ledger's history are not changed."
             ),
             render_operator_controls(

@@ -57,7 +57,7 @@ def _tile(tile: Tile) -> rx.Component:
         rx.el.header(rx.el.h2(rx.match(tile.name, *titles, rx.fragment())), render_chip(tile.source, tile.source)),
         rx.el.p(
             rx.cond(tile.value != "", tile.value, "No data yet"),
-            rx.cond(tile.practice, render_chip("Practice", "simulated", "clock")),
+            rx.cond(tile.practice, render_chip("Demo", "simulated", "clock")),
             class_name="tile-value",
             data_known=tile.value != "",
         ),

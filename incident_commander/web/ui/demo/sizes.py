@@ -11,7 +11,7 @@ from .assumptions import FAILED_PRICE, REQUEST_PRICES, REVENUE, reset_figures, r
 SIZES: dict[str, float | None] = {"Small": 2_500.0, "Mid-size": None, "Large": 250_000.0}
 """The assumed revenue of each size, in USD an hour. These figures have no source.
 
-The mid-size company is the practice company at its default prices, so that its figures equal those on the other pages.
+The mid-size company is the demo company at its default prices, so that its figures equal those on the other pages.
 The others have about a tenth and about ten times its revenue.
 """
 

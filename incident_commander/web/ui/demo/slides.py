@@ -123,7 +123,7 @@ class Deck:
             "kind": "title",
             "title": view.title,
             "description": view.description,
-            "basis": f"A run of the practice company, {view.when}.",
+            "basis": f"A run of the demo company, {view.when}.",
         }
         found = (title, _cause(record), _votes(record), self._comparison(), result, _cases(), self._assumptions())
         return [slide for slide in found if slide]

@@ -1,4 +1,4 @@
-"""The panel of the AI services: their state, calls, latency and cost, separately for real and practice incidents."""
+"""The panel of the AI services: their state, calls, latency and cost, separately for real and demo incidents."""
 
 from collections.abc import Callable
 
@@ -61,7 +61,7 @@ def render_aws_memory() -> rx.Component:
 
 
 def _per_world(text_of: Callable[[AiWorldView], str]) -> rx.Component:
-    """Render a line for real incidents and one for practice incidents, unless its text is empty."""
+    """Render a line for real incidents and one for demo incidents, unless its text is empty."""
     return rx.foreach(
         LiveState.ai.worlds,
         lambda view: rx.cond(text_of(view) != "", rx.el.p(rx.el.strong(view.label), ": ", text_of(view))),
@@ -173,7 +173,7 @@ def _line(row: UsageLine) -> rx.Component:
 def _world(view: AiWorldView, *content: rx.Component) -> rx.Component:
     return rx.el.div(
         rx.el.h3(view.label),
-        rx.cond(view.world == "practice", render_chip("Practice", "simulated", "clock")),
+        rx.cond(view.world == "practice", render_chip("Demo", "simulated", "clock")),
         *content,
         class_name="ai-world",
         data_world=view.world,

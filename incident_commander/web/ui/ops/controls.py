@@ -118,7 +118,7 @@ def render_trust_levels() -> rx.Component:
                     ),
                     render_choice_field("Level", "level", list(LEVELS.items())),
                     render_choice_field(
-                        "Applies to", "world", [("live", "Real incidents"), ("practice", "Practice incidents")]
+                        "Applies to", "world", [("live", "Real incidents"), ("practice", "Demo incidents")]
                     ),
                     render_reason_field(),
                     render_submit_button("Set the level", "trust", "secondary"),
@@ -143,7 +143,7 @@ def _class(row: TrustClassRow) -> rx.Component:
                 rx.el.span(row.live.agreements, class_name="muted"),
             ),
             _standing("Real incidents", row.live),
-            _standing("Practice incidents", row.practice),
+            _standing("Demo incidents", row.practice),
             render_rows(row.history, _change, render_muted_text("No changes yet."), ordered=True),
         ),
         data_action=row.action,

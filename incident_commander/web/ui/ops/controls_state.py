@@ -126,11 +126,11 @@ class ControlState(OperatorState):
 
     @rx.event(background=True)
     async def reset_practice(self) -> None:
-        """End all practice runs."""
+        """End all demo runs."""
 
         async def work(operations: Operations, by: str) -> str:
             await operations.company.reset()
-            return "All practice runs are ended. Their events stay in the ledger."
+            return "All demo runs are ended. Their events stay in the ledger."
 
         await run_control(self, "practice", work)
 

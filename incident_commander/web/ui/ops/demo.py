@@ -34,7 +34,7 @@ def render_demo_panel() -> rx.Component:
         rx.el.section(
             rx.el.header(
                 rx.el.h2(rx.cond(demo.href != "", rx.el.a(demo.title, href=demo.href), demo.title), id="demo-title"),
-                render_chip("Practice", "simulated", "clock"),
+                render_chip("Demo", "simulated", "clock"),
                 rx.cond(demo.state == "resolved", render_chip("Resolved in the simulation", "simulated", "clock")),
             ),
             rx.el.ol(rx.foreach(demo.steps, _step), class_name="demo-steps", aria_label="Stages"),

@@ -145,7 +145,7 @@ def _row(row: ShownRow) -> rx.Component:
             rx.el.p(rx.cond(row.found_in != "", rx.el.mark(row.found_in)), row.summary, class_name="incident-summary"),
         ),
         rx.el.p(
-            rx.cond(row.practice, render_chip("Practice", "simulated", "clock")),
+            rx.cond(row.practice, render_chip("Demo", "simulated", "clock")),
             rx.el.span(row.severity, class_name="severity-word", data_severity=row.severity),
             render_incident_time(row),
             rx.cond(row.firing > 0, rx.el.span(row.firing, " firing")),

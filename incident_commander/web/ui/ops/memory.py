@@ -24,7 +24,7 @@ from .state import LiveState
 
 
 def render_memory_panels() -> rx.Component:
-    """Show what was learned, in separate panels for real and practice incidents."""
+    """Show what was learned, in separate panels for real and demo incidents."""
     return rx.el.div(
         render_muted_text(
             "The agents remember how each incident ended. In a similar incident, they give more weight to the "
@@ -45,7 +45,7 @@ def _world(view: MemoryView) -> rx.Component:
     return rx.el.section(
         rx.el.header(
             rx.el.h2(view.label),
-            rx.cond(view.world == "practice", render_chip("Practice", "simulated", "clock")),
+            rx.cond(view.world == "practice", render_chip("Demo", "simulated", "clock")),
             class_name="panel-head",
         ),
         rx.el.p(view.summary, class_name="memory-summary"),

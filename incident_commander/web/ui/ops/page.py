@@ -1,4 +1,4 @@
-"""Builds /ops and its pages for automation and practice."""
+"""Builds /ops and its pages for automation and scenarios."""
 
 import reflex as rx
 
@@ -69,12 +69,12 @@ def render_automation_page() -> rx.Component:
 
 
 def render_practice_page() -> rx.Component:
-    """Render the practice company and its incidents."""
+    """Render the demo company and its incidents."""
     listed = render_incident_list(
-        PATHS["practice"], render_empty_state("There are no practice incidents yet. Start a scenario to create one.")
+        PATHS["practice"], render_empty_state("There are no demo incidents yet. Start a scenario to create one.")
     )
     return render_live_page(
         PATHS["practice"],
-        render_page_title("Practice"),
+        render_page_title("Scenarios"),
         rx.el.div(render_scenario_form(), listed, class_name="side-and-main"),
     )

@@ -1,4 +1,4 @@
-"""The form on /ops/practice that starts a scenario, and the control that ends all practice runs."""
+"""The form on /ops/practice that starts a scenario, and the control that ends all demo runs."""
 
 import reflex as rx
 
@@ -20,9 +20,9 @@ def render_scenario_form() -> rx.Component:
     """Render the panel to start a scenario."""
     scenarios = [("", "A random scenario"), *((each.name, each.title) for each in load_scenarios())]
     return render_panel(
-        "Start a practice incident",
+        "Start a demo incident",
         render_muted_text(
-            "Practice incidents happen in a simulated online shop. They do not affect your systems and are not "
+            "Demo incidents happen in a simulated online shop. They do not affect your systems and are not "
             "included in the results for real incidents."
         ),
         rx.el.form(
@@ -55,11 +55,11 @@ def render_scenario_form() -> rx.Component:
 
 def _reset() -> rx.Component:
     return rx.el.details(
-        rx.el.summary("Reset the practice data"),
-        render_muted_text("This ends all practice runs. Their incidents stay in the list."),
+        rx.el.summary("Reset the demo data"),
+        render_muted_text("This ends all demo runs. Their incidents stay in the list."),
         render_operator_controls(
             render_event_button(
-                "End all practice runs",
+                "End all demo runs",
                 style="danger",
                 disabled=ControlState.busy != "",
                 on_click=ControlState.reset_practice,

@@ -59,7 +59,7 @@ class ReportState(OperatorState):
 
 
 def render_results_tab() -> rx.Component:
-    """Render the figures of real and of practice incidents, the record of each model, and the error budgets."""
+    """Render the figures of real and of demo incidents, the record of each model, and the error budgets."""
     choices = {"all": "All time", "7d": "7 days", "30d": "30 days", "month": "This month", "quarter": "This quarter"}
     budgets = render_table(("Service", "Objective", "Allowed", "Lost", "Used", "State"), LiveState.budgets, _budget)
     return _of_period(
@@ -93,12 +93,10 @@ def render_results_tab() -> rx.Component:
             name="budgets",
         ),
         _figures(
-            "Practice incidents",
+            "Demo incidents",
             "practice-figures",
             LiveState.practice_figures,
-            render_empty_state(
-                "No practice incident was run in this period. ", rx.el.a("Run one", href="/ops/practice")
-            ),
+            render_empty_state("No demo incident was run in this period. ", rx.el.a("Run one", href="/ops/practice")),
         ),
     )
 

@@ -138,7 +138,7 @@ class OpsState(rx.State):
 
     @rx.event(background=True)
     async def start_scenario(self, form: dict[str, str]) -> EventSpec | None:
-        """Start a practice run, and navigate to its incident as soon as the incident is opened."""
+        """Start a demo run, and navigate to its incident as soon as the incident is opened."""
         scenario = str(form.get("scenario", "")) or None
         approver: ApproverKind = "person" if form.get("approver") else "modelled"
         try:
@@ -161,8 +161,8 @@ class OpsState(rx.State):
         except TimeoutError:
             notice = "The scenario is running. Its incident will appear in the list when the first alert fires."
         except Exception as error:  # show any error to the viewer, and enable the control again
-            log.exception("scenario=<%s>, seed=<%s> | practice run did not start", scenario, seed)
-            problem = f"The practice run did not start: {error}"
+            log.exception("scenario=<%s>, seed=<%s> | demo run did not start", scenario, seed)
+            problem = f"The demo run did not start: {error}"
         async with self:
             stayed = bool(self.busy)  # `enter` clears it when the viewer goes to another page
             self.busy, self.notice, self.problem = "", notice, problem

@@ -1,4 +1,4 @@
-"""The view in which a viewer starts a practice run with faulty agents and watches the vote."""
+"""The view in which a viewer starts a demo run with faulty agents and watches the vote."""
 
 import reflex as rx
 

@@ -1,4 +1,4 @@
-"""The state of a viewer's own practice run on /transparency, with the faults chosen for its agents."""
+"""The state of a viewer's own demo run on /transparency, with the faults chosen for its agents."""
 
 import logging
 from collections.abc import Mapping

@@ -105,7 +105,7 @@ def build_agent_cards(
     """Return the cards of the six agents.
 
     `records` are the incidents that the agents worked on most recently, newest first. Work on real incidents takes
-    precedence over work on practice incidents.
+    precedence over work on demo incidents.
     """
     running = sorted(filter(is_running, records), key=_precedence)
     cards = []

@@ -61,7 +61,7 @@ async def build_key_figures(
     practice: bool = False,
     shown: Sequence[KeyFigure] = (),
 ) -> tuple[KeyFigure, ...]:
-    """Return the key figures for real or practice incidents. Real incidents can be limited to specific services.
+    """Return the key figures for real or demo incidents. Real incidents can be limited to specific services.
 
     Until the durations are final, they keep the values that they have in `shown`, the figures that viewers see now.
     """
@@ -119,7 +119,7 @@ def _mttr(figures: Mapping[str, Figure]) -> tuple[str, str, str]:
 
 
 def _describe_undetected_time(figures: Mapping[str, Figure]) -> str:
-    """Say how much of the MTTR of practice incidents passed before the alert, which the time to recovery leaves out."""
+    """Say how much of the MTTR of demo incidents passed before the alert, which the time to recovery leaves out."""
     mttd = figures["mttd"]
     minutes = round((mttd.value or 0) / 60)
     is_comparable = mttd.sample_size == figures["mttr"].sample_size

@@ -156,7 +156,7 @@ class Dashboard:
         quarantined = build_quarantine_rows(await operations.quarantine.held()) if everything else ()
         reset, _ = self._newest.get("agents.reset", (0, None))
         urgent = self._situation.urgent
-        # Next to a real outage, a practice run's fix and checks would be mistaken for the outage's.
+        # Next to a real outage, a demo run's fix and checks would be mistaken for the outage's.
         records = [
             record
             for record in self._records.values()

@@ -2,8 +2,8 @@
 
 If an AWS service is not used, its place is taken by a tile for the local equivalent, which has a name of its own.
 
-A tile counts real incidents. If there are no real incidents yet, it counts practice incidents and is labelled
-accordingly. Real and practice incidents are never added together.
+A tile counts real incidents. If there are no real incidents yet, it counts demo incidents and is labelled
+accordingly. Real and demo incidents are never added together.
 """
 
 import re
@@ -106,7 +106,7 @@ def _local_search(work: AiWork) -> Tile:
         return Tile(name="local-search", value="Off", note="Past incidents are not searched, because memory is off.")
     practice, recalls = _real_first(work.recalls)
     similar = f"{len(Recalled.model_validate(recalls[0].payload).similar):,}" if recalls else ""
-    lines = _lines({"Latest practice matches" if practice else "Latest matches": similar})
+    lines = _lines({"Latest demo matches" if practice else "Latest matches": similar})
     return Tile(name="local-search", value="Ready", note="Each diagnosis searches your past incidents.", lines=lines)
 
 
@@ -179,7 +179,7 @@ def _usage(work: AiWork) -> Tile:
 def _spending(work: AiWork, name: str, *services: AiService | EndpointService) -> Tile:
     """Build the spending tile.
 
-    Today's cost includes real and practice incidents, but the call counts cover either real or practice incidents,
+    Today's cost includes real and demo incidents, but the call counts cover either real or demo incidents,
     never both.
     """
     tile, _, rows = _of_aws(name, work, *services)
@@ -189,7 +189,7 @@ def _spending(work: AiWork, name: str, *services: AiService | EndpointService) -
         if day.limit_usd is None
         else f"The budget is {text.format_usd(day.limit_usd)} a day."
     )
-    kind = "Practice" if tile.practice else "Recent"
+    kind = "Demo" if tile.practice else "Recent"
     lines = {
         f"{kind} calls": f"{sum(row.calls for row in rows):,}",
         f"{kind} tokens": f"{sum(row.input_tokens + row.output_tokens for row in rows):,}",
@@ -210,7 +210,7 @@ def _of_aws(
 ) -> tuple[Tile, WorldUsage | None, list[CallFigures]]:
     """Return an empty tile for the given AWS services, together with the calls to those services.
 
-    Calls for real incidents are preferred. If there are none, calls for practice incidents are returned.
+    Calls for real incidents are preferred. If there are none, calls for demo incidents are returned.
     """
     paused = any(each.partition(" (")[0] in services for each in work.paused)
     for world in sorted(work.usage.figures.worlds, key=lambda each: each.world == "practice"):
@@ -222,7 +222,7 @@ def _of_aws(
 
 
 def _real_first(events: Sequence[Event]) -> tuple[bool, Sequence[Event]]:
-    """Select the events of real incidents, falling back to practice incidents.
+    """Select the events of real incidents, falling back to demo incidents.
 
     Also return whether the fallback was used.
     """

@@ -150,7 +150,7 @@ def refused_rows(rejected: Sequence[RejectionRow]) -> tuple[RefusedRow, ...]:
 def describe_quarantine(quarantined: Quarantined, *, practice: bool) -> str:
     """Describe who is quarantined, why and for how long.
 
-    A quarantine from a practice run applies to that incident only.
+    A quarantine from a demo run applies to that incident only.
     """
     short = practice or quarantined.until == "incident"
     lasts = "for the rest of this incident" if short else "until a person releases it"

@@ -33,7 +33,7 @@ async def find_newest_announcement(unit: Unit, moment: ListingMoment, within: tu
             continue
         if is_within(incident, within) and await unit.incident_list.group_of(incident.id, moment) != "quiet":
             what = "Approval needed" if asks else f"New {incident.severity} incident"
-            where = " in practice" if incident.traits.simulated else ""
+            where = " in the demo" if incident.traits.simulated else ""
             return News(
                 sequence=event.sequence, text=f"{what}{where}: {incident.title}", href=build_incident_href(incident.id)
             )

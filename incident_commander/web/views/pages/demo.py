@@ -64,7 +64,7 @@ async def build_demo_views(
     view = RecentDemoView(state="running", run=demo.run.id)
     if (incident := demo.incident) is None:
         steps = tuple(DemoStep(label=label, state="pending") for label in STEPS)
-        sentence = "A fault is being injected into the practice company, a simulated online shop."
+        sentence = "A fault is being injected into the demo company, a simulated online shop."
         return view.updated({"title": "Demo incident", "steps": steps, "sentence": sentence}), ChartView()
     record = IncidentRecord(incident, await unit.ledger.of_incident(incident.id))
     view = view.updated(

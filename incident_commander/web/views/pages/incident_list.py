@@ -51,7 +51,7 @@ OF_CALM_GROUP = 4
 The number is small because on a phone the agents appear below the list.
 """
 PRACTICE_ROWS, PRACTICE_LISTED_FOR = 3, timedelta(hours=1)
-"""The number of practice incidents that /ops lists, and how long an ended practice incident stays listed.
+"""The number of demo incidents that /ops lists, and how long an ended demo incident stays listed.
 
 The duration is measured from the time at which the incident was opened.
 """
@@ -221,7 +221,7 @@ async def _practice(unit: Unit, filters: Filters, moment: ListingMoment) -> _Sec
     ended = [each.id for each, _ in found if each.ended_at]
     events = await unit.ledger.of_incidents(ended, START_KINDS) if ended else ()
     records = (IncidentRecord(each, tuple(e for e in events if e.incident_id == each.id)) for each, _ in found)
-    return _Section("practice", "Practice", len(found), list(map(_practice_row, records)), PATHS["practice"])
+    return _Section("practice", "Demo", len(found), list(map(_practice_row, records)), PATHS["practice"])
 
 
 def _practice_row(record: IncidentRecord) -> IncidentSummaryRow:

@@ -112,7 +112,7 @@ def build_incident_row(incident: Incident, group: Group, events: Sequence[Event]
     merged = end is not None and classify_ending(end.key, end.payload) == "merged"
     lasted = f", lasted {times.duration.text}" if times.duration and not merged else ""
     runs = incident.ended_at is None and incident.clock == "wall"
-    # The practice company has its own calendar, whose dates would only confuse.
+    # The demo company has its own calendar, whose dates would only confuse.
     began = "Simulated" if incident.clock == "simulated" else format_local_time(times.started_at, "%d %b %H:%M")
     return IncidentSummaryRow(
         id=incident.id,

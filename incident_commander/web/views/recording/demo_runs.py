@@ -1,4 +1,4 @@
-"""Practice runs for viewers of /demo and /transparency, each in its own process with its own database."""
+"""Demo runs for viewers of /demo and /transparency, each in its own process with its own database."""
 
 import asyncio
 import contextlib

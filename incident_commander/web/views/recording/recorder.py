@@ -1,4 +1,4 @@
-"""Records a practice run: starts it, follows it to its end and collects its data in one value."""
+"""Records a demo run: starts it, follows it to its end and collects its data in one value."""
 
 import asyncio
 import contextlib
@@ -55,7 +55,7 @@ Tell = Callable[[ProgressReport], None]
 
 
 class RunRecorder:
-    """Records practice runs of one installation.
+    """Records demo runs of one installation.
 
     The ledger should contain only one run, since a recording includes all of the ledger's events.
     """

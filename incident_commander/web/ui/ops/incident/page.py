@@ -31,11 +31,11 @@ from .now import render_inaction_explanation, render_now_tab
 from .responders import VIEWER_IS_ASKED
 from .suggestions import render_model_suggestions, render_order_dialog
 
-_NOT_REAL = {"recording": "Recorded practice", "backtest": "Backtest (no action ran)", "fix": "Not an incident"}
+_NOT_REAL = {"recording": "Recorded demo", "backtest": "Backtest (no action ran)", "fix": "Not an incident"}
 
 
 def render_incident_page() -> rx.Component:
-    """Render one live, practice or recorded incident."""
+    """Render one live, demo or recorded incident."""
     tab = rx.el.div(_tab(), class_name="column", data_tab=LiveState.tab)
     shown = rx.el.div(
         TabTitle.create(text=LiveState.head.title),
@@ -89,7 +89,7 @@ def _head() -> rx.Component:
             ),
             rx.cond(
                 about.kind != "real",
-                render_chip(rx.match(about.kind, *_NOT_REAL.items(), "Practice"), "simulated", "clock"),
+                render_chip(rx.match(about.kind, *_NOT_REAL.items(), "Demo"), "simulated", "clock"),
             ),
             rx.cond(head.environment != "", render_chip(head.environment)),
             render_incident_time(head),

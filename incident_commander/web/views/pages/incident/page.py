@@ -1,4 +1,4 @@
-"""Builds the header and the selected tab of an incident's page, for real, practice, recorded and backtest incidents."""
+"""Builds the header and the selected tab of an incident's page, for real, demo, recorded and backtest incidents."""
 
 from datetime import datetime, timedelta
 from typing import get_args
