@@ -11,6 +11,8 @@ from urllib.parse import urlsplit
 
 from pydantic import JsonValue
 
+from incident_commander.core.aws.arn import parse_arn
+
 from .parsing.bad_alert import BadAlert, Parsed
 from .parsing.other_formats import build_wrong_endpoint_error
 from .sources.cloudwatch import Origin, read_alarm_messages
@@ -88,7 +90,7 @@ def parse_queued(
         return parse_eventbridge(document, received_at)
     if isinstance(document, dict) and "TopicArn" in document:
         topic = str(document["TopicArn"])
-        if topics and not {topic, topic.split(":")[4] if topic.count(":") == 5 else topic} & set(topics):
+        if topics and not {topic, parse_arn(topic).account if topic.count(":") == 5 else topic} & set(topics):
             raise BadAlert("TopicArn", topic, "messages from this topic are not accepted", "add it to IC_SNS_TOPICS")
         return parse_sns(document, received_at)
     if isinstance(document, list) or (isinstance(document, dict) and "AlarmName" in document):

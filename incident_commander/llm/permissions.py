@@ -3,6 +3,7 @@
 import re
 from collections.abc import Mapping
 
+from incident_commander.core.aws.arn import get_last_arn_part
 from incident_commander.core.aws.permission import IamStatement, Where, merge_iam_statements
 
 from .models import Models
@@ -83,7 +84,7 @@ def _arns(pattern: str, ids: tuple[str, str], where: Where) -> tuple[str, ...]:
     asked, shipped = ids
     if asked.startswith("arn:"):
         # The ARN of the account's own profile does not name its model, so the shipped model is assumed.
-        _, model = split_profile_and_model(asked.rpartition("/")[2])
+        _, model = split_profile_and_model(get_last_arn_part(asked))
         known = model if ":inference-profile/" in asked or ":foundation-model/" in asked else shipped
         return (asked,) if "{profile}" in pattern else (where.fill(pattern, {"model": known}),)
     profile, model = split_profile_and_model(asked)

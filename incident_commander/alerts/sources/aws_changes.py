@@ -8,6 +8,7 @@ is because the diagnosis determines the kind of change from the words in the sum
 from collections.abc import Callable
 
 from incident_commander.core.aws.api_calls import convert_cloudtrail_record, convert_health_event
+from incident_commander.core.aws.arn import get_last_arn_part
 from incident_commander.core.base import JsonObject, ServiceName
 from incident_commander.core.change import ReportedChange
 from incident_commander.core.telemetry import Change, ChangeKind
@@ -100,7 +101,7 @@ def _ecs_deployment(event: EventBridgeEvent) -> Change:
     return _change(
         event,
         "deploy",
-        service=_last(event.resource),
+        service=get_last_arn_part(event.resource),
         reference=event.text("deploymentId"),
         summary=_words(event.text("eventName")),
         author="ECS",
@@ -112,7 +113,7 @@ def _ecs_service(event: EventBridgeEvent) -> Change:
     return _change(
         event,
         "scaling",
-        service=_last(event.resource),
+        service=get_last_arn_part(event.resource),
         reference=event.text("eventName"),
         summary=_words(event.text("eventName")),
         author="ECS",
@@ -127,7 +128,7 @@ def _ecs_task(event: EventBridgeEvent) -> Change:
         event,
         "scaling",
         service=group.removeprefix("service:") if group.startswith("service:") else "",
-        reference=_last(event.text("taskArn")),
+        reference=get_last_arn_part(event.text("taskArn")),
         summary=f"task {event.text('lastStatus')}{f', wanted {wanted}' if wanted else ''}",
         author="ECS",
         detail=event.optional("stoppedReason"),
@@ -139,8 +140,8 @@ def _ecs_instance(event: EventBridgeEvent) -> Change:
         event,
         "scaling",
         service="",
-        reference=event.optional("ec2InstanceId") or _last(event.text("containerInstanceArn")),
-        summary=f"container instance {event.text('status')} in cluster {_last(event.text('clusterArn'))}",
+        reference=event.optional("ec2InstanceId") or get_last_arn_part(event.text("containerInstanceArn")),
+        summary=f"container instance {event.text('status')} in cluster {get_last_arn_part(event.text('clusterArn'))}",
         author="ECS",
         detail="" if event.detail.get("agentConnected") is not False else "its agent is not connected",
     )
@@ -165,13 +166,6 @@ def _change(
         author=author,
         detail=detail,
     )
-
-
-def _last(arn: str) -> str:
-    """Return the last part of an ARN, such as `checkout` for
-    `arn:aws:ecs:eu-west-1:111122223333:service/shop/checkout`.
-    """
-    return arn.rpartition("/")[2]
 
 
 def _words(name: str) -> str:

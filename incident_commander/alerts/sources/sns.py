@@ -15,6 +15,8 @@ from typing import Literal
 
 from pydantic import JsonValue
 
+from incident_commander.core.aws.arn import Arn, parse_arn
+
 from ..parsing.bad_alert import BadAlert, Parsed
 from ..parsing.fields import read_object, read_text, read_time
 from ..parsing.limits import MAX_ALERTS, MAX_LABEL_CHARACTERS, MAX_MESSAGE_CHARACTERS, MAX_URL_CHARACTERS
@@ -57,7 +59,7 @@ class SnsEnvelope:
     @property
     def account(self) -> str:
         """The account of the topic, from its ARN."""
-        return _of_arn(self.topic_arn, 4)
+        return _parse_topic_arn(self.topic_arn).account
 
 
 def read_envelope(body: JsonValue) -> SnsEnvelope:
@@ -158,8 +160,8 @@ def _parse_inner_message(
     if not isinstance(document, list) and not (isinstance(document, dict) and "AlarmName" in document):
         raise _not_an_alarm(field, message, "this is JSON, but not a CloudWatch alarm")
     origin = Origin(
-        account=_of_arn(topic_arn, 4),
-        region=_of_arn(topic_arn, 3),
+        account=_parse_topic_arn(topic_arn).account,
+        region=_parse_topic_arn(topic_arn).region,
         at=min(published_at, received_at),
         source="sns",
         received_at=received_at,
@@ -186,7 +188,6 @@ def _signed_text(value: JsonValue, field: str) -> str:
     return read_text(value, field, MAX_MESSAGE_CHARACTERS)
 
 
-def _of_arn(arn: str, place: int) -> str:
-    """Return one part of `arn:aws:sns:REGION:ACCOUNT:NAME`, or an empty string if the text is not such an ARN."""
-    parts = arn.split(":")
-    return parts[place] if len(parts) == 6 else ""
+def _parse_topic_arn(text: str) -> Arn:
+    """Return the parts of `arn:aws:sns:REGION:ACCOUNT:NAME`. They are empty if the text has another number of parts."""
+    return parse_arn(text) if text.count(":") == 5 else Arn()

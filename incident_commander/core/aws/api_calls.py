@@ -18,6 +18,7 @@ from ..telemetry import Change, ChangeKind
 from ..texts.wording import format_as_one_line, format_count
 from .account import ApiCall, Edit
 from .account_fields import extract_aws_settings, normalise_aws_identifier
+from .arn import get_arn_name
 
 UNKNOWN_CALL = "Change"
 """What a summary calls a change whose API call is not known."""
@@ -306,7 +307,7 @@ def _tool(record: Mapping[str, JsonValue]) -> str:
 def _own_name(identifier: str) -> str:
     found = re.search(r"(?:targetgroup|loadbalancer/\w+|table|function)[/:]([^/:]+)", identifier)
     is_path = identifier.startswith(("arn:", "http", "service/"))
-    return found[1] if found else re.split(r"[/:]", identifier)[-1] if is_path else identifier
+    return found[1] if found else get_arn_name(identifier) if is_path else identifier
 
 
 def _is_set(value: JsonValue) -> bool:

@@ -4,6 +4,7 @@ import re
 from collections.abc import Iterable
 
 from .account import ApiCall
+from .arn import get_arn_name
 
 MAX_TEXT_CHARACTERS = 4000
 """How much of a text is searched. An error names what failed long before that."""
@@ -16,7 +17,7 @@ _PLAIN_WORD = re.compile(r"[A-Za-z]+|[\d.-]+|(?:[a-z]+-){2,3}\d[a-z]?")
 
 def extract_resource_name(identifier: str) -> str:
     """Return the part of an ARN, a path or a prefixed name that the resource is called by, in lower case."""
-    return re.split(r"[/:]", identifier.rstrip("/.:*"))[-1].lower()
+    return get_arn_name(identifier.rstrip("/.:*")).lower()
 
 
 def extract_distinctive_names(identifiers: Iterable[str]) -> set[str]:

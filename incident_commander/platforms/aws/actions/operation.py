@@ -14,6 +14,7 @@ from typing import Annotated, ClassVar, Generic, Protocol, Self, TypeVar
 
 from pydantic import StringConstraints, model_validator
 
+from incident_commander.core.aws.arn import get_arn_name
 from incident_commander.core.aws.sdk import Aws, NotFound
 from incident_commander.core.base import JsonObject, ServiceName, Value
 from incident_commander.core.diagnosis.findings import Cure
@@ -93,11 +94,11 @@ class ActionResource(Value):
     def names(self) -> dict[str, str]:
         """The values for the placeholders in `settings.toml`. An ARN is reduced to the name at its end."""
         given = {key: str(value) for key, value in self.model_dump().items()}
-        return {key: re.split("[:/]", value)[-1] if value.startswith("arn:") else value for key, value in given.items()}
+        return {key: get_arn_name(value) if value.startswith("arn:") else value for key, value in given.items()}
 
     def may_be(self, cure: Cure) -> bool:
         """Return whether this can be the resource of a cure. That is true of anything that only supports a service."""
-        return not self.aws_name or re.split("[:/]", self.aws_name)[-1] in re.split("[:/]", cure.resource)
+        return not self.aws_name or get_arn_name(self.aws_name) in re.split("[:/]", cure.resource)
 
     @property
     def supports(self) -> tuple[ActionName, ...]:

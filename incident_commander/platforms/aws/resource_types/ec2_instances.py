@@ -5,10 +5,11 @@ from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 
 from incident_commander.core.aws.account import ResourceProblem, ResourceReport
+from incident_commander.core.aws.arn import get_last_arn_part
 from incident_commander.core.base import get_utc_now
 
 from .document import Document, Json
-from .resource_type import Measures, Read, Relation, Request, ResourceType, get_last_arn_part, join_non_empty
+from .resource_type import Measures, Read, Relation, Request, ResourceType, join_non_empty
 
 FULL_DISK_PERCENT = 99.5
 """The usage at which a file system counts as full. Writes fail slightly before the agent reports 100."""

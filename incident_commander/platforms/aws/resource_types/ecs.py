@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from datetime import timedelta
 
 from incident_commander.core.aws.account import ResourceReport
+from incident_commander.core.aws.arn import get_last_arn_part
 from incident_commander.core.base import get_utc_now
 
 from .document import Document, Json
@@ -17,7 +18,6 @@ from .resource_type import (
     ResourceRevision,
     ResourceType,
     compute_previous_revision,
-    get_last_arn_part,
     join_non_empty,
 )
 

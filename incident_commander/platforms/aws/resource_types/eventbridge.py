@@ -2,8 +2,10 @@
 
 from collections.abc import Iterator
 
+from incident_commander.core.aws.arn import get_last_arn_part
+
 from .document import Document, Json
-from .resource_type import Measures, Read, Relation, Request, ResourceType, get_last_arn_part
+from .resource_type import Measures, Read, Relation, Request, ResourceType
 
 DEFAULT_BUS = "default"
 

@@ -3,8 +3,10 @@
 import re
 from collections.abc import Iterator
 
+from incident_commander.core.aws.arn import get_last_arn_part
+
 from .document import Document, Json
-from .resource_type import Read, Request, ResourceType, get_last_arn_part
+from .resource_type import Read, Request, ResourceType
 
 MAX_POLICIES = 4
 """The number of a role's inline policies, and of its attached ones, that are read. Each costs one or two calls."""

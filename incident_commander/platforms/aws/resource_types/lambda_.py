@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from incident_commander.core.aws.account import ResourceReport
 from incident_commander.core.aws.account_fields import normalise_aws_identifier
+from incident_commander.core.aws.arn import get_arn_name
 
 from .document import Document, Json
 from .metric_sets import Set, define_gauge, define_latencies, define_rate
@@ -203,4 +204,4 @@ def _alias_settings(alias: Document) -> Json:
 
 def _name_in(arn: str) -> str:
     """Return the name of a function, or of the queue, stream or table that it reads."""
-    return re.split("[:/]", normalise_aws_identifier(arn))[-1]
+    return get_arn_name(normalise_aws_identifier(arn))

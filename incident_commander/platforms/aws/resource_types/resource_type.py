@@ -312,11 +312,6 @@ def compile_arn_pattern(api: str, resource: str, field: str = "Arn") -> re.Patte
     return re.compile(rf"(?P<{field}>arn:[\w-]+:{api}:(?P<region>[\w-]+):(?P<account>\d+):{resource})")
 
 
-def get_last_arn_part(arn: str) -> str:
-    """Return what follows the last slash of an ARN or a URL."""
-    return arn.rpartition("/")[2]
-
-
 def join_non_empty(separator: str, *texts: str) -> str:
     """Join the texts that are not empty."""
     return separator.join(text for text in texts if text)

@@ -3,10 +3,12 @@
 import re
 from collections.abc import Iterator
 
+from incident_commander.core.aws.arn import get_last_arn_part
+
 from .document import Document, Json
 from .kms import resolve_customer_key
 from .metric_sets import Set, define_gauge, define_rate
-from .resource_type import Measures, Read, Relation, Request, ResourceType, get_last_arn_part
+from .resource_type import Measures, Read, Relation, Request, ResourceType
 
 
 def _listed_queues(answer: Document) -> Json:

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from datetime import UTC, datetime
 
 from incident_commander.core.aws.account import ApiCall
+from incident_commander.core.aws.arn import get_last_arn_part
 from incident_commander.core.aws.sdk import Camel, Denied
 from incident_commander.core.telemetry import Change, ReleaseStep, build_release_steps
 
@@ -110,7 +111,7 @@ async def read_ecs_changes(place: AccountRegion, inventory: AwsInventory, start:
             else f"deployment {deployment.rollout_state.lower().replace('_', ' ')}".rstrip(),
             author="ECS",
             detail=_join_with_semicolons(
-                deployment.task_definition.rpartition("/")[2], deployment.rollout_state_reason
+                get_last_arn_part(deployment.task_definition), deployment.rollout_state_reason
             ),
             source=source,
             steps=steps[number] if number < len(steps) else (),
@@ -138,7 +139,7 @@ async def _steps(
     except Denied:
         return ()  # these two permissions are optional: without them, the deployment has only its own time
     return build_release_steps(
-        (task.started_at, task.task_arn.rpartition("/")[2]) for task in found.tasks if task.started_at
+        (task.started_at, get_last_arn_part(task.task_arn)) for task in found.tasks if task.started_at
     )
 
 

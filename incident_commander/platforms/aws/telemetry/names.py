@@ -8,6 +8,7 @@ import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 
+from incident_commander.core.aws.arn import get_arn_name, parse_arn
 from incident_commander.core.base import ServiceName
 
 from ..resource_types import RESOURCE_TYPES
@@ -98,10 +99,7 @@ def parse_resource_name(arn: str) -> str:
     for pattern in _NAME_PATTERNS:
         if match := pattern.search(arn):
             return match[1]
-    parts = arn.split(":", 5)
-    if len(parts) < 6 or parts[0] != "arn":
-        return arn
-    return re.split(r"[:/]", parts[5])[-1]
+    return get_arn_name(arn) if parse_arn(arn).is_valid else arn
 
 
 def parse_ecs_cluster(arn: str) -> str:

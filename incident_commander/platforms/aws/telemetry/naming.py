@@ -8,6 +8,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
+from incident_commander.core.aws.arn import parse_arn
 from incident_commander.core.aws.sdk.listed import ListedResource
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import PRODUCTION
@@ -267,8 +268,8 @@ def _found(
 
 
 def _identify_resource(arn: str, tags: Mapping[str, str]) -> _Found:
-    parts = arn.split(":", 5)
-    path = f"{parts[2]}:{parts[5]}" if len(parts) == 6 else ""
+    parts = parse_arn(arn)
+    path = f"{parts.service}:{parts.resource}" if parts.has_all_parts else ""
     type = next((tag_class for pattern, tag_class in _TAG_CLASSES if pattern.fullmatch(path)), "")
     return _Found(
         parse_resource_name(arn),

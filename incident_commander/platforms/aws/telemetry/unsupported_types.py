@@ -5,6 +5,8 @@ from collections import Counter
 from collections.abc import Iterable
 from functools import cache
 
+from incident_commander.core.aws.arn import Arn, parse_arn
+
 from ..resource_types import RESOURCE_TYPES
 from .estate import AwsInventory
 from .metrics.metric_identity import MetricIdentity
@@ -12,7 +14,6 @@ from .names import parse_resource_name
 from .permissions import READING
 
 _AWS_NAMESPACE = "AWS/"
-_ARN = re.compile(r"arn:[^:]*:(?P<api>[^:]+):[^:]*:[^:]*:(?P<resource>.*)", re.DOTALL)
 _TYPE_IN_ARN = re.compile(r"/?([^:/]+)[:/]")
 _READING_VERB = re.compile(r"(?<=:)(?:Describe|List|Get)")
 
@@ -27,10 +28,12 @@ def count_unsupported_types(inventory: AwsInventory, watched: Iterable[MetricIde
 
 
 def _by_tags(inventory: AwsInventory) -> Counter[str]:
-    arns = [arn for arn in map(_ARN.fullmatch, inventory.tagged) if arn]
-    counts = Counter(map(_type_of, arns))
+    arns = {text: arn for text in inventory.tagged if (arn := parse_arn(text)).is_valid and arn.service}
+    counts = Counter(map(_type_of, arns.values()))
     # One known resource is enough, because the tagging API also lists resources that have been deleted.
-    supported = {_type_of(arn) for arn in arns if inventory.state.find(arn[0]) or _matches_a_type(arn)}
+    supported = {
+        _type_of(arn) for text, arn in arns.items() if inventory.state.find(text) or _matches_a_type(text, arn)
+    }
     return Counter({name: count for name, count in counts.items() if name not in supported and not _has_read(name)})
 
 
@@ -47,16 +50,16 @@ def _by_alarms(inventory: AwsInventory, watched: Iterable[MetricIdentity]) -> Co
     return Counter(namespace for namespace, _ in sorted(resources, key=lambda resource: resource[0]))
 
 
-def _type_of(arn: re.Match[str]) -> str:
+def _type_of(arn: Arn) -> str:
     """Return the API and the type in an ARN. If the API has only one type, its ARNs do not state it."""
-    resource_type = _TYPE_IN_ARN.match(arn["resource"])
-    return f"{arn['api']}:{resource_type[1]}" if resource_type else arn["api"]
+    resource_type = _TYPE_IN_ARN.match(arn.resource)
+    return f"{arn.service}:{resource_type[1]}" if resource_type else arn.service
 
 
-def _matches_a_type(arn: re.Match[str]) -> bool:
-    short_form = f"{arn['api']}:{arn['resource']}"
+def _matches_a_type(text: str, arn: Arn) -> bool:
+    short_form = f"{arn.service}:{arn.resource}"
     for kind in RESOURCE_TYPES.values():
-        if kind.pattern and kind.pattern.fullmatch(arn[0]):
+        if kind.pattern and kind.pattern.fullmatch(text):
             return True
         if kind.tagged_arn and re.fullmatch(kind.tagged_arn, short_form):
             return True

@@ -6,6 +6,7 @@ from typing import Literal
 
 from pydantic import Field
 
+from incident_commander.core.aws.arn import get_arn_name
 from incident_commander.core.aws.sdk import Pascal
 from incident_commander.core.base import Value
 from incident_commander.core.diagnosis.findings import Cure
@@ -180,7 +181,7 @@ class ScalableTarget(ActionResource):
     def names(self) -> dict[str, str]:
         """Also has the `name` of what is scaled and, for DynamoDB, the setting that holds its `capacity`."""
         scaled, _, index = self.resource_id.partition("/index/")
-        name = scaled.split(":")[1] if scaled.startswith("function:") else re.split("[:/]", scaled)[-1]
+        name = scaled.split(":")[1] if scaled.startswith("function:") else get_arn_name(scaled)
         capacity = f"{index}.{self.dimension.rpartition(':')[2]}".removeprefix(".")
         return super().names | {"name": name, "capacity": capacity if self.namespace == "dynamodb" else ""}
 

@@ -4,6 +4,7 @@ from typing import Literal
 
 from pydantic import Field
 
+from incident_commander.core.aws.arn import parse_arn
 from incident_commander.core.aws.sdk import Pascal
 from incident_commander.core.base import Value
 from incident_commander.core.fixes.plan import Action
@@ -68,8 +69,8 @@ class Redrive(AwsOperation[DeadLetterQueue, DeadLetters, TaskStartedAfter]):
 
     async def read(self, token: str, goal: TaskStartedAfter | None) -> DeadLetters:
         arn = self.resource.arn
-        account, name = arn.split(":")[4:6]
-        owner = {"QueueName": name, "QueueOwnerAWSAccountId": account}
+        queue = parse_arn(arn)
+        owner = {"QueueName": queue.resource.partition(":")[0], "QueueOwnerAWSAccountId": queue.account}
         url = (await self.aws.read(_Url, "sqs", "GetQueueUrl", owner)).queue_url
         asked = {"QueueUrl": url, "AttributeNames": ["ApproximateNumberOfMessages"]}
         waiting = (await self.aws.read(_Attributes, "sqs", "GetQueueAttributes", asked)).attributes

@@ -8,6 +8,7 @@ from fnmatch import fnmatchcase
 
 from incident_commander.core.aws.account import ApiCall, Grant, Resource
 from incident_commander.core.aws.account_fields import normalise_aws_identifier
+from incident_commander.core.aws.arn import parse_arn
 from incident_commander.core.base import ServiceName
 from incident_commander.diagnosis.clues import Clue
 from incident_commander.diagnosis.defects.detected import CERTAIN, PROVEN, DetectedDefect
@@ -290,7 +291,7 @@ def _placeholders_of_invocation(invoker: Resource, target: Resource, account: In
     aliases = [name.partition(".")[0] for name in target.settings if name.endswith(".FunctionVersion")]
     source_arn = invoker.id
     if api := invoker.value("apiId"):
-        partition = invoker.id.split(":")[1]
+        partition = parse_arn(invoker.id).partition
         source_arn = f"arn:{partition}:execute-api:{account.state.region}:{account.state.account}:{api}/*"
     return {
         "invoker": invoker.service or invoker.name,

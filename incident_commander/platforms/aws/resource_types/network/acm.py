@@ -1,9 +1,10 @@
 """Describes the certificates of AWS Certificate Manager."""
 
+from incident_commander.core.aws.arn import get_last_arn_part
 from incident_commander.core.base import get_utc_now
 
 from ..document import Document, Json
-from ..resource_type import Read, ResourceType, compile_arn_pattern, get_last_arn_part
+from ..resource_type import Read, ResourceType, compile_arn_pattern
 
 
 class AcmCertificate(ResourceType):

@@ -5,10 +5,11 @@ from datetime import datetime
 from fnmatch import fnmatchcase
 
 from incident_commander.core.aws.account import Grant, Resource, ResourceProblem
+from incident_commander.core.aws.arn import get_last_arn_part
 
 from ..document import Document, Json
 from ..metric_sets import Set, define_gauge, define_latencies, define_rate
-from ..resource_type import Measures, Read, Relation, Request, ResourceType, compute_short_digest, get_last_arn_part
+from ..resource_type import Measures, Read, Relation, Request, ResourceType, compute_short_digest
 from ..storage.s3 import resolve_bucket_arn
 
 _BEHAVIOR_POLICIES = ("CachePolicyId", "OriginRequestPolicyId", "ResponseHeadersPolicyId")

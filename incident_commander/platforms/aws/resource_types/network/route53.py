@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from math import ceil
 
 from incident_commander.core.aws.account import ResourceProblem, ResourceReport
+from incident_commander.core.aws.arn import get_last_arn_part
 
 from ..document import Document, Json
 from ..resource_type import (
@@ -15,7 +16,6 @@ from ..resource_type import (
     Request,
     ResourceType,
     compute_short_digest,
-    get_last_arn_part,
     join_non_empty,
 )
 

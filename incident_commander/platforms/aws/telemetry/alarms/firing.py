@@ -5,6 +5,7 @@ from datetime import datetime, timedelta
 
 from pydantic import Field
 
+from incident_commander.core.aws.arn import parse_arn
 from incident_commander.core.aws.sdk import AwsError, Pascal, Rejected
 from incident_commander.core.base import JsonObject
 from incident_commander.core.ports import SourceUnavailable
@@ -52,7 +53,7 @@ class FiringAlarm(Pascal):
     @property
     def region(self) -> str:
         """The region that its ARN names, or an empty string if it has none."""
-        return "".join(self.alarm_arn.split(":")[3:4])
+        return parse_arn(self.alarm_arn).region
 
     @property
     def is_about_global_resource(self) -> bool:

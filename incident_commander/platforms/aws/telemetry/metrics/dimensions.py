@@ -4,6 +4,7 @@ import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
+from incident_commander.core.aws.arn import parse_arn
 from incident_commander.core.base import ServiceName
 from incident_commander.diagnosis.meaning.lexicon import split_metric_name
 
@@ -180,10 +181,10 @@ def _names_in(identifier: str) -> Iterator[str]:
 
 def _usual_dimensions(arn: str) -> list[Dimension]:
     """Return the dimension that AWS usually has for an ARN, such as `FileSystemId` for `file-system/fs-0a1b2c3d`."""
-    parts = arn.split(":", 5)
-    if len(parts) < 6 or parts[0] != "arn":
+    parts = parse_arn(arn)
+    if not parts.is_valid:
         return []
-    resource_type, *rest = re.split(r"[:/]", parts[5])
+    resource_type, *rest = re.split(r"[:/]", parts.resource)
     name = resource_name(arn)
     suffix = "Id" if _GENERATED_ID.fullmatch(name) else "Name"
     prefix = "".join(word.title() for word in split_metric_name(resource_type))
