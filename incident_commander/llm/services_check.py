@@ -9,14 +9,15 @@ from typing import Literal
 from pydantic import ValidationError
 
 from incident_commander.core.aws.permission import IamStatement, Where
-from incident_commander.core.aws.sdk import Aws, AwsError, Denied, NoCredentials, Throttled
+from incident_commander.core.aws.sdk import Aws, AwsCallLimits, AwsError, Denied, Handlers, NoCredentials, Throttled
 from incident_commander.core.aws.sdk.bedrock_refusals import find_bedrock_advice
 from incident_commander.core.base import Value, get_utc_now
 from incident_commander.core.llm.usage import AiService, Cost
+from incident_commander.core.settings import Settings
 
-from .costs.prices import Prices
+from .costs.prices import Prices, load_prices
 from .model_catalogue import ModelCatalogue, ModelStanding, fetch_model_catalogue
-from .models import Models
+from .models import Models, load_models
 from .permissions import SEEING, build_call_statement
 from .probes import ModelProbe, Probes
 from .services import AiServiceSpec, list_ai_service_states, load_services
@@ -63,6 +64,16 @@ class ServicesCheck(Value):
     def well(self) -> bool:
         """Whether all enabled services are up. A degraded service counts as up."""
         return not any(check.state == "down" for check in self.checks)
+
+
+async def check_ai_services(settings: Settings, handlers: Handlers | None = None) -> ServicesCheck:
+    """Call each enabled AWS AI service once. Retries are disabled, so each latency reflects a single call."""
+    limits = AwsCallLimits(connect_seconds=3, read_seconds=30, reads=1, writes=1)
+    aws = Aws(settings.ai_region or None, limits, handlers=handlers)
+    try:
+        return await probe_ai_services(aws, settings.model_dump(), load_models(), load_prices())
+    finally:
+        aws.close()
 
 
 async def probe_ai_services(

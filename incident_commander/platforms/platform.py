@@ -1,5 +1,97 @@
-"""Defines the interface that every platform implements."""
+"""Defines the interface that every platform implements.
+
+Every process loads all platforms, so a platform imports its clients inside its methods, and only if it is configured.
+"""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Mapping, Sequence, Set
+from typing import TYPE_CHECKING, cast
+
+from incident_commander.core.extensions.entry_points import load_built_in_entry_points
+
+if TYPE_CHECKING:
+    from incident_commander.core.aws.permission import IamStatement
+    from incident_commander.core.aws.sdk import AwsAccount
+    from incident_commander.core.base import ServiceName
+    from incident_commander.core.health import HealthRow
+    from incident_commander.core.ports import Clock, Environment
+    from incident_commander.core.settings import Settings
+    from incident_commander.core.store import Database
+    from incident_commander.fixes.catalogue import Catalogue
+    from incident_commander.fixes.journal import JournalExecutor
+    from incident_commander.telemetry.sources import Sources
+
+    from .commands import DiagnoseOptions, DoctorOptions, PlatformReport
 
 
-class Platform:
-    """A kind of system that Incident Commander can read, diagnose and fix."""
+class Platform(ABC):
+    """A kind of system that Incident Commander can read, diagnose and fix.
+
+    A method that reads the platform's file raises PlatformFileError if the file is invalid. The checks return a row
+    instead.
+    """
+
+    is_listed_first = False
+    """Whether `doctor` prints the platform's rows and permissions before those of the telemetry and the server."""
+
+    @abstractmethod
+    def add_sources(self, sources: Sources, settings: Settings) -> Sources:
+        """Add the platform's configured systems to the telemetry sources, without using the network."""
+
+    @abstractmethod
+    def create_executor(
+        self, settings: Settings, catalogue: Catalogue, database: Database, clock: Clock
+    ) -> JournalExecutor | None:
+        """Create the executor of the platform's actions, or return None if the settings allow no action."""
+
+    def add_action_ports(self, environment: Environment, settings: Settings) -> Environment:
+        """Add the ports that planning and verifying the platform's actions need, apart from the executor."""
+        return environment
+
+    def load_service_names(self, settings: Settings) -> Mapping[str, ServiceName]:
+        """Return the service of each resource that alerts identify by another name."""
+        return {}
+
+    @abstractmethod
+    def validate_file(self, setting: str, settings: Settings) -> None:
+        """Load the file that a setting names, if that setting belongs to the platform."""
+
+    @abstractmethod
+    async def check_for_doctor(self, settings: Settings) -> Sequence[HealthRow]:
+        """Return the rows that `doctor` prints in addition to the states of the telemetry sources."""
+
+    @abstractmethod
+    async def check_for_setup(self, settings: Settings) -> Sequence[HealthRow]:
+        """Return the rows that the Setup page shows in addition to the states of the telemetry sources."""
+
+    @abstractmethod
+    def list_aws_accounts(self, settings: Settings) -> Sequence[tuple[str, AwsAccount]]:
+        """Return the AWS accounts that the platform uses, each with its name for `doctor --account`, if it has one."""
+
+    @abstractmethod
+    def list_iam_statements(self, settings: Settings, roles: Set[str | None], account: str) -> Sequence[IamStatement]:
+        """Return the IAM permissions that an identity needs for the platform.
+
+        Args:
+            roles: The ARNs of the identity's roles, or only None for this process's own identity.
+            account: The name that selected these roles. It is empty for this process's own identity.
+        """
+
+    def list_lookup_statements(self, needed: Sequence[IamStatement]) -> Sequence[IamStatement]:
+        """Return the optional permissions that let a model look up more, for an identity with these permissions."""
+        return ()
+
+    def run_doctor_option(self, settings: Settings, options: DoctorOptions) -> bool | None:
+        """Print what the platform's option of `doctor` asks for, and return whether it passed. None if not asked."""
+        return None
+
+    def build_report(self, options: DiagnoseOptions) -> PlatformReport | None:
+        """Check the system that `diagnose` was given for defects. Return None if it is not of this platform."""
+        return None
+
+
+def get_platform(name: str) -> Platform:
+    """Return a platform by the name of its entry point, for a setting that refers to only that platform."""
+    return cast(Platform, load_built_in_entry_points("platforms")[name])

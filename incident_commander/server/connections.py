@@ -3,13 +3,14 @@
 The AWS client is slow to import, so it is imported only if an AWS service is configured.
 """
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable
 from dataclasses import replace
 from typing import TYPE_CHECKING, cast
 
 from incident_commander.alerts import Intake
 from incident_commander.core.base import ServiceName
 from incident_commander.core.extensions.entry_points import load_built_in_entry_points
+from incident_commander.core.extensions.platforms import list_platforms
 from incident_commander.core.ports import ChangesPort, Clock, Environment, Policy
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database
@@ -27,31 +28,23 @@ from incident_commander.oncall.duty.roster import OnCall
 from incident_commander.oncall.routes.documents import parse_routes_document
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.oncall.routes.routing_file import RoutingFile, load_routing
-from incident_commander.platforms.hosts.actions.executor import HostExecutor
-from incident_commander.platforms.hosts.actions.states import HostServices
-from incident_commander.platforms.hosts.telemetry.source import HostsSource
+from incident_commander.platforms.platform import Platform, get_platform
 from incident_commander.telemetry.connected import create_configured_sources
 from incident_commander.telemetry.repositories import EarlierDeploys
 from incident_commander.telemetry.sources import (
     Sources,
-    add_aws_sources,
-    add_host_sources,
-    add_kubernetes_sources,
     add_prometheus_source,
 )
 from incident_commander.telemetry.unconfigured import WallClock
-from incident_commander.web.setup.corrections import add_saved_corrections, get_file_topology
+from incident_commander.web.setup.corrections import add_saved_corrections
 from incident_commander.web.setup.saved import NOTHING_SAVED, Saved, SavedWithRoutes
 from incident_commander.web.views.usage import UsageReports
 
 if TYPE_CHECKING:
     from incident_commander.alerts.queue_messages import SqsQueue
     from incident_commander.alerts.sqs import SqsConsumers
-    from incident_commander.core.aws.sdk import Aws, Handlers
+    from incident_commander.core.aws.sdk import Aws
     from incident_commander.llm.ai_services import AiServices
-    from incident_commander.platforms.aws.telemetry import AwsSource
-    from incident_commander.platforms.hosts.client.client import Fleet
-    from incident_commander.platforms.kubernetes.telemetry import KubernetesSource
 
 
 def create_telemetry_sources(
@@ -64,7 +57,7 @@ def create_telemetry_sources(
         earlier: A reader for the earlier deployments among those changes, or None if deployments are not recorded.
 
     Raises:
-        SourceMisconfigured, ResourcesError, ClustersError: A setting, or a file that it refers to, is invalid.
+        SourceMisconfigured, PlatformFileError: A setting, or a file that it refers to, is invalid.
     """
     sources = add_saved_corrections(create_configured_sources(settings, changes, earlier), saved.services)
     return add_prometheus_source(sources, saved.prometheus.source(settings)) if saved.prometheus else sources
@@ -84,12 +77,8 @@ def create_live_environment(
     if executor is None:
         return live, None
     policy = PersonForIrreversible(live.policy, catalogue, executor.irreversible)
-    if settings.resources_file is not None:
-        from incident_commander.platforms.aws.actions import load_resources
-
-        live = replace(live, listing=load_resources(settings.resources_file))
-    if (fleet := _fleet(settings)) is not None:
-        live = replace(live, host_services=HostServices(fleet, live.clock))
+    for platform in list_platforms(Platform):
+        live = platform.add_action_ports(live, settings)
     return replace(live, executor=executor, policy=policy, offers=executor.offers), executor
 
 
@@ -99,7 +88,7 @@ def executor_of(
     """Create the executor for real actions. Return None if no system is configured for actions.
 
     Raises:
-        ResourcesError, ClustersError: a file is invalid.
+        PlatformFileError: a file is invalid.
     """
     makers = cast(
         "Iterable[Callable[..., JournalExecutor | None]]", load_built_in_entry_points("action_executors").values()
@@ -109,61 +98,6 @@ def executor_of(
         (*own, *create_plugin_executors(settings, catalogue, database, clock)), key=lambda e: e.any_target
     )
     return RoutingExecutor(tuple(executors), database) if len(executors) > 1 else next(iter(executors), None)
-
-
-def aws_executor_of(
-    settings: Settings, catalogue: Catalogue, database: Database, clock: Clock
-) -> JournalExecutor | None:
-    """Create the executor for the AWS resources and webhooks in the resources file.
-
-    Return None if there is no resources file.
-    """
-    if settings.resources_file is None:
-        return None
-    from incident_commander.platforms.aws.actions import create_aws_executor, load_resources
-
-    return create_aws_executor(
-        load_resources(settings.resources_file), catalogue, database, clock, settings.runbook_secrets
-    )
-
-
-def kubernetes_executor_of(
-    settings: Settings, catalogue: Catalogue, database: Database, clock: Clock
-) -> JournalExecutor | None:
-    """Create the executor for Kubernetes. Return None if no cluster allows actions."""
-    if settings.kubernetes_file is None:
-        return None
-    from incident_commander.platforms.kubernetes.actions.executor import KubernetesExecutor
-    from incident_commander.platforms.kubernetes.client.clusters_file import load_clusters
-
-    clusters = load_clusters(settings.kubernetes_file)
-    may_act = any(each.act_in for each in clusters.values())
-    return KubernetesExecutor(clusters, catalogue, database, clock) if may_act else None
-
-
-def host_executor_of(
-    settings: Settings, catalogue: Catalogue, database: Database, clock: Clock
-) -> JournalExecutor | None:
-    """Create the executor for Linux hosts. Return None if there is no hosts file."""
-    fleet = _fleet(settings)
-    return None if fleet is None else HostExecutor(fleet, catalogue, database, clock)
-
-
-def add_aws(sources: Sources, settings: Settings) -> Sources:
-    """Add the configured AWS accounts and regions to the telemetry sources."""
-    stated = frozenset(each.name for each in get_file_topology(sources).services)
-    return add_aws_sources(sources, create_configured_aws_sources(settings, stated=stated))
-
-
-def add_kubernetes(sources: Sources, settings: Settings) -> Sources:
-    """Add the configured Kubernetes clusters to the telemetry sources."""
-    return add_kubernetes_sources(sources, _clusters(settings))
-
-
-def add_hosts(sources: Sources, settings: Settings) -> Sources:
-    """Add the hosts of the hosts file to the telemetry sources."""
-    fleet = _fleet(settings)
-    return sources if fleet is None else add_host_sources(sources, HostsSource(fleet))
 
 
 def create_routing(settings: Settings, saved: SavedWithRoutes) -> Routing:
@@ -197,15 +131,12 @@ def create_slack_client(settings: Settings) -> SlackOverHttps | None:
     )
 
 
-def load_aws_service_names(settings: Settings) -> Mapping[str, ServiceName]:
-    """Return a mapping from AWS resource names to service names, as defined in the resources file."""
-    if off := settings.switched_off("resources_file"):  # routes and silences depend on the names
-        return cast("Mapping[str, ServiceName]", off.last_good or {})
-    if settings.resources_file is None:
-        return {}
-    from incident_commander.platforms.aws.actions import load_resources
-
-    return load_resources(settings.resources_file).services
+def load_service_names(settings: Settings) -> dict[str, ServiceName]:
+    """Return the service of each resource that alerts identify by another name, as the platforms' files define it."""
+    names: dict[str, ServiceName] = {}
+    for platform in list_platforms(Platform):
+        names |= platform.load_service_names(settings)
+    return names
 
 
 def create_queue_clients(settings: Settings) -> "tuple[tuple[SqsQueue, Aws], ...]":
@@ -221,15 +152,13 @@ def create_queue_clients(settings: Settings) -> "tuple[tuple[SqsQueue, Aws], ...
     from incident_commander.alerts.queue_messages import SqsQueue
     from incident_commander.alerts.sqs import LIMITS
     from incident_commander.core.aws.sdk import Aws
-    from incident_commander.platforms.aws.actions import ResourcesFile, load_resources
 
-    named = ResourcesFile() if settings.resources_file is None else load_resources(settings.resources_file)
-    found = []
-    for url in settings.sqs_queue_urls:
-        queue = SqsQueue.at(url)
-        accounts = (each for each in named.accounts.values() if each.id == queue.account)
-        found.append((queue, Aws(queue.region or None, LIMITS, next(accounts, None))))
-    return tuple(found)
+    accounts = [account for _, account in get_platform("aws").list_aws_accounts(settings)]
+    clients = []
+    for queue in map(SqsQueue.at, settings.sqs_queue_urls):
+        owner = next((account for account in accounts if account.id == queue.account), None)
+        clients.append((queue, Aws(queue.region or None, LIMITS, owner)))
+    return tuple(clients)
 
 
 def create_sqs_consumers(settings: Settings, intake: Intake) -> "SqsConsumers | None":
@@ -276,50 +205,3 @@ def create_usage_reports(settings: Settings, database: Database) -> UsageReports
         ModelsError, PricesError: a data file is invalid.
     """
     return UsageReports(database, build_usage_limits(settings), load_models(), load_prices())
-
-
-def _fleet(settings: Settings) -> "Fleet | None":
-    if settings.hosts_file is None:
-        return None
-    from incident_commander.platforms.hosts.client import fleet  # It imports the AWS client.
-
-    return fleet.load_fleet(settings)
-
-
-def _clusters(settings: Settings) -> "tuple[KubernetesSource, ...]":
-    if settings.kubernetes_file is None:
-        return ()
-    from incident_commander.platforms.kubernetes.client.client import Kube
-    from incident_commander.platforms.kubernetes.client.clusters_file import load_clusters
-    from incident_commander.platforms.kubernetes.telemetry import KubernetesSource
-
-    return tuple(KubernetesSource(Kube(*each)) for each in load_clusters(settings.kubernetes_file).items())
-
-
-def create_configured_aws_sources(
-    settings: Settings, handlers: "Handlers | None" = None, stated: frozenset[str] = frozenset()
-) -> "tuple[AwsSource, ...]":
-    """Return the AWS accounts and regions to read, as listed in the resources file and IC_AWS_REGIONS.
-
-    Args:
-        stated: The services in the topology file.
-    """
-    if settings.resources_file is None and not settings.aws_regions:
-        return ()
-    # Importing the AWS client is slow, so only do it if it is used.
-    from incident_commander.platforms.aws.actions import ResourcesFile, load_resources
-    from incident_commander.platforms.aws.telemetry import AwsAt, create_aws_sources
-
-    named = ResourcesFile() if settings.resources_file is None else load_resources(settings.resources_file)
-    return create_aws_sources(
-        AwsAt(
-            accounts=tuple(account for account in named.accounts.values() if account.read),
-            regions=tuple(settings.aws_regions),
-            services=named.services,
-            metrics=settings.cloudwatch_metrics,
-            handlers=handlers,
-            listed=named.listed,
-            stated=stated | {each.service for each in named.resources},
-            labels={account.id: label for label, account in reversed(named.accounts.items())},
-        )
-    )

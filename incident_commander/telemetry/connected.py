@@ -10,6 +10,7 @@ from pydantic import SecretStr
 from incident_commander.core.extensions.entry_points import load_built_in_entry_points
 from incident_commander.core.ports import ChangesPort
 from incident_commander.core.settings import Settings
+from incident_commander.core.telemetry import Topology
 
 from .datadog import DatadogAt, DatadogSource
 from .log_files.source import LogFilesSource
@@ -125,6 +126,11 @@ def add_topology_file(sources: Sources, settings: Settings) -> Sources:
     has_logs = any(facts.logs or facts.journal for facts in file.services.values())
     logs = (LogFilesSource(file.services, file.folder),) if has_logs else ()
     return sources.followed_by(Sources(every=(file, *logs), topology=(file,), logs=logs))
+
+
+def get_file_topology(sources: Sources) -> Topology:
+    """Return what the topology file states. The result is empty if there is no file."""
+    return next((each.stated for each in sources.topology if isinstance(each, TopologyFile)), Topology())
 
 
 def _traces(settings: Settings) -> tuple[TracesSource, ...]:

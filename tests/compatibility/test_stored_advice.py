@@ -17,9 +17,9 @@ from incident_commander.demo.replay.stored_votes import StoredVotes
 from incident_commander.demo.replay.vote_again import RevoteInput, replay_vote_variants
 from incident_commander.fixes.consensus.certificate import verify_certificate
 from incident_commander.web.views.incident.timeline import build_timeline_row
+from tests.server.model_trial.cases import run, write_unfamiliar
+from tests.server.model_trial.conftest import without_recordings  # noqa: F401
 
-from ..bench.model_trial.cases import run, write_unfamiliar
-from ..bench.model_trial.conftest import without_recordings  # noqa: F401
 from ..diagnosis.advice import NOVA
 from ..incidents.scripted import scripted_incident
 

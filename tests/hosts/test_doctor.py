@@ -5,7 +5,7 @@ from datetime import UTC, datetime, timedelta
 from incident_commander.core.hosts import HostReport
 from incident_commander.platforms.hosts import probe
 from incident_commander.platforms.hosts.client.client import ListedHost, ProbeClient, ProbeFailed
-from incident_commander.server.cli.checks.hosts import MAX_CHECKED_HOSTS, fleet_rows
+from incident_commander.platforms.hosts.doctor import MAX_CHECKED_HOSTS, fleet_rows
 
 
 class Hosts:

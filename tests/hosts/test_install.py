@@ -11,9 +11,9 @@ from typer.testing import CliRunner
 from incident_commander.core.settings import Settings
 from incident_commander.platforms.hosts import probe
 from incident_commander.platforms.hosts.client.fleet import load_fleet
+from incident_commander.platforms.hosts.doctor import fleet_rows
 from incident_commander.platforms.hosts.install import MAX_EC2_USER_DATA_BYTES
 from incident_commander.server.cli import build_command_line
-from incident_commander.server.cli.checks.hosts import fleet_rows
 
 from .private_host import APP_POLICY, PROBE, private_host, require_programs, wait_until
 from .ssh_keys import SSH_TABLE, hosts_file

@@ -12,8 +12,8 @@ import pytest
 
 from incident_commander.llm.chat import ToolUse
 from incident_commander.telemetry.case_folder import read_case
+from tests.server.model_trial.cases import run
 
-from ..bench.model_trial.cases import run
 from ..llm.model_server import model_server
 from ..llm.scripted import choosing
 from .model.marks import mark_model

@@ -7,7 +7,14 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from ..model_trial.options import EvenIfConfirmed, Record, Replay, WithModel, open_requested_trial
+from incident_commander.server.model_trial.options import (
+    EvenIfConfirmed,
+    Record,
+    Replay,
+    WithModel,
+    open_requested_trial,
+)
+
 from ..options import FirstSeed, Json, exit_on_bad_data
 
 if TYPE_CHECKING:

@@ -20,7 +20,7 @@ from .scores import CaseLabel, CaseScore, score_diagnosis
 from .with_model import ModelCase, build_model_comparison, score_model_answer, select_cases_round_robin
 
 if TYPE_CHECKING:
-    from ..model_trial.trial import ModelTrial
+    from incident_commander.server.model_trial.trial import ModelTrial
 
 Mode = Literal["held_out", "shipped", "fitted"]
 

@@ -11,10 +11,10 @@ from pydantic import Field
 from incident_commander.core.base import Value
 from incident_commander.core.llm.investigation import ModelInvestigation
 from incident_commander.core.llm.usage import Usage
+from incident_commander.core.terminal.layout import make_line_printable
 from incident_commander.core.texts.fault_texts import format_fault_phrase
 from incident_commander.core.texts.model_texts import describe_model_conclusion
 from incident_commander.core.texts.wording import format_count
-from incident_commander.web.views.terminal.layout import make_line_printable
 from incident_commander.web.views.terminal.model_report import CallTotals, ModelReport, build_model_report
 
 from ..figures import format_text_table

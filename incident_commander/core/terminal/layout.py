@@ -2,10 +2,11 @@
 
 import textwrap
 import unicodedata
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 
-from incident_commander.core.diagnosis.findings import Defect
-from incident_commander.core.telemetry import Gap
+from ..diagnosis.findings import Defect
+from ..telemetry import Gap
+from ..texts.wording import format_count
 
 WIDTH = 100
 _MAX_NAMES = 12
@@ -33,6 +34,38 @@ def format_terminal_section(title: str, entries: Sequence[str], bullet: str) -> 
         yield title
         for entry in entries:
             yield from wrap_paragraph(entry, f"  {bullet} ")
+
+
+def format_defect_headline(defects: Sequence[Defect], *, is_complete: bool) -> str:
+    """Return a sentence that says how many defects were found."""
+    if defects:
+        return f"Found {format_count(len(defects), 'defect')}."
+    if not is_complete:
+        return "No defects were found, but the check is incomplete because some data could not be read."
+    return "No defects were found in the objects that were read."
+
+
+def format_defect_list(
+    defects: Sequence[Defect], *, has_several: bool, undated: Container[Defect] = ()
+) -> Iterator[str]:
+    """Yield a numbered list of defects.
+
+    Args:
+        has_several: Whether several clusters or accounts were checked.
+        undated: The defects whose start is unknown.
+    """
+    for number, defect in enumerate(defects, 1):
+        lead = f"{number}. "
+        indent = " " * len(lead)
+        yield ""
+        yield from wrap_paragraph(defect.what, lead)
+        place = f" in account {defect.account}" if defect.account else f" in cluster {defect.cluster}"
+        start = "" if defect in undated else f", since {defect.since:%Y-%m-%d %H:%M:%S} UTC"
+        about = f"{defect.object}{place * has_several}{start}"
+        yield from wrap_paragraph(about, f"{indent}Object:  ")
+        if set(defect.affected) - {defect.service}:
+            yield from wrap_paragraph(format_name_shortlist(defect.affected), f"{indent}Affects: ")
+        yield from format_defect_lines(defect, indent)
 
 
 def format_defect_lines(defect: Defect, indent: str = "", width: int = 9) -> Iterator[str]:

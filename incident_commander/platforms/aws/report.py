@@ -7,7 +7,6 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import partial
 from itertools import chain
-from typing import TYPE_CHECKING
 
 from incident_commander.alerts.naming.aws_resources import apply_resource_names
 from incident_commander.alerts.parsing.bad_alert import BadAlert
@@ -29,11 +28,10 @@ from incident_commander.incidents.collecting.firing_alarms import (
     find_account_defects,
     find_underlying_alarms,
 )
-from incident_commander.platforms.aws.defects.view import InspectedAccount
 
-if TYPE_CHECKING:
-    from incident_commander.platforms.aws.telemetry import AwsSource
-    from incident_commander.platforms.aws.telemetry.alarms.firing import FiringAlarm
+from .defects.view import InspectedAccount
+from .telemetry import AwsSource
+from .telemetry.alarms.firing import FiringAlarm
 
 
 class ReportedDefect(Defect):
@@ -117,11 +115,11 @@ class _Findings:
 
     summary: CheckedAccount
     detected: Sequence[DetectedDefect]
-    alarms: Sequence["FiringAlarm"]
+    alarms: Sequence[FiringAlarm]
     symptoms: dict[str, Symptom]
 
 
-async def check_accounts(sources: Sequence["AwsSource"]) -> AccountReport:
+async def check_accounts(sources: Sequence[AwsSource]) -> AccountReport:
     """Read accounts and check them. Nothing is changed or stored, and the sources are closed.
 
     Raises:
@@ -153,14 +151,14 @@ async def check_accounts(sources: Sequence["AwsSource"]) -> AccountReport:
     )
 
 
-def _stand_ins_for_home_regions(sources: Sequence["AwsSource"]) -> list["AwsSource"]:
+def _stand_ins_for_home_regions(sources: Sequence[AwsSource]) -> list[AwsSource]:
     """Return one source of each account whose home region, which has the alarms of global resources, is not checked."""
     checked = {(source.account, source.region) for source in sources}
     by_home = {(source.account, Where(region=source.region).home_region): source for source in reversed(sources)}
     return [source for home, source in by_home.items() if home not in checked]
 
 
-async def _check(source: "AwsSource", gaps: list[Gap], *, reads_home: bool) -> _Findings | None:
+async def _check(source: AwsSource, gaps: list[Gap], *, reads_home: bool) -> _Findings | None:
     """Return the findings of an account and region, or None if reads failed and the others returned nothing.
 
     Args:
@@ -201,7 +199,7 @@ async def _check(source: "AwsSource", gaps: list[Gap], *, reads_home: bool) -> _
 
 
 async def _symptoms(
-    source: "AwsSource", alarms: Sequence["FiringAlarm"], topology: Topology, window: Window, gaps: list[Gap]
+    source: AwsSource, alarms: Sequence[FiringAlarm], topology: Topology, window: Window, gaps: list[Gap]
 ) -> dict[str, Symptom]:
     """Return the symptom behind each alarm, with the service that an incident would give it. Composites have none."""
     origin = Origin(source.account, source.region, window.end, "sns", window.end)
@@ -218,7 +216,7 @@ async def _symptoms(
     }
 
 
-def _as_alerts(alarm: "FiringAlarm", origin: Origin, gaps: list[Gap]) -> Sequence[Alert]:
+def _as_alerts(alarm: FiringAlarm, origin: Origin, gaps: list[Gap]) -> Sequence[Alert]:
     try:
         return read_alarm_messages(alarm.message, origin).alerts
     except BadAlert as error:
@@ -245,7 +243,7 @@ def _reported_alarms(findings: _Findings, causes: Sequence[DetectedDefect]) -> l
 
 
 def _reported_alarm(
-    alarm: "FiringAlarm", account: str, behind: Sequence[Symptom | None], causes: dict[int, DetectedDefect]
+    alarm: FiringAlarm, account: str, behind: Sequence[Symptom | None], causes: dict[int, DetectedDefect]
 ) -> ReportedAlarm:
     """Return an alarm for the report. A composite alarm is explained only if all the alarms behind it are."""
     explanations = [_explaining(symptom, causes) if symptom else set() for symptom in behind]

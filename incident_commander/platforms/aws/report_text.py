@@ -2,17 +2,18 @@
 
 from collections.abc import Iterator, Sequence
 
-from incident_commander.core.texts.wording import format_count, join_with_and
-
-from .account_report import AccountReport, CheckedAccount, ReportedAlarm
-from .cluster_text import format_defect_headline, format_defect_list
-from .layout import (
+from incident_commander.core.terminal.layout import (
+    format_defect_headline,
+    format_defect_list,
     format_gap_lines,
     format_name_shortlist,
     format_side_note_lines,
     format_terminal_section,
     wrap_paragraph,
 )
+from incident_commander.core.texts.wording import format_count, join_with_and
+
+from .report import AccountReport, CheckedAccount, ReportedAlarm
 
 
 def format_aws_account_report(report: AccountReport) -> str:

@@ -8,17 +8,17 @@ from typing import Annotated
 import typer
 
 from incident_commander.core.settings import read_settings
-from incident_commander.platforms.hosts.client.hosts_file import load_hosts_file
-from incident_commander.platforms.hosts.client.ssm_documents import build_ssm_documents_template
-from incident_commander.platforms.hosts.install import (
+from incident_commander.core.terminal.exits import exit_with_message
+
+from .client.hosts_file import load_hosts_file
+from .client.ssm_documents import build_ssm_documents_template
+from .install import (
     MAX_EC2_USER_DATA_BYTES,
     build_ansible_playbook,
     build_cloud_config,
     build_install_script,
     read_probe_source,
 )
-
-from .exits import exit_with_message
 
 app = typer.Typer(no_args_is_help=True)
 

@@ -10,9 +10,10 @@ from incident_commander.core.health import HealthRow
 from incident_commander.core.hosts import HostReport
 from incident_commander.core.settings import Settings
 from incident_commander.core.telemetry import get_result_gaps
-from incident_commander.platforms.hosts.client.client import Fleet, ListedHost, ProbeFailed
-from incident_commander.platforms.hosts.client.fleet import load_fleet
-from incident_commander.platforms.hosts.client.hosts_file import HostsError
+
+from .client.client import Fleet, ListedHost, ProbeFailed
+from .client.fleet import load_fleet
+from .client.hosts_file import HostsError
 
 MAX_CHECKED_HOSTS = 20
 """All of them are asked at once. In a larger fleet, each run checks a new random sample."""
@@ -22,13 +23,13 @@ MIN_RECENT_SAMPLES = 3
 MAX_CLOCK_OFFSET = timedelta(minutes=1)
 
 
-def check_host_probes(settings: Settings) -> tuple[HealthRow, ...]:
+async def check_host_probes(settings: Settings) -> tuple[HealthRow, ...]:
     """Return a row for the hosts file, and one for each host that was checked."""
     try:
         fleet = load_fleet(settings)
     except HostsError as error:
         return (HealthRow(name="hosts file", state="down", detail=str(error)),)
-    return () if fleet is None else asyncio.run(fleet_rows(fleet))
+    return () if fleet is None else await fleet_rows(fleet)
 
 
 async def fleet_rows(fleet: Fleet) -> tuple[HealthRow, ...]:

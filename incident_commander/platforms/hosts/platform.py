@@ -1,10 +1,90 @@
 """Implements the `Platform` interface for Linux hosts."""
 
+from __future__ import annotations
+
+from collections.abc import Sequence, Set
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
 from ..platform import Platform
+
+if TYPE_CHECKING:
+    from incident_commander.core.aws.permission import IamStatement
+    from incident_commander.core.aws.sdk import AwsAccount
+    from incident_commander.core.health import HealthRow
+    from incident_commander.core.ports import Clock, Environment
+    from incident_commander.core.settings import Settings
+    from incident_commander.core.store import Database
+    from incident_commander.fixes.catalogue import Catalogue
+    from incident_commander.fixes.journal import JournalExecutor
+    from incident_commander.telemetry.sources import Sources
+
+    from .client.client import Fleet
+    from .client.hosts_file import Ec2Selection
 
 
 class HostsPlatform(Platform):
     """The platform of Linux hosts."""
+
+    def add_sources(self, sources: Sources, settings: Settings) -> Sources:
+        if (fleet := _load_fleet(settings)) is None:
+            return sources
+        from incident_commander.telemetry.sources import add_host_sources
+
+        from .telemetry.source import HostsSource
+
+        return add_host_sources(sources, HostsSource(fleet))
+
+    def create_executor(
+        self, settings: Settings, catalogue: Catalogue, database: Database, clock: Clock
+    ) -> JournalExecutor | None:
+        if (fleet := _load_fleet(settings)) is None:
+            return None
+        from .actions.executor import HostExecutor
+
+        return HostExecutor(fleet, catalogue, database, clock)
+
+    def add_action_ports(self, environment: Environment, settings: Settings) -> Environment:
+        if (fleet := _load_fleet(settings)) is None:
+            return environment
+        from .actions.states import HostServices
+
+        return replace(environment, host_services=HostServices(fleet, environment.clock))
+
+    def validate_file(self, setting: str, settings: Settings) -> None:
+        if setting == "hosts_file":
+            _load_fleet(settings)
+
+    async def check_for_doctor(self, settings: Settings) -> Sequence[HealthRow]:
+        from .doctor import check_host_probes
+
+        return await check_host_probes(settings)
+
+    async def check_for_setup(self, settings: Settings) -> Sequence[HealthRow]:
+        return ()  # The state of the telemetry source already shows whether the probes answer.
+
+    def list_aws_accounts(self, settings: Settings) -> Sequence[tuple[str, AwsAccount]]:
+        return [(selection.account.id, selection.account) for selection in _load_ec2_selections(settings)]
+
+    def list_iam_statements(self, settings: Settings, roles: Set[str | None], account: str) -> Sequence[IamStatement]:
+        from .client.ssm_documents import build_probe_statements
+
+        reached = (selection for selection in _load_ec2_selections(settings) if selection.account.role in roles)
+        return [statement for selection in reached for statement in build_probe_statements(selection)]
+
+
+def _load_fleet(settings: Settings) -> Fleet | None:
+    if settings.hosts_file is None:
+        return None
+    from .client.fleet import load_fleet
+
+    return load_fleet(settings)
+
+
+def _load_ec2_selections(settings: Settings) -> Sequence[Ec2Selection]:
+    from .client.hosts_file import load_hosts_file
+
+    return () if settings.hosts_file is None else load_hosts_file(settings.hosts_file).ec2
 
 
 PLATFORM = HostsPlatform()

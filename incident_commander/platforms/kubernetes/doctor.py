@@ -1,14 +1,48 @@
-"""`incident-commander doctor --kubernetes`: prints the roles that a cluster needs."""
+"""Checks the permissions in each cluster for `doctor`, and prints the roles that a cluster needs."""
 
+import asyncio
 import re
+from pathlib import Path
 
 import typer
 import yaml  # type: ignore[import-untyped]
 
+from incident_commander.core.health import HealthRow
 from incident_commander.core.settings import Settings
+from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.fixes.catalogue import load_catalogue
-from incident_commander.platforms.kubernetes.actions.roles import build_cluster_roles
-from incident_commander.platforms.kubernetes.client.clusters_file import ClusterSettings, load_clusters
+
+from .actions.roles import build_cluster_roles, find_denied_patches
+from .client.clusters_file import ClustersError, ClusterSettings, load_clusters
+from .client.errors import KubeError
+
+_MAX_NAMES = 12
+
+
+async def check_cluster_actions(path: Path) -> tuple[HealthRow, ...]:
+    """Check that each cluster's role permits the actions that are enabled for the cluster. The check is read-only."""
+    try:
+        clusters = load_clusters(path)
+    except ClustersError:
+        return ()  # reported in the row of the telemetry
+
+    async def asked(name: str) -> HealthRow:
+        row = f"actions in {name}"
+        try:
+            denied = await find_denied_patches(name, clusters[name], load_catalogue())
+        except KubeError:
+            return HealthRow.untested(row, f"The permissions could not be tested; see the row 'kubernetes {name}'.")
+        if denied:
+            remedy = f"apply the roles that `doctor --kubernetes --cluster {name}` prints"
+            detail = f"The role does not allow patching {format_shortened_list(denied, _MAX_NAMES)}; {remedy}."
+            return HealthRow(name=row, state="degraded", detail=detail)
+        detail = (
+            "The server allows the patches that actions need in "
+            f"{format_shortened_list(clusters[name].act_in, _MAX_NAMES)}."
+        )
+        return HealthRow(name=row, state="ok", detail=detail)
+
+    return tuple(await asyncio.gather(*(asked(name) for name, cluster in clusters.items() if cluster.act_in)))
 
 
 def print_roles(settings: Settings, cluster: str, service_account: str) -> None:

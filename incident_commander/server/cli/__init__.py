@@ -24,7 +24,7 @@ _COMMANDS = {
     "alerts": (".operations.alerts:app", "See how an alert would be read, and check sender files."),
     "notify": (".operations.notify:app", "Send a test page, explain who is paged, or import on-call."),
     "trust": (".operations.trust:app", "Show and set how much autonomy each action has."),
-    "hosts": (".hosts:app", "Print what installs the probe on Linux hosts."),
+    "hosts": ("incident_commander.platforms.hosts.commands:app", "Print what installs the probe on Linux hosts."),
     "backtest": (".backtest:app", "Replay past alerts to see what the agents would have done."),
     "shadow": (
         ".backtest.shadow:shadow",
@@ -159,9 +159,7 @@ def _mistakes() -> dict[type[Exception], str]:
     from incident_commander.llm.models import ModelsError
     from incident_commander.oncall.channels import BadChannel, BadSlack
     from incident_commander.oncall.routes.routing_file import RoutingError
-    from incident_commander.platforms.aws.actions import ResourcesError
-    from incident_commander.platforms.hosts.client.hosts_file import HostsError
-    from incident_commander.platforms.kubernetes.client.clusters_file import ClustersError
+    from incident_commander.platforms.errors import PlatformFileError
     from incident_commander.telemetry.source import SourceMisconfigured
     from incident_commander.web.ui.hosting.cache import BuildFailed
 
@@ -180,9 +178,7 @@ def _mistakes() -> dict[type[Exception], str]:
         DatabaseUnusable: "",
         LedgerKeyUnusable: "",
         PolicyError: "",
-        ResourcesError: "",
-        ClustersError: "",
-        HostsError: "",
+        PlatformFileError: "",
         ModelsError: "",
         NoAccount: "",
         ExposedBind: "",

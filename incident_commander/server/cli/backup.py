@@ -19,9 +19,9 @@ from incident_commander.core.store import (
     describe_database_url,
 )
 from incident_commander.core.store.upkeep.outage import summarise_database_error
+from incident_commander.core.terminal.exits import exit_with_message
 
 from ..operating.backup import BackupRefused, read_backup_release, restore_from, write_backup
-from .exits import exit_with_message
 from .installed import open_database, run_on_database
 from .ledger import show_report
 

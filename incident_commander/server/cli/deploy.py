@@ -10,13 +10,13 @@ import typer
 
 from incident_commander.core.aws.permission import Where
 from incident_commander.core.settings import read_settings
+from incident_commander.core.terminal.exits import exit_with_message
 from incident_commander.web.ui.hosting.cache import get_cache_folder
 
 from ..deploy import DeployFailed
 from ..deploy.cost import estimate_stage_cost
 from ..deploy.stages import StageError, load_stage
 from ..deploy.synthesis import Blueprint, synthesise_templates
-from .exits import exit_with_message
 
 
 def deploy(

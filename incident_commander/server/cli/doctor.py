@@ -2,13 +2,15 @@
 
 from collections.abc import Sequence
 from json import dumps
-from pathlib import Path
 
 import typer
 
+from incident_commander.core.extensions.platforms import list_platforms
 from incident_commander.core.health import HealthRow
 from incident_commander.core.release import RELEASE
 from incident_commander.core.settings import Settings, read_settings
+from incident_commander.platforms.commands import DoctorOptions
+from incident_commander.platforms.platform import Platform
 
 from ..operating.saved_settings import apply_saved_model
 from .checks.ai import run_model_test
@@ -73,11 +75,12 @@ def doctor(
         has_role_options=bool(cluster or service_account),
     )
     settings = read_settings()
-    if kubernetes:
-        from .checks.clusters import print_roles
-
-        print_roles(settings, cluster, service_account)
-        return
+    if aws:
+        settings = apply_saved_model(settings)
+    options = DoctorOptions(aws, record, report, kubernetes, cluster, service_account, as_json=json)
+    for platform in list_platforms(Platform):
+        if (passed := platform.run_doctor_option(settings, options)) is not None:
+            raise typer.Exit(0 if passed else 1)
     if iam:
         from .checks.iam import print_policy
 
@@ -87,8 +90,6 @@ def doctor(
         from .checks.coverage import print_coverage
 
         passed = print_coverage(settings, as_json=json)
-    elif aws:
-        passed = _check_aws(apply_saved_model(settings), record, report, as_json=json)
     else:
         rows = (run_model_test(settings),) if test_model else run_doctor_checks(settings, deliver=deliver)
         passed = _print_rows(settings, rows, as_json=json)
@@ -126,16 +127,6 @@ def _check_aws_outputs(record: str | None, report: str | None, *, aws: bool) -> 
         raise typer.BadParameter("--report describes the responses of AWS, so give --aws too", param_hint="--report")
     if record is not None and report is not None:
         raise typer.BadParameter("--record and --report make different calls; give one of them")
-
-
-def _check_aws(settings: Settings, record: str | None, report: str | None, *, as_json: bool) -> bool:
-    """Test AWS, and return whether everything works. `record` is a folder for its responses."""
-    from .checks.aws_reads import check_aws
-    from .checks.aws_services import record_answers
-
-    if record is not None:
-        return record_answers(settings, Path(record).expanduser(), as_json=as_json)
-    return check_aws(settings, None if report is None else Path(report).expanduser(), as_json=as_json)
 
 
 def _print_rows(settings: Settings, rows: Sequence[HealthRow], *, as_json: bool) -> bool:

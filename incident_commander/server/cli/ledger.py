@@ -7,9 +7,9 @@ import typer
 
 from incident_commander.core.settings import read_settings
 from incident_commander.core.store import Database, LedgerBroken, LedgerReport, describe_database_url
+from incident_commander.core.terminal.exits import exit_on_error, exit_with_message
 
 from ..operating import retention
-from .exits import exit_on_error, exit_with_message
 from .installed import run_on_database
 from .options import AsJson
 

@@ -5,8 +5,8 @@ import typer
 from incident_commander.core.access import SetToken, find_token_source
 from incident_commander.core.access.token import KeptToken
 from incident_commander.core.settings import read_settings
+from incident_commander.core.terminal.exits import exit_with_message
 
-from .exits import exit_with_message
 from .up import format_new_token_message
 
 

@@ -10,12 +10,12 @@ from incident_commander.core.access.identity import build_accounts
 from incident_commander.core.access.overview import build_account_url, describe_accounts, limit_warning
 from incident_commander.core.access.rights import BadRole
 from incident_commander.core.settings import read_settings
+from incident_commander.core.terminal.exits import exit_on_error
 from incident_commander.oncall.duty.subscriptions import write_revocation_reminder
 from incident_commander.oncall.personal.losses import AccountChange, ChannelLoss, predict_channel_loss
 from incident_commander.oncall.routes.routing_file import RoutingError, RoutingFile, load_routing
 
 from ..operating.saved_settings import read_saved_settings
-from .exits import exit_on_error
 from .installed import is_interactive, resolve_person_name, run_on_database
 from .options import By
 

@@ -9,10 +9,10 @@ import typer
 
 from incident_commander.core.aws.permission import build_iam_policy
 from incident_commander.core.settings import Settings, read_settings
+from incident_commander.core.terminal.exits import exit_with_message
 from incident_commander.llm.setup.parts import KnowledgeArticle, SetupStep
 
 from ..operating.saved_settings import apply_saved_model
-from .exits import exit_with_message
 from .installed import has_database, open_database
 from .options import AsJson
 

@@ -17,6 +17,7 @@ import typer
 from incident_commander.core.access import KeptToken, find_token_source
 from incident_commander.core.settings import PROJECT, Settings, read_settings
 from incident_commander.core.store import DatabaseUnusable, check_database, upgrade_schema
+from incident_commander.core.terminal.exits import exit_with_message
 from incident_commander.web.setup.origins import find_program_command
 from incident_commander.web.ui.hosting.build import ensure_pages_built
 from incident_commander.web.ui.hosting.cache import BuildFailed, get_cache_folder
@@ -26,7 +27,6 @@ from ..operating.data_folder import prepare_data_folder
 from ..operating.preflight import describe_ignored_settings
 from ..operating.startup import prepare_start, read_server_settings, wait_for_port
 from ..process import KILL_SECONDS
-from .exits import exit_with_message
 
 ROOT = PROJECT
 """The folder that contains rxconfig.py."""

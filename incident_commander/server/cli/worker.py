@@ -10,6 +10,7 @@ import uvicorn
 
 from incident_commander.core.access.open_intake import open_intake_warnings
 from incident_commander.core.access.open_reading import open_reading_warnings
+from incident_commander.core.terminal.exits import exit_with_message
 from incident_commander.web.ui.hosting.proxy import BehindProxy
 
 from ..composition import Commander, build_commander, open_worker
@@ -18,7 +19,6 @@ from ..operating.logs import configure_logs
 from ..operating.preflight import describe_ignored_settings
 from ..operating.startup import prepare_start, read_server_settings, wait_for_port
 from ..process import KEEP_ALIVE_SECONDS, allow_many_connections
-from .exits import exit_with_message
 
 DRAIN_SECONDS = 10
 """How long in-flight requests have to finish after a stop signal."""

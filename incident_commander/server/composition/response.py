@@ -35,7 +35,7 @@ from incident_commander.incidents.voting.quarantine import Quarantine
 from incident_commander.incidents.workflows.queue import InvestigationQueue
 from incident_commander.oncall.channels import AppriseNotifier
 
-from ..connections import create_sqs_consumers, load_aws_service_names
+from ..connections import create_sqs_consumers, load_service_names
 from .environments import AllEnvironments
 from .foundation import Foundation
 from .models import ConnectedModels
@@ -70,7 +70,7 @@ def build_response(
     async def opened(incident_id: IncidentId) -> None:
         await follow_up.opened(incident_id)
 
-    names, exports = load_aws_service_names(settings), dict[str, HealthRow]()
+    names, exports = load_service_names(settings), dict[str, HealthRow]()
     intake = Intake(database, environments, opened, names, timedelta(hours=settings.alert_expiry_hours))
     assessor = Assessor(database, environments.connections.environment, settings.cost_file, names.values(), exports)
     environments.connections.listeners.append(assessor.use)

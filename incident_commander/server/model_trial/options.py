@@ -35,9 +35,9 @@ def open_requested_trial(
             raise typer.BadParameter("--record and --even-if-confirmed require --with-model. Add that option.")
         yield None
         return
+    from incident_commander.core.terminal.layout import make_line_printable
     from incident_commander.core.texts.wording import format_count
     from incident_commander.llm.answers_file import AnswersFileError
-    from incident_commander.web.views.terminal.layout import make_line_printable
 
     from .trial import NoModel, open_model_trial
 

@@ -38,10 +38,10 @@ from incident_commander.llm.investigation.team_knowledge import TeamKnowledge
 from incident_commander.llm.masking import Masks
 from incident_commander.llm.ports import Guard
 from incident_commander.llm.reasoner import LOCAL
-from incident_commander.server.connections import create_ai_services
-from incident_commander.server.operating.logs import log_to_stderr
-from incident_commander.server.operating.saved_settings import apply_saved_model
 
+from ..connections import create_ai_services
+from ..operating.logs import log_to_stderr
+from ..operating.saved_settings import apply_saved_model
 from .stored_conclusions import CaseRequests, StoredConclusions
 
 _GUARDED, _RUNBOOKS = TypeAdapter(Guarded), TypeAdapter(tuple[Section, ...])

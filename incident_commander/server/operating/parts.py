@@ -15,11 +15,13 @@ from pydantic import JsonValue
 from incident_commander.alerts.queue_messages import SqsQueue
 from incident_commander.alerts.webhooks.sender_file import find_sender_files, load_senders
 from incident_commander.core.extensions.entry_points import list_plugin_entry_points, load_built_in_entry_points
+from incident_commander.core.extensions.platforms import list_platforms
 from incident_commander.core.settings import BadSettings, Settings, get_setting_default
 from incident_commander.fixes.policy.policy_file import load_policy
 from incident_commander.incidents.impact.cost_file import load_costs
 from incident_commander.llm.endpoints.endpoint import build_model_endpoint
 from incident_commander.llm.models import load_models
+from incident_commander.platforms.platform import Platform, get_platform
 
 from .data_folder import require_writable
 
@@ -163,9 +165,7 @@ def _check_status_page(settings: Settings) -> None:
 
 
 def _read_resource_names(settings: Settings) -> JsonValue:
-    from ..connections import load_aws_service_names
-
-    return dict(load_aws_service_names(settings)) if settings.resources_file else None
+    return dict(get_platform("aws").load_service_names(settings)) if settings.resources_file else None
 
 
 def _snapshot_topology(settings: Settings) -> JsonValue:
@@ -183,6 +183,11 @@ def _check_source(name: str, settings: Settings) -> None:
     add(Sources(), settings)
 
 
+def _check_platform_file(setting: str, settings: Settings) -> None:
+    for platform in list_platforms(Platform):
+        platform.validate_file(setting, settings)
+
+
 def _check_tempo(settings: Settings) -> None:
     _check_source("traces", settings.model_copy(update={"jaeger_url": ""}))
 
@@ -195,12 +200,6 @@ def _check_queries(settings: Settings) -> None:
     from incident_commander.telemetry.prometheus.queries import load_queries
 
     load_queries(settings.prometheus_queries)
-
-
-def _check_cloudwatch_metrics(settings: Settings) -> None:
-    from incident_commander.platforms.aws.telemetry import load_readings
-
-    load_readings(settings.cloudwatch_metrics)
 
 
 def _check_datadog_metrics(settings: Settings) -> None:
@@ -336,7 +335,7 @@ PARTS = (
         "resources file",
         ("resources_file",),
         "Its AWS accounts are not read, and no action can run on its resources.",
-        _read_resource_names,
+        partial(_check_platform_file, "resources_file"),
         snapshot=_read_resource_names,
         group="actions",
     ),
@@ -345,13 +344,13 @@ PARTS = (
         "hosts file",
         ("hosts_file",),
         "The hosts are not read, and no action can run on them.",
-        partial(_check_source, "hosts"),
+        partial(_check_platform_file, "hosts_file"),
     ),
     OptionalPart(
         "clusters file",
         ("kubernetes_file",),
         "The clusters are not read, and no action can run in them.",
-        partial(_check_source, "kubernetes"),
+        partial(_check_platform_file, "kubernetes_file"),
         group="telemetry",
     ),
     # A policy's rules can depend on the names, kinds and tiers in the topology file.
@@ -367,7 +366,7 @@ PARTS = (
     ),
     # A file comes before the sources that read it, so that they stay on if only the file is broken.
     _queries("Prometheus queries", "prometheus_queries", _check_queries),
-    _queries("CloudWatch metrics", "cloudwatch_metrics", _check_cloudwatch_metrics),
+    _queries("CloudWatch metrics", "cloudwatch_metrics", partial(_check_platform_file, "cloudwatch_metrics")),
     _queries("Datadog metrics", "datadog_metrics", _check_datadog_metrics),
     _source(
         "Prometheus",

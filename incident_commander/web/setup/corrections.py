@@ -6,8 +6,9 @@ from typing import NamedTuple, get_args
 
 from incident_commander.core.discovery.hosts import Address
 from incident_commander.core.telemetry import ServiceKind, Topology
+from incident_commander.telemetry.connected import get_file_topology
 from incident_commander.telemetry.sources import Sources
-from incident_commander.telemetry.topology_file import StatedService, Statements, TopologyFile
+from incident_commander.telemetry.topology_file import StatedService, Statements
 
 from .coverage import MAX_SHOWN_ITEMS, MAX_SHOWN_SERVICES, Coverage
 
@@ -70,11 +71,6 @@ def add_saved_corrections(sources: Sources, saved: Statements) -> Sources:
     # A correction adds or removes single calls, so it is no complete list.
     corrections = _Stated(stated.updated({"services": services}).with_unknown_calls())
     return replace(sources, topology=(*sources.topology, corrections))
-
-
-def get_file_topology(sources: Sources) -> Topology:
-    """Return what the topology file states. The result is empty if there is no file."""
-    return next((each.stated for each in sources.topology if isinstance(each, TopologyFile)), Topology())
 
 
 def list_unconfirmed_claims(coverage: Coverage, *, assumed: bool = False) -> list[TopologyClaim]:

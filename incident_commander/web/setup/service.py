@@ -4,10 +4,12 @@ import asyncio
 import contextlib
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from itertools import chain
 from typing import TYPE_CHECKING
 
 from incident_commander.alerts import Intake
 from incident_commander.core.base import IncidentId, ServiceName
+from incident_commander.core.extensions.platforms import list_platforms
 from incident_commander.core.fixes.plan import ActionName
 from incident_commander.core.health import HealthRow
 from incident_commander.core.settings import Settings
@@ -16,6 +18,7 @@ from incident_commander.fixes.catalogue import Catalogue
 from incident_commander.incidents.people.manual import ManualControl
 from incident_commander.oncall.pager_testing import Tested
 from incident_commander.oncall.service import Notifications
+from incident_commander.platforms.platform import Platform
 from incident_commander.telemetry.prometheus import PrometheusSource
 from incident_commander.telemetry.source import SourceState
 from incident_commander.telemetry.sources import Sources
@@ -25,10 +28,6 @@ from .changes import SettingsEditor
 from .checks import (
     SourceDiscovery,
     build_source_health_rows,
-    check_ai_services,
-    check_aws_accounts,
-    check_cluster_actions,
-    check_resources_file,
     discover_services,
 )
 from .coverage import LatestCoverage
@@ -103,12 +102,11 @@ class Setup:
 
     async def test_infrastructure(self) -> tuple[HealthRow, ...]:
         """Check each cluster and AWS account, as `doctor` does."""
-        file = self.settings.resources_file
-        checks = asyncio.gather(*(each.check() for each in self.connections.sources.infrastructure))
-        rights = check_cluster_actions(self.settings.kubernetes_file)
-        states, actions, accounts = await asyncio.gather(checks, rights, check_aws_accounts(file))
-        resources = (check_resources_file(file, self.settings.runbook_secrets),) if file else ()
-        return (*build_source_health_rows(states), *actions, *accounts, *resources)
+        states, rows_by_platform = await asyncio.gather(
+            asyncio.gather(*(source.check() for source in self.connections.sources.infrastructure)),
+            asyncio.gather(*(platform.check_for_setup(self.settings) for platform in list_platforms(Platform))),
+        )
+        return (*build_source_health_rows(states), *chain.from_iterable(reversed(rows_by_platform)))
 
     async def test_actions(self, service: ServiceName) -> dict[str, list[ActionName]]:
         """Return the actions for a service, grouped by the decision that the policy would make."""
@@ -137,6 +135,8 @@ class Setup:
 
     async def test_aws_ai_services(self) -> tuple[HealthRow, ...]:
         """Test each enabled AWS AI service, as `doctor --aws` does."""
+        from incident_commander.llm.services_check import check_ai_services  # The AWS client loads slowly.
+
         found = await check_ai_services(self.model.settings)
         rows = (
             [HealthRow(name="Credentials", state="down", detail=format_as_sentence(found.trouble))]

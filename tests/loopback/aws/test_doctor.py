@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.web.setup.checks import check_aws_accounts
+from incident_commander.platforms.aws.doctor import check_aws_accounts
 
 from .cases import ACCOUNT
 from .front import Front

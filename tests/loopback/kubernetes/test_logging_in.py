@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from incident_commander.web.setup.checks import check_cluster_actions
+from incident_commander.platforms.kubernetes.doctor import check_cluster_actions
 
 from .cluster import ADMIN
 from .team import Team

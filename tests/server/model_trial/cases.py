@@ -6,9 +6,8 @@ from pathlib import Path
 from typer.testing import CliRunner, Result
 
 from incident_commander.server.cli import build_command_line
+from tests.bench.causes.made_up import write_case
 from tests.llm.scripted import citing
-
-from ..causes.made_up import write_case
 
 TELLING = "tariff table was retired"
 reading = citing(TELLING, "bad_config")

@@ -1,1 +1,1 @@
-from ..causes.conftest import without_recordings  # noqa: F401
+from tests.bench.causes.conftest import without_recordings  # noqa: F401

@@ -4,13 +4,13 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.bench.model_trial import trial
 from incident_commander.llm.chat import ToolUse
+from incident_commander.server.model_trial import trial
+from tests.bench.causes.made_up import write_case
 from tests.llm.model_server import HttpError, model_server
 from tests.llm.scripted import Sent, answer, choosing, inventing, undecided
 from tests.running import REPOSITORY
 
-from ..causes.made_up import write_case
 from .cases import TELLING, reading, run, write_unfamiliar
 
 CONFIRMED = REPOSITORY / "tests/diagnosis/recorded/othershop/config/data"

@@ -20,6 +20,7 @@ from incident_commander.core.diagnosis.findings import Cure
 from incident_commander.core.files.toml import TomlFile
 from incident_commander.core.fixes.plan import Action, ActionName
 from incident_commander.fixes.settings import find_restorable_setting
+from incident_commander.platforms.errors import PlatformFileError
 
 from .operation import ActionResource
 from .operations.firewall import WafRule
@@ -30,7 +31,7 @@ _SCALED = re.compile(r"(?:service/(?P<cluster>[^/]+)/|[\w-]+[/:])(?P<name>[^/:]+
 """Finds the resource in the ID of a scalable target, such as `service/prod/cart` or `table/carts/index/by-id`."""
 
 
-class ResourcesError(ValueError):
+class ResourcesError(PlatformFileError):
     """The resources file is invalid. The message gives the file, the line and the key, and says what to do."""
 
 

@@ -11,21 +11,22 @@ import typer
 
 from incident_commander.core.aws.sdk import AwsError
 from incident_commander.core.settings import Settings
+from incident_commander.core.terminal.layout import format_name_shortlist, wrap_paragraph
 from incident_commander.core.texts.wording import format_count
-from incident_commander.llm.services_check import ServicesCheck
-from incident_commander.platforms.aws.checkup.results import (
+from incident_commander.llm.services_check import ServicesCheck, check_ai_services
+from incident_commander.platforms.commands import DoctorOptions
+
+from ..connections import choose_aws_sources
+from ..telemetry.logs import MAX_SAMPLED_GROUPS
+from .results import (
     AccountCheck,
     CheckupFinding,
     Outcome,
     ReadCheck,
     build_checkup_bug_report,
 )
-from incident_commander.platforms.aws.checkup.trial_reads import SCANNED_MINUTES
-from incident_commander.platforms.aws.telemetry.logs import MAX_SAMPLED_GROUPS
-from incident_commander.web.setup.checks import check_ai_services
-from incident_commander.web.views.terminal.layout import format_name_shortlist, wrap_paragraph
-
-from .aws_services import choose_aws_sources, format_service_checks
+from .services import format_service_checks, record_answers
+from .trial_reads import SCANNED_MINUTES
 
 _COST = (
     "The reads change nothing. In each region, they cost less than USD 0.01, plus AWS's charge for searching the last "
@@ -36,12 +37,12 @@ _NO_REGION = "No valid AWS region is set, so no account was read. Set IC_AWS_REG
 _NOT_CONFIGURED = "No account was read, because none is configured. To check one, set IC_AWS_REGIONS."
 
 
-def check_aws(settings: Settings, report: Path | None, *, as_json: bool) -> bool:
-    """Check the AI services and the reads of each account, and print the results. Return whether all of them work.
-
-    Args:
-        report: The file to write the report for a bug to.
-    """
+def run_checkup(settings: Settings, options: DoctorOptions) -> bool:
+    """Check the AI services and the reads of each account, and print the results. Return whether all of them work."""
+    as_json = options.as_json
+    if options.record is not None:
+        return record_answers(settings, Path(options.record).expanduser(), as_json=as_json)
+    report = None if options.report is None else Path(options.report).expanduser()
     if report is not None:
         _write(report, [])  # a wrong path is refused before AWS charges for anything
     services = asyncio.run(check_ai_services(settings))

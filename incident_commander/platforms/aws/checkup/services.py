@@ -8,17 +8,16 @@ from pathlib import Path
 import typer
 
 from incident_commander.core.aws.permission import build_iam_policy
-from incident_commander.core.aws.sdk import Aws, AwsError, Handlers
+from incident_commander.core.aws.sdk import AwsError, Handlers
 from incident_commander.core.aws.sdk.fixtures import FixtureRecorder
 from incident_commander.core.llm.usage import Cost
 from incident_commander.core.settings import Settings
 from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.incidents.collecting.observe import collect_telemetry
-from incident_commander.llm.services_check import ServicesCheck, ServiceTestResult
-from incident_commander.platforms.aws.telemetry import AwsSource
-from incident_commander.server.connections import create_configured_aws_sources
+from incident_commander.llm.services_check import ServicesCheck, ServiceTestResult, check_ai_services
 from incident_commander.telemetry.sources import Sources, add_aws_sources, open_live_environment
-from incident_commander.web.setup.checks import check_ai_services
+
+from ..connections import choose_aws_sources
 
 
 def print_services(settings: Settings, *, as_json: bool, handlers: Handlers | None = None) -> bool:
@@ -66,22 +65,6 @@ async def _read_last_hour(settings: Settings, handlers: Handlers) -> list[str]:
     async with open_live_environment(lambda: add_aws_sources(Sources(), places), DenyAll()) as live:
         seen, _ = await collect_telemetry(live, now, now)
     return list(dict.fromkeys(f"{gap.reason}; {gap.remedy}" for gap in seen.gaps if gap.signal != "impact"))
-
-
-async def choose_aws_sources(settings: Settings, handlers: Handlers | None = None) -> tuple[AwsSource, ...]:
-    """Return the sources of the configured accounts or, if there are none, the source of the default region.
-
-    Raises:
-        AwsError: No region is set.
-    """
-    if places := create_configured_aws_sources(settings, handlers):
-        return places
-    aws = Aws(settings.ai_region or None)
-    try:
-        region = (await aws.place("cloudwatch")).region
-    finally:
-        aws.close()
-    return create_configured_aws_sources(settings.model_copy(update={"aws_regions": [region]}), handlers)
 
 
 def format_service_checks(found: ServicesCheck) -> list[str]:

@@ -10,6 +10,7 @@ from incident_commander.core.aws.sdk.account import AwsAccount
 from incident_commander.core.base import Value
 from incident_commander.core.files.toml import TomlFile
 from incident_commander.core.hosts import HostAction
+from incident_commander.platforms.errors import PlatformFileError
 
 from .keys import derive_public_key, parse_public_key
 
@@ -20,7 +21,7 @@ _TAG_TEXT = re.compile(r"[\w .:/=+@-]{1,256}")
 """The characters that IAM accepts in a tag. They exclude the wildcards of EC2's filters and IAM's policy variables."""
 
 
-class HostsError(ValueError):
+class HostsError(PlatformFileError):
     """The hosts file is invalid. The message gives the file, the line and the key, and says what to do."""
 
 

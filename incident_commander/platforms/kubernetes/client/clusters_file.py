@@ -11,6 +11,7 @@ from incident_commander.core.aws.sdk import AwsAccount
 from incident_commander.core.base import ServiceName, Value
 from incident_commander.core.files.toml import TomlFile
 from incident_commander.core.kubernetes import map_workload_to_service
+from incident_commander.platforms.errors import PlatformFileError
 
 from .rights import OPERATORS
 
@@ -19,7 +20,7 @@ ClusterName = Annotated[str, StringConstraints(pattern=r"^[\w.-]+$")]
 ClusterAction = Literal["rollback", "restart", "scale_out", "cordon", "raise_memory"]
 
 
-class ClustersError(ValueError):
+class ClustersError(PlatformFileError):
     """The clusters file cannot be used. The message gives the file, line and key, and says what to do."""
 
 

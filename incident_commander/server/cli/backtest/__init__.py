@@ -10,6 +10,7 @@ import typer
 from incident_commander.core.settings import read_settings
 from incident_commander.core.spreadsheet import BadSheet
 from incident_commander.core.store import Database
+from incident_commander.core.terminal.exits import exit_on_error
 from incident_commander.core.texts.wording import format_count
 from incident_commander.demo.backtest.past import MAX_INCIDENTS
 from incident_commander.demo.runs.trust import load_installed_ladder
@@ -29,7 +30,6 @@ from incident_commander.incidents.backtest.teaching import create_backtest_label
 from incident_commander.incidents.backtest.wording import format_backtest_period, format_backtest_report
 from incident_commander.web.views.terminal.case_text import make_line_printable
 
-from ..exits import exit_on_error
 from ..installed import require_reason, resolve_person_name, run_on_database
 from ..options import AsJson
 from .running import run_or_resume_backtest

@@ -36,7 +36,7 @@ from incident_commander.incidents.workers import Workers
 from incident_commander.server.connections import (
     create_live_environment,
     create_telemetry_sources,
-    load_aws_service_names,
+    load_service_names,
 )
 from incident_commander.server.operating.data_folder import prepare_data_folder
 from incident_commander.server.operating.logs import log_to_stderr
@@ -110,7 +110,7 @@ async def _open_subject(settings: Settings, exported: Sequence[Alert] | None) ->
         yield BacktestSubject(
             environment=environment,
             firings=firings,
-            names=load_aws_service_names(settings),
+            names=load_service_names(settings),
             memory=settings.memory,
             patience=patience,
             notes=tuple(note for note, holds in notes.items() if holds),

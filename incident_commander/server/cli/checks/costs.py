@@ -9,7 +9,7 @@ from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.incidents.impact.assessor import ROW, collect_known_services
 from incident_commander.incidents.impact.cost_file import CostFileError, load_costs
 from incident_commander.incidents.impact.impact import INDUSTRY_DEFAULT
-from incident_commander.server.connections import create_telemetry_sources, load_aws_service_names
+from incident_commander.server.connections import create_telemetry_sources, load_service_names
 from incident_commander.telemetry.sources import open_live_environment
 from incident_commander.telemetry.unconfigured import NoTelemetry
 from incident_commander.web.setup.saved import Saved
@@ -36,4 +36,4 @@ async def _known(settings: Settings, saved: Saved) -> frozenset[str]:
     async with open_live_environment(
         lambda: create_telemetry_sources(settings, NoTelemetry(), None, saved), DenyAll()
     ) as live:
-        return await collect_known_services(live, load_aws_service_names(settings).values())
+        return await collect_known_services(live, load_service_names(settings).values())

@@ -9,7 +9,7 @@ import typer
 from incident_commander.core.aws.permission import IamStatement, Where, build_iam_policy
 from incident_commander.core.aws.sdk import Aws, AwsCallLimits, AwsError
 from incident_commander.core.settings import Settings
-from incident_commander.platforms.aws.actions import load_resources
+from incident_commander.platforms.platform import get_platform
 from incident_commander.server.operating.saved_settings import read_saved_settings
 
 from .permissions import build_identity_statements, list_lookup_statements
@@ -85,6 +85,5 @@ async def where_asked(settings: Settings) -> Where:
 
 def _stated_account(settings: Settings) -> str:
     """Return the account that the resources file states for the process's own credentials, or else `*`."""
-    accounts = load_resources(settings.resources_file).accounts.values() if settings.resources_file else ()
-    own_ids = {account.id for account in accounts if account.role is None}
+    own_ids = {account.id for _, account in get_platform("aws").list_aws_accounts(settings) if account.role is None}
     return own_ids.pop() if len(own_ids) == 1 else "*"

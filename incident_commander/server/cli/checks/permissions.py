@@ -1,24 +1,18 @@
 """Computes the minimal IAM permissions that each AWS identity needs for the enabled features."""
 
 from collections.abc import Sequence, Set
+from itertools import chain
 
-from incident_commander.alerts.queue_messages import SqsQueue
 from incident_commander.core.aws.permission import IamStatement, Where, merge_iam_statements
 from incident_commander.core.aws.sdk import AwsAccount
+from incident_commander.core.extensions.platforms import list_platforms
 from incident_commander.core.settings import Settings
-from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.llm.models import load_models
 from incident_commander.llm.permissions import build_ai_iam_statements
 from incident_commander.llm.services import load_services
-from incident_commander.platforms.aws.actions import ResourcesFile, build_action_statements, load_resources
-from incident_commander.platforms.aws.telemetry.lookups.permissions import build_lookup_statement
-from incident_commander.platforms.aws.telemetry.permissions import READING, READING_APIS
-from incident_commander.platforms.hosts.client.hosts_file import Ec2Selection, load_hosts_file
-from incident_commander.platforms.hosts.client.ssm_documents import build_probe_statements
-from incident_commander.platforms.kubernetes.client.clusters_file import ClusterSettings, load_clusters
+from incident_commander.platforms.platform import Platform, get_platform
 from incident_commander.server.operating import mirror
 from incident_commander.server.operating.cloudwatch.definitions import NAMESPACE
-from incident_commander.telemetry.prometheus.sigv4 import Signing
 
 
 class NoAccount(ValueError):
@@ -35,100 +29,56 @@ def build_identity_statements(settings: Settings, where: Where, account: str = "
 
     Raises:
         NoAccount: there is no such account, or it has no role.
-        ResourcesError, HostsError, BadQueue: the resources file, the hosts file or a queue URL is invalid.
+        PlatformFileError, BadQueue: a platform's file or a queue URL is invalid.
     """
-    resources = ResourcesFile() if settings.resources_file is None else load_resources(settings.resources_file)
-    by_role = {name: each for name, each in resources.accounts.items() if each.role is not None}
-    clusters = {} if settings.kubernetes_file is None else load_clusters(settings.kubernetes_file)
-    selections = () if settings.hosts_file is None else load_hosts_file(settings.hosts_file).ec2
+    accounts = [named for platform in list_platforms(Platform) for named in platform.list_aws_accounts(settings)]
     if account:
-        return _of_role(settings, resources, selections, account)
-    signing = Signing.of(settings.prometheus_url, settings.prometheus_sigv4)
-    own = (name for name in resources.accounts if name not in by_role)
+        roles = _find_roles(settings, accounts, account)
+        first, later = _list_platform_statements(settings, roles, account)
+        return merge_iam_statements((*later, *first))
+    first, later = _list_platform_statements(settings, {None}, "")
     return merge_iam_statements(
         (
             *build_ai_iam_statements(load_services(), settings.model_dump(), load_models(), where),
-            *((READING, READING_APIS) if settings.aws_regions else ()),
-            *((signing.statement(),) if signing else ()),
-            *(each for name in own for each in _in_account(settings, resources, name, resources.accounts[name])),
-            *_queues(settings, {each.id for each in by_role.values()}, theirs=False),
+            *first,
             *_voter_keys(settings.voter_keys, where),
             *_secret_key(settings, where),
-            *_roles(by_role | {f"eks {name}": each.account for name, each in clusters.items() if each.account}),
-            *_roles({f"ec2 {number}": each.account for number, each in enumerate(selections)}),
-            *_eks(clusters),
-            *_hosts(selections, roles={None}),
+            *_assume_roles(tuple(used.role for _, used in accounts if used.role is not None)),
+            *later,
             *_exports(settings, where),
         )
     )
 
 
 def list_lookup_statements(needed: Sequence[IamStatement]) -> tuple[IamStatement, ...]:
-    """Return the optional statement for a model's lookups, or nothing for an identity that reads no telemetry."""
-    reads_telemetry = any(statement.sid == READING.sid for statement in needed)
-    return (build_lookup_statement(READING.actions),) if reads_telemetry else ()
+    """Return the optional statements for a model's lookups, or nothing for an identity that reads no telemetry."""
+    return tuple(chain.from_iterable(platform.list_lookup_statements(needed) for platform in list_platforms(Platform)))
 
 
-def _of_role(
-    settings: Settings, resources: ResourcesFile, selections: Sequence[Ec2Selection], account: str
-) -> tuple[IamStatement, ...]:
-    """Return the statements for the role in an account, including those for the hosts that it reaches."""
-    named = [*resources.accounts.items(), *((each.account.id, each.account) for each in selections)]
-    roles = {each.role for name, each in named if name == account and each.role}
-    if not roles:
-        known = ", ".join(dict.fromkeys(name for name, each in named if each.role)) or "none"
-        files = "the resources file has" if not selections else "the resources file and the hosts file have"
-        raise NoAccount(f"{files} no account {account!r} with a role; those that have one: {known}")
-    statements = _hosts(selections, roles)
-    for name, each in resources.accounts.items():
-        if account in (name, each.id) and each.role in roles:
-            statements += _in_account(settings, resources, name, each)
-    return merge_iam_statements(statements)
+def _find_roles(settings: Settings, accounts: Sequence[tuple[str, AwsAccount]], name: str) -> set[str]:
+    """Return the ARNs of the roles of the accounts that have a name. Raises NoAccount if there are none."""
+    with_role = [(its_name, account.role) for its_name, account in accounts if its_name and account.role]
+    if roles := {role for its_name, role in with_role if its_name == name}:
+        return roles
+    known = ", ".join(dict(with_role)) or "none"
+    has_ec2_hosts = get_platform("hosts").list_aws_accounts(settings)
+    files = "the resources file and the hosts file have" if has_ec2_hosts else "the resources file has"
+    raise NoAccount(f"{files} no account {name!r} with a role; those that have one: {known}")
 
 
-def _hosts(selections: Sequence[Ec2Selection], roles: Set[str | None]) -> list[IamStatement]:
-    """Return the statements for the EC2 instances that one of the roles reaches. None is the process's own identity."""
-    return [
-        statement for each in selections if each.account.role in roles for statement in build_probe_statements(each)
-    ]
+def _list_platform_statements(
+    settings: Settings, roles: Set[str | None], account: str
+) -> tuple[list[IamStatement], list[IamStatement]]:
+    """Return the statements of the platforms that are listed first, and those of the others."""
+    first: list[IamStatement] = []
+    later: list[IamStatement] = []
+    for platform in list_platforms(Platform):
+        (first if platform.is_listed_first else later).extend(platform.list_iam_statements(settings, roles, account))
+    return first, later
 
 
-def _in_account(
-    settings: Settings, resources: ResourcesFile, name: str, account: AwsAccount
-) -> tuple[IamStatement, ...]:
-    reading = (READING, READING_APIS) if account.read else ()
-    queues = _queues(settings, {account.id}, theirs=True) if account.role is not None else ()
-    return merge_iam_statements((*reading, *build_action_statements(resources, name, load_catalogue()), *queues))
-
-
-def _queues(settings: Settings, accounts: set[str], *, theirs: bool) -> tuple[IamStatement, ...]:
-    """Return the permissions for the SQS queues in `accounts`.
-
-    If `theirs` is false, return the permissions for the queues in all other accounts instead. A queue is read with the
-    role of its account, if that account has a role.
-    """
-    found = (SqsQueue.at(url) for url in settings.sqs_queue_urls)
-    arns = tuple(_queue_arn(queue) for queue in found if (queue.account in accounts) == theirs)
-    calls = ("ReceiveMessage", "DeleteMessage", "ChangeMessageVisibility", "GetQueueAttributes")
-    if not arns:
-        return ()
-    return (IamStatement(sid="TakeInFromQueues", actions=tuple(f"sqs:{call}" for call in calls), resources=arns),)
-
-
-def _eks(clusters: dict[str, ClusterSettings]) -> tuple[IamStatement, ...]:
-    arns = tuple(
-        Where(region=each.account.region, account=each.account.id).fill(
-            "arn:{partition}:eks:{region}:{account}:cluster/{name}", {"name": each.eks}
-        )
-        for each in clusters.values()
-        if each.eks and each.account and each.account.role is None
-    )
-    return (IamStatement(sid="FindClusters", actions=("eks:DescribeCluster",), resources=arns),) if arns else ()
-
-
-def _queue_arn(queue: SqsQueue) -> str:
-    where = Where(region=queue.region or "*", account=queue.account)
-    return where.fill("arn:{partition}:sqs:{region}:{account}:{name}", {"name": queue.name})
+def _assume_roles(arns: tuple[str, ...]) -> tuple[IamStatement, ...]:
+    return (IamStatement(sid="AssumeRolesOfAccounts", actions=("sts:AssumeRole",), resources=arns),) if arns else ()
 
 
 def _voter_keys(kept: str, where: Where) -> tuple[IamStatement, ...]:
@@ -164,8 +114,3 @@ def _exports(settings: Settings, where: Where) -> list[IamStatement]:
         ours = {"StringEquals": {"cloudwatch:namespace": (NAMESPACE,)}}
         statements.append(IamStatement(sid="PublishMetrics", actions=("cloudwatch:PutMetricData",), condition=ours))
     return statements
-
-
-def _roles(by_role: dict[str, AwsAccount]) -> tuple[IamStatement, ...]:
-    arns = tuple(each.role for each in by_role.values() if each.role is not None)
-    return (IamStatement(sid="AssumeRolesOfAccounts", actions=("sts:AssumeRole",), resources=arns),) if arns else ()

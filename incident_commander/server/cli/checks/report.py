@@ -4,22 +4,18 @@ import asyncio
 from collections.abc import Iterator
 
 from incident_commander.core.access.open_reading import check_visitor_access
+from incident_commander.core.extensions.platforms import list_platforms
 from incident_commander.core.extensions.status import build_plugin_health_rows
 from incident_commander.core.health import HealthRow
 from incident_commander.core.settings import Settings
+from incident_commander.platforms.platform import Platform
 from incident_commander.server.operating.parts import PARTS
 from incident_commander.server.operating.preflight import CHECKS
 from incident_commander.server.operating.saved_settings import read_saved_settings
-from incident_commander.web.setup.checks import (
-    check_aws_accounts,
-    check_cluster_actions,
-    check_policy_file,
-    check_resources_file,
-)
+from incident_commander.web.setup.checks import check_policy_file
 
 from .ai import check_ai_configuration
 from .costs import check_cost_file
-from .hosts import check_host_probes
 from .intake import check_alert_intake
 from .integrations import check_integrations
 from .knowledge import check_knowledge_sources
@@ -43,21 +39,25 @@ def run_doctor_checks(settings: Settings, *, deliver: bool = False) -> tuple[Hea
         *saved.problems(),
         check_policy_file(settings.policy_file),
         check_cost_file(settings, saved),
-        check_resources_file(settings.resources_file, settings.runbook_secrets),
-        *asyncio.run(check_aws_accounts(settings.resources_file)),
+        *_check_platforms(settings, listed_first=True),
         check_visitor_access(settings),
         *check_alert_intake(settings),
         *check_notifications(settings, saved, "deliver" if deliver else "connect"),
         *check_integrations(settings, deliver=deliver),
         *check_sources_and_queues(settings, saved),
-        *asyncio.run(check_cluster_actions(settings.kubernetes_file)),
-        *check_host_probes(settings),
+        *_check_platforms(settings, listed_first=False),
         *check_ai_configuration(saved.with_model(settings)),
         *check_knowledge_sources(saved.with_model(settings)),
         *build_plugin_health_rows(settings),
     )
     names = {row.name for row in refused}
     return (*(row for row in rows if row.name not in names), *refused)
+
+
+def _check_platforms(settings: Settings, *, listed_first: bool) -> Iterator[HealthRow]:
+    for platform in list_platforms(Platform):
+        if platform.is_listed_first == listed_first:
+            yield from asyncio.run(platform.check_for_doctor(settings))
 
 
 def _refusals(settings: Settings) -> Iterator[HealthRow]:

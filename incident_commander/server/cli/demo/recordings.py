@@ -12,6 +12,7 @@ from pydantic import Field
 from incident_commander.core.base import Value
 from incident_commander.core.files.toml import load_toml
 from incident_commander.core.settings import read_settings
+from incident_commander.core.terminal.exits import exit_with_message
 from incident_commander.demo.replay.differences import compare_recordings
 from incident_commander.demo.replay.recording import Recording, UnreadableRecording, load_recording, write_recording
 from incident_commander.demo.simulator import load_scenarios
@@ -19,7 +20,6 @@ from incident_commander.server.operating.saved_settings import apply_saved_model
 from incident_commander.web.views.incident.insights import list_answering_services
 from incident_commander.web.views.recording.demo_runs import PATIENCE_SECONDS, DemoRuns, RunFailed
 
-from ..exits import exit_with_message
 from .with_services import Services, build_ai_variables, require_model
 
 CHOICE_FILE = Path(__file__).parent / "recordings.toml"

@@ -7,13 +7,13 @@ from typing import Annotated
 import typer
 
 from incident_commander.core.fixes.ballot import VOTERS
+from incident_commander.core.terminal.exits import exit_on_error
 from incident_commander.demo.replay.rebuilding import Withheld
 from incident_commander.demo.replay.recording import UnreadableRecording, load_recording
 from incident_commander.demo.replay.vote_again import SIGNALS, NotReplayable, RevoteInput, find_decisive_changes
 from incident_commander.demo.replay.vote_again import replay_vote_variants as hold_again
 from incident_commander.demo.replay.what_if import Replay, Replayed, WhatIf
 
-from ..exits import exit_on_error
 from ..options import AsJson
 from .faults import Faults, parse_fault_options
 

@@ -15,6 +15,7 @@ from incident_commander.core.access.identity import NAME_HEADER
 from incident_commander.core.fixes.ballot import Voter
 from incident_commander.core.fixes.voter_faults import VoterFault
 from incident_commander.core.settings import Settings, read_settings
+from incident_commander.core.terminal.exits import exit_on_error, exit_with_message
 from incident_commander.demo.replay.case_export import simulate_practice_case
 from incident_commander.demo.replay.recording import Recording, write_recording
 from incident_commander.demo.replay.run_report import RunReport
@@ -27,7 +28,6 @@ from incident_commander.web.api.guards.gate import create_in_process_transport
 from incident_commander.web.views.progress import ProgressReport, build_step_start_progress
 from incident_commander.web.views.recording.recorder import Tell
 
-from ..exits import exit_on_error, exit_with_message
 from ..options import AsJson
 from .faults import Faults, parse_fault_options
 from .replay import replay_vote

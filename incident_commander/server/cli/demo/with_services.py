@@ -7,9 +7,8 @@ from typing import Annotated, Literal
 import typer
 
 from incident_commander.core.settings import Settings
+from incident_commander.core.terminal.exits import exit_on_error
 from incident_commander.server.composition.recorded_model import RecordedModel
-
-from ..exits import exit_on_error
 
 Services = Annotated[
     Literal["local", "aws", "model", "aws+model"],

@@ -10,12 +10,12 @@ import typer
 from incident_commander.core.base import IncidentId
 from incident_commander.core.settings import Settings, read_settings
 from incident_commander.core.store import SchemaMissing
+from incident_commander.core.terminal.exits import exit_on_error, exit_with_message
 from incident_commander.fixes.consensus.certificate_file import CertificateFile, UnreadableCertificate, read_certificate
 from incident_commander.fixes.consensus.examination import examine_certificate
 from incident_commander.fixes.consensus.known_keys import UnusableKey, format_public_keys_json, read_public_keys
 from incident_commander.server.operating.keys import load_voter_public_keys
 
-from ..exits import exit_on_error, exit_with_message
 from ..installed import open_database
 from ..options import AsJson
 

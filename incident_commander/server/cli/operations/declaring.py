@@ -15,6 +15,7 @@ from incident_commander.core.ports import Environment
 from incident_commander.core.settings import Settings, read_settings
 from incident_commander.core.store import Database, UnknownIncident
 from incident_commander.core.store.manual_changes import NotPossible
+from incident_commander.core.terminal.exits import exit_on_error, exit_with_message
 from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.incidents.people.assignees import UnknownPerson
 from incident_commander.incidents.people.declaring import Declaration, Declared, record_declaration
@@ -22,7 +23,7 @@ from incident_commander.incidents.people.permission import parse_incident_refere
 from incident_commander.incidents.people.responders import ResponderAdded, ResponderAsked, add_responder
 from incident_commander.oncall.incident_text import build_incident_url
 from incident_commander.oncall.routes.routing import Routing
-from incident_commander.server.connections import create_routing, create_telemetry_sources, load_aws_service_names
+from incident_commander.server.connections import create_routing, create_telemetry_sources, load_service_names
 from incident_commander.server.operating.logs import log_to_stderr
 from incident_commander.telemetry.recorded_changes import RecordedChanges
 from incident_commander.telemetry.sources import open_live_environment
@@ -30,7 +31,6 @@ from incident_commander.web.setup.saved import load_saved, load_saved_with_route
 from incident_commander.web.views.terminal.case_text import make_line_printable
 
 from ..checks.notifications import has_leader, load_notification_state
-from ..exits import exit_on_error, exit_with_message
 from ..installed import resolve_person_name, run_on_database
 from ..options import AsJson, By
 
@@ -89,7 +89,7 @@ async def _declare(settings: Settings, by: str, asked: Declaration, database: Da
         create_telemetry_sources, settings, reported, reported.deploys_before, await load_saved(database, settings)
     )
     async with open_live_environment(connect, DenyAll()) as live:
-        intake = Intake(database, _OnlyLive(live), _left_to_server, load_aws_service_names(settings))
+        intake = Intake(database, _OnlyLive(live), _left_to_server, load_service_names(settings))
         declared = await record_declaration(database, intake, routing, by, asked)
     await _warn_without_server(database)
     return declared

@@ -10,6 +10,7 @@ import typer
 from incident_commander.core.base import get_utc_now
 from incident_commander.core.settings import read_settings
 from incident_commander.core.store import Database
+from incident_commander.core.terminal.exits import exit_on_error, exit_with_message
 from incident_commander.oncall.duty.overrides import load_overrides
 from incident_commander.oncall.importing.client import ImportFailed
 from incident_commander.oncall.importing.model import Organisation
@@ -24,7 +25,6 @@ from incident_commander.oncall.service import Notifications
 from incident_commander.server.connections import create_routing
 from incident_commander.server.operating.saved_settings import read_saved_settings
 
-from ..exits import exit_on_error, exit_with_message
 from ..installed import is_interactive, resolve_person_name, run_on_database
 from ..options import By
 

@@ -10,6 +10,7 @@ from incident_commander.core.base import IncidentId, ServiceName
 from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.settings import read_settings
 from incident_commander.core.store import Database, UnknownIncident
+from incident_commander.core.terminal.exits import exit_with_message
 from incident_commander.core.texts.wording import format_count
 from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.incidents.export.incident_case import (
@@ -31,7 +32,6 @@ from incident_commander.telemetry.sources import open_live_environment
 from incident_commander.web.setup.saved import load_saved
 from incident_commander.web.views.terminal.case_text import make_line_printable
 
-from ..exits import exit_with_message
 from ..installed import run_on_database
 from .declaring import add_responder_command, declare_command
 

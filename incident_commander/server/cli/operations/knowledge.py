@@ -6,10 +6,10 @@ from typing import Annotated
 import typer
 
 from incident_commander.core.store import Database
+from incident_commander.core.terminal.exits import exit_with_message
 from incident_commander.core.traits import World
 from incident_commander.incidents.learning.knowledge import Written, build_knowledge_articles, write_knowledge_articles
 
-from ..exits import exit_with_message
 from ..installed import run_on_database
 
 app = typer.Typer(no_args_is_help=True)

@@ -11,11 +11,11 @@ import typer
 from incident_commander.core.base import IncidentId
 from incident_commander.core.store import UnknownIncident
 from incident_commander.core.store.manual_changes import NotPossible
+from incident_commander.core.terminal.exits import exit_with_message
 from incident_commander.incidents.learning.service import Learning
 from incident_commander.web.views.incident.learning import build_learning_view, format_cause_label_notice
 from incident_commander.web.views.terminal.case_text import make_line_printable
 
-from ..exits import exit_with_message
 from ..installed import require_reason, resolve_person_name, run_on_database
 from ..options import AsJson, By, Reason
 from .memory import Fault, Nothing, Service, parse_cause_options, parse_service_option

@@ -12,10 +12,10 @@ from incident_commander.core.base import IncidentId, ServiceName
 from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.diagnosis.memory import Cause
 from incident_commander.core.settings import read_settings
+from incident_commander.core.terminal.exits import exit_on_error, exit_with_message
 from incident_commander.incidents.learning.memory import Learned, LocalMemory, NotRemembered
 from incident_commander.web.views.memory import build_memory_views
 
-from ..exits import exit_on_error, exit_with_message
 from ..installed import has_database, require_reason, resolve_person_name, run_on_database
 from ..options import AsJson, By, Reason
 

@@ -23,7 +23,7 @@ from incident_commander.oncall.routes.doubtful_numbers import describe_doubtful_
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.oncall.routes.unconnected import check_unconnected_addresses
 from incident_commander.oncall.tested_addresses import record_tests
-from incident_commander.server.connections import create_routing, load_aws_service_names
+from incident_commander.server.connections import create_routing, load_service_names
 from incident_commander.server.operating.saved_settings import open_existing_database, read_saved_settings
 
 from ..checks.notifications import load_notification_state
@@ -154,7 +154,7 @@ def _alert(written: list[str], settings: Settings, now: datetime) -> Alert:
     for note in parsed.notes:
         typer.echo(f"Note: {note}")
     (alert,) = parsed.alerts
-    return alert.updated({"service": load_aws_service_names(settings).get(alert.service or "", alert.service)})
+    return alert.updated({"service": load_service_names(settings).get(alert.service or "", alert.service)})
 
 
 def _read_as(condition: Condition, began_at: datetime) -> str:

@@ -10,6 +10,7 @@ from incident_commander.core.diagnosis.risk import HISTORY, Capacity, CapacityPo
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.settings import Settings, read_settings
 from incident_commander.core.telemetry import Window
+from incident_commander.core.terminal.layout import format_gap_lines, make_line_printable, wrap_paragraph
 from incident_commander.diagnosis.risks import build_defect_risk
 from incident_commander.incidents.risks.assessing import ScanResult, assess_capacities, mark_duplicate_risks
 from incident_commander.incidents.risks.coverage import find_covered_risks
@@ -18,7 +19,6 @@ from incident_commander.server.connections import create_telemetry_sources
 from incident_commander.server.operating.saved_settings import open_existing_database, read_saved_settings
 from incident_commander.telemetry.unconfigured import NoTelemetry
 from incident_commander.web.setup.saved import Saved
-from incident_commander.web.views.terminal.layout import format_gap_lines, make_line_printable, wrap_paragraph
 
 from ..options import AsJson
 

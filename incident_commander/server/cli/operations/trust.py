@@ -7,13 +7,13 @@ from incident_commander.core.base import IncidentId
 from incident_commander.core.fixes.operator import TrustChange, TrustRow
 from incident_commander.core.fixes.plan import ActionName, TrustLevel
 from incident_commander.core.store import Database, UnknownIncident
+from incident_commander.core.terminal.exits import exit_on_error
 from incident_commander.core.traits import World
 from incident_commander.demo.runs.trust import load_installed_ladder
 from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.fixes.policy.trust import BeyondTrust
 from incident_commander.incidents.fixing.trust import NotAdvised, TrustStore
 
-from ..exits import exit_on_error
 from ..installed import require_reason, resolve_person_name, run_on_database
 from ..options import AsJson, By
 

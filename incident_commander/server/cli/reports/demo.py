@@ -7,6 +7,7 @@ from typing import Annotated
 import typer
 
 from incident_commander.core.settings import read_settings
+from incident_commander.core.terminal.exits import exit_with_message
 from incident_commander.demo.replay.recording import Recording, UnreadableRecording
 from incident_commander.demo.simulator import load_scenarios
 from incident_commander.web.ui.demo.address import DemoUrlParameters, choose_default_scenario, read_address
@@ -16,7 +17,6 @@ from incident_commander.web.views.recording.folder import RecordingsFolder
 from incident_commander.web.views.reports.typesetting import typeset_pdf, typeset_png_pages
 from incident_commander.web.views.reports.video import NoVideo, encode_video, require_ffmpeg
 
-from ..exits import exit_with_message
 from .output import write_file
 
 app = typer.Typer(no_args_is_help=True)

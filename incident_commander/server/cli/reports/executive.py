@@ -6,11 +6,11 @@ from typing import Annotated
 import typer
 
 from incident_commander.core.store.manual_changes import NotPossible
+from incident_commander.core.terminal.exits import exit_on_error
 from incident_commander.incidents.impact.periods import BadPeriod, parse_reporting_period
 from incident_commander.incidents.impact.results import LedgerResults
 from incident_commander.web.views.reports.executive import load_executive_report
 
-from ..exits import exit_on_error
 from ..installed import run_on_database
 from .output import Out, VersionNumber, write_report
 

@@ -6,10 +6,9 @@ from typing import Annotated
 
 import typer
 
+from incident_commander.core.terminal.exits import exit_with_message
 from incident_commander.web.views.reports.figure import PostmortemFigure
 from incident_commander.web.views.reports.pdf import TooLong, convert_markdown_to_pdf
-
-from ..exits import exit_with_message
 
 Out = Annotated[
     Path | None,

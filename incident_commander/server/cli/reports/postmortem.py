@@ -8,11 +8,11 @@ from incident_commander.core.base import IncidentId
 from incident_commander.core.settings import read_settings
 from incident_commander.core.store import UnknownIncident
 from incident_commander.core.store.manual_changes import NotPossible
+from incident_commander.core.terminal.exits import exit_on_error
 from incident_commander.core.texts import wording as text
 from incident_commander.web.views.reports.postmortems import load_postmortem, load_visible_pins, load_with_figure
 from incident_commander.web.views.reports.status.file import load_status_file
 
-from ..exits import exit_on_error
 from ..installed import run_on_database
 from .output import Out, VersionNumber, write_report
 

@@ -15,9 +15,10 @@ from incident_commander.core.health import HealthRow
 from incident_commander.core.store import DatabaseClosed
 from incident_commander.core.texts import wording as text
 from incident_commander.oncall.pager_testing import Tested
+from incident_commander.telemetry.connected import get_file_topology
 from incident_commander.web.setup import snippets
 from incident_commander.web.setup.checks import SourceDiscovery
-from incident_commander.web.setup.corrections import get_file_topology, hash_unconfirmed_claims, list_unconfirmed_claims
+from incident_commander.web.setup.corrections import hash_unconfirmed_claims, list_unconfirmed_claims
 from incident_commander.web.setup.entries import validate_correction_entry
 from incident_commander.web.setup.model_entry import ModelForm
 from incident_commander.web.setup.model_terms import describe_model_text_choice

@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 
 from incident_commander.core.telemetry import Gap, Inference
+from incident_commander.core.terminal.layout import wrap_paragraph
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.texts.wording import format_as_one_line
 from incident_commander.web.setup.corrections import TopologyClaim
@@ -15,8 +16,6 @@ from incident_commander.web.setup.coverage import (
     Coverage,
     ServiceCoverage,
 )
-
-from ..terminal.layout import wrap_paragraph
 
 CONFIRMING = "The conditions of your policy use only the items that you confirm or correct."
 _NO_SERVICES = f"No service was found in the telemetry of the last hour. {HOW_TO_ADD_SERVICES}"

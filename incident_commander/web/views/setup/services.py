@@ -2,8 +2,8 @@
 
 from incident_commander.core.base import Value
 from incident_commander.core.texts.wording import format_as_one_line
+from incident_commander.telemetry.connected import get_file_topology
 from incident_commander.web.setup.corrections import (
-    get_file_topology,
     hash_unconfirmed_claims,
     list_saved_claims,
     list_topology_claims,

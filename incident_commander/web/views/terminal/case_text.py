@@ -6,6 +6,16 @@ from datetime import datetime
 
 from incident_commander.core.diagnosis.findings import Diagnosis, Evidence, Hypothesis, Remediation, ReviewedChange
 from incident_commander.core.telemetry import Change
+from incident_commander.core.terminal.layout import (
+    WIDTH,
+    format_defect_lines,
+    format_gap_lines,
+    format_name_shortlist,
+    format_side_note_lines,
+    format_terminal_section,
+    make_line_printable,
+    wrap_paragraph,
+)
 from incident_commander.core.texts.diagnosis_texts import (
     describe_cause_or_lead,
     describe_changed_metric,
@@ -21,16 +31,6 @@ from incident_commander.diagnosis.changes.diffs import is_quiet
 from incident_commander.telemetry.case_folder import CaseAlert
 
 from .case_report import DiagnosedCase, index_commits_by_reference
-from .layout import (
-    WIDTH,
-    format_defect_lines,
-    format_gap_lines,
-    format_name_shortlist,
-    format_side_note_lines,
-    format_terminal_section,
-    make_line_printable,
-    wrap_paragraph,
-)
 
 __all__ = ["WIDTH", "format_case_report", "make_line_printable"]
 

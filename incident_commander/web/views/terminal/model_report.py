@@ -19,12 +19,12 @@ from incident_commander.core.llm.investigation import (
 )
 from incident_commander.core.llm.opinion import build_model_opinion
 from incident_commander.core.llm.usage import Usage, Usd
+from incident_commander.core.terminal.layout import format_terminal_section, wrap_paragraph
 from incident_commander.core.texts.fault_texts import format_fault_phrase
 from incident_commander.core.texts.model_texts import describe_model_conclusion, format_suggested_cause_phrase
 from incident_commander.core.texts.wording import add_full_stop, check_text, describe_action, format_count, plan_text
 
 from ..model.opinion import OpinionView
-from .layout import format_terminal_section, wrap_paragraph
 
 LABEL = "suggested by the model"
 NOT_ASKED = "The model was not asked, because the cause is confirmed. Add --even-if-confirmed to ask it anyway."

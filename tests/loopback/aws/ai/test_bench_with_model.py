@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.bench.model_trial.cases import run, write_unfamiliar
-from tests.bench.model_trial.conftest import without_recordings  # noqa: F401
+from tests.server.model_trial.cases import run, write_unfamiliar
+from tests.server.model_trial.conftest import without_recordings  # noqa: F401
 
 from .. import minds as said
 from ..client import REGION

@@ -16,7 +16,7 @@ from incident_commander.llm.models import load_models
 from incident_commander.llm.retrieval.embedding import TITAN
 from incident_commander.llm.services import load_services
 from incident_commander.llm.services_check import ServicesCheck, ServiceTestResult, probe_ai_services
-from incident_commander.server.cli.checks.aws_services import format_service_checks
+from incident_commander.platforms.aws.checkup.services import format_service_checks
 from tests import http_client
 from tests.llm.test_services import EVERYTHING
 from tests.loopback.installation import installation

@@ -7,8 +7,8 @@ from pydantic import SecretStr
 
 from incident_commander.core.settings import Settings
 from incident_commander.platforms.aws.actions import ResourcesError
+from incident_commander.platforms.aws.doctor import check_resources_file
 from incident_commander.server.composition import build_commander
-from incident_commander.web.setup.checks import check_resources_file
 
 FILE = """
 [[resources]]

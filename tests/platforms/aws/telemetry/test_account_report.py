@@ -7,13 +7,13 @@ from pydantic import BaseModel
 from incident_commander.core.aws.sdk import Aws, NoAnswer, NotFound
 from incident_commander.core.base import get_utc_now
 from incident_commander.core.telemetry import Topology
+from incident_commander.platforms.aws.checkup.printing import _account_lines
 from incident_commander.platforms.aws.checkup.results import AccountCheck, MetricTiming, ReadCheck
+from incident_commander.platforms.aws.report import check_accounts
+from incident_commander.platforms.aws.report_text import format_aws_account_report
 from incident_commander.platforms.aws.telemetry import AwsSource
 from incident_commander.platforms.aws.telemetry.inventory import InventoryCache
 from incident_commander.platforms.aws.telemetry.metrics.readings import load_readings
-from incident_commander.server.cli.checks.aws_reads import _account_lines
-from incident_commander.web.views.terminal.account_report import check_accounts
-from incident_commander.web.views.terminal.account_text import format_aws_account_report
 
 from .test_resource_types import WHERE, Answers, arn, with_function
 

@@ -1,0 +1,1 @@
+"""Lays out and prints the output of commands."""

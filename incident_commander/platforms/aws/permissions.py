@@ -1,0 +1,56 @@
+"""Computes the IAM permissions for reading AWS accounts and their queues, and for acting on their resources."""
+
+from collections.abc import Sequence, Set
+
+from incident_commander.alerts.queue_messages import SqsQueue
+from incident_commander.core.aws.permission import IamStatement, Where
+from incident_commander.core.settings import Settings
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.telemetry.prometheus.sigv4 import Signing
+
+from .actions import ResourcesFile, build_action_statements
+from .telemetry.lookups.permissions import build_lookup_statement
+from .telemetry.permissions import READING, READING_APIS
+
+
+def build_aws_statements(
+    settings: Settings, resources: ResourcesFile, roles: Set[str | None], selected: str
+) -> list[IamStatement]:
+    """Return the statements that an identity needs. See `Platform.list_iam_statements` for the arguments."""
+    statements = [READING, READING_APIS] if settings.aws_regions and not selected else []
+    if not selected and (signing := Signing.of(settings.prometheus_url, settings.prometheus_sigv4)):
+        statements.append(signing.statement())
+    for name, account in resources.accounts.items():
+        if account.role in roles and selected in ("", name, account.id):
+            statements += (READING, READING_APIS) if account.read else ()
+            statements += build_action_statements(resources, name, load_catalogue())
+            statements += _queues(settings, {account.id}, theirs=True) if selected else ()
+    if not selected:
+        with_role = {account.id for account in resources.accounts.values() if account.role is not None}
+        statements += _queues(settings, with_role, theirs=False)
+    return statements
+
+
+def build_optional_statements(needed: Sequence[IamStatement]) -> tuple[IamStatement, ...]:
+    """Return the optional statement for a model's lookups, or nothing for an identity that reads no telemetry."""
+    reads_telemetry = any(statement.sid == READING.sid for statement in needed)
+    return (build_lookup_statement(READING.actions),) if reads_telemetry else ()
+
+
+def _queues(settings: Settings, accounts: set[str], *, theirs: bool) -> tuple[IamStatement, ...]:
+    """Return the permissions for the SQS queues in `accounts`.
+
+    If `theirs` is false, return the permissions for the queues in all other accounts instead. A queue is read with the
+    role of its account, if that account has a role.
+    """
+    queues = map(SqsQueue.at, settings.sqs_queue_urls)
+    arns = tuple(_queue_arn(queue) for queue in queues if (queue.account in accounts) == theirs)
+    calls = ("ReceiveMessage", "DeleteMessage", "ChangeMessageVisibility", "GetQueueAttributes")
+    if not arns:
+        return ()
+    return (IamStatement(sid="TakeInFromQueues", actions=tuple(f"sqs:{call}" for call in calls), resources=arns),)
+
+
+def _queue_arn(queue: SqsQueue) -> str:
+    where = Where(region=queue.region or "*", account=queue.account)
+    return where.fill("arn:{partition}:sqs:{region}:{account}:{name}", {"name": queue.name})
