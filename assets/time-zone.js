@@ -1,7 +1,7 @@
 // The choice of time zone. It is stored in the browser, and Reflex's client sends it with every event.
 import { createElement as h, useEffect, useRef, useState } from "react";
 
-const KEY = "time-zone"; // also read in web/ui/reflex_internals.py and views/card/card.js
+const KEY = "time-zone"; // also read in web/ui/reflex_internals.py and web/views/card/card.js
 
 function option(zone) {
   const parts = new Intl.DateTimeFormat("en", { timeZone: zone, timeZoneName: "longOffset" }).formatToParts();

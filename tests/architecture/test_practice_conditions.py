@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 SOURCE = Path(__file__).parents[2] / "incident_commander"
-NOT_PRODUCTION = ("bench/", "practice/", "sandbox/")
-PRODUCTION = ("actions/", "agents/", "api/", "business/", "ingest/", "paging/", "response/")
+NOT_PRODUCTION = ("bench/", "demo/runs/", "demo/simulator/")
+PRODUCTION = ("alerts/", "fixes/", "incidents/", "oncall/", "platforms/", "web/api/")
 
 ALLOWED = {
     "web/api/incidents/routes.py": 1,  # the filter of the list of incidents
@@ -51,6 +51,11 @@ def found(*names: str) -> Counter[str]:
         if not path.startswith(NOT_PRODUCTION) and any(name in source for name in names):
             counts[path] = conditions(source, frozenset(names))
     return +counts
+
+
+@pytest.mark.parametrize("folder", [*NOT_PRODUCTION, *PRODUCTION])
+def test_the_listed_folders_exist(folder: str) -> None:
+    assert (SOURCE / folder).is_dir()
 
 
 def test_only_filters_of_stored_rows_test_for_a_practice_run() -> None:

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from ..store.databases import NOON, alert, incident, opened
+from ..core.store.databases import NOON, alert, incident, opened
 
 pytestmark = pytest.mark.filterwarnings("ignore:.* is now .*:DeprecationWarning")
 

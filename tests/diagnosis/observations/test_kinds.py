@@ -40,12 +40,12 @@ def unknown_kinds(source: str) -> set[str]:
 
 
 def test_every_kind_in_a_group_exists():
-    paths = [path for folder in ("analysis", "agents") for path in (PACKAGE / folder).rglob("*.py")]
+    paths = [path for folder in ("diagnosis", "fixes", "platforms") for path in (PACKAGE / folder).rglob("*.py")]
     sources = {path: path.read_text() for path in paths}
     unknown = {
         (str(path.relative_to(PACKAGE)), name)
         for path, source in sources.items()
-        if "observation" in source or "observations" in path.parts
+        if "observation" in source or "observations" in path.parts or path.match("hosts/defects/*")
         for name in unknown_kinds(source)
     }
     assert unknown == set()

@@ -9,19 +9,24 @@ from functools import partial
 from uuid import uuid4
 
 import pytest
-from incident_commander.aws import NoAnswer, Rejected
-from incident_commander.domain.impact import Range
-from incident_commander.domain.settings import Settings
-from incident_commander.operating import exports, mirror, retention
-from incident_commander.operating.cloudwatch.definitions import alarms, dashboard, own_sources
-from incident_commander.operating.cloudwatch.metrics import publish
-from incident_commander.operating.keys import database_of
-from incident_commander.operating.mirror import Mirror, MirrorDiffers
 
-from ...business import ledgers
-from ...operating.commands import run
-from ...response.serving import commander, handed_over, post
-from ...store.databases import NOON, incident, new_event, opened, sqlite_home
+from incident_commander.core.aws.sdk import NoAnswer, Rejected
+from incident_commander.core.impact import Range
+from incident_commander.core.settings import Settings
+from incident_commander.server.operating import exports, mirror, retention
+from incident_commander.server.operating.cloudwatch.definitions import (
+    build_cloudwatch_alarms,
+    build_cloudwatch_dashboard,
+    build_own_metric_sources,
+)
+from incident_commander.server.operating.cloudwatch.metrics import publish_metrics
+from incident_commander.server.operating.keys import build_database
+from incident_commander.server.operating.mirror import LedgerMirror, MirrorDiffers
+
+from ...core.store.databases import NOON, incident, new_event, opened, sqlite_home
+from ...incidents.impact import ledgers
+from ...incidents.serving import commander, handed_over, post
+from ...server.operating.commands import run
 from .client import REGION, client_of
 
 pytestmark = pytest.mark.loopback
@@ -56,10 +61,10 @@ async def test_each_event_is_copied_once_even_if_an_answer_is_lost(aws, database
     await append(database, "e", huge=random.Random(1).randbytes(400_000).hex())
     front.trouble("dynamodb:PutItem", "drop_after")
     with pytest.raises(NoAnswer):
-        await Mirror(aws, database, table, 1).copy()
+        await LedgerMirror(aws, database, table, 1).copy()
     for _ in range(2):
-        await Mirror(aws, database, table, 1).copy()
-    assert await Mirror(aws, database, table, 1).verify() == front.calls.count("dynamodb:PutItem") == 5
+        await LedgerMirror(aws, database, table, 1).copy()
+    assert await LedgerMirror(aws, database, table, 1).verify() == front.calls.count("dynamodb:PutItem") == 5
     assert set(front.calls) == set(mirror.PERMISSIONS)
     *whole, huge = client_of("dynamodb", moto).scan(TableName=table)["Items"]
     assert all(hashlib.sha256(gzip.decompress(each["event"]["B"])).hexdigest() == each["hash"]["S"] for each in whole)
@@ -69,22 +74,22 @@ async def test_each_event_is_copied_once_even_if_an_answer_is_lost(aws, database
 async def test_a_second_writer_cannot_replace_an_item(aws, database, table, front):
     await append(database, "a")
     front.serve("dynamodb", {"Query": lambda _: {"Items": []}})
-    await Mirror(aws, database, table, 1).copy()
+    await LedgerMirror(aws, database, table, 1).copy()
     with pytest.raises(Rejected, match="ConditionalCheckFailed"):
-        await Mirror(aws, database, table, 1).copy()
+        await LedgerMirror(aws, database, table, 1).copy()
 
 
 @pytest.mark.parametrize(("keys", "message"), [("a", "not in the database"), ("abcd", "differs from its copy")])
 async def test_another_history_is_copied_only_to_a_new_series(aws, database, table, tmp_path_factory, keys, message):
     await append(database, "abc")
-    await Mirror(aws, database, table, 1).copy()
+    await LedgerMirror(aws, database, table, 1).copy()
     async with opened(tmp_path_factory.mktemp("other")) as other:
         await append(other, keys)
         with pytest.raises(MirrorDiffers, match=f"event 3 .*{message}"):
-            await Mirror(aws, other, table, 1).copy()
-        await Mirror(aws, other, table, 2).copy()
-        assert await Mirror(aws, other, table, 2).verify() == len(keys)
-    assert await Mirror(aws, database, table, 1).verify() == 3
+            await LedgerMirror(aws, other, table, 1).copy()
+        await LedgerMirror(aws, other, table, 2).copy()
+        assert await LedgerMirror(aws, other, table, 2).verify() == len(keys)
+    assert await LedgerMirror(aws, database, table, 1).verify() == 3
 
 
 async def test_the_leader_exports_and_health_shows_what_is_denied(aws, front, table, tmp_path, monkeypatch):
@@ -108,7 +113,7 @@ async def test_the_leader_exports_and_health_shows_what_is_denied(aws, front, ta
         real, drill = ledgers.incident("real", -1e6, 2), ledgers.incident("drill", -1e6, 5)
         real.append(ledgers.priced("real", -1e6, 5, 9, avoided=Range.of(3, 8)))
         await ledgers.write(serving.database, *real, *drill, ledgers.compared("drill", 20, 90))
-        await publish(aws, serving.operations, "ours")
+        await publish_metrics(aws, serving.operations, "ours")
         front.reset()
         await row("ledger mirror", "ok")
         assert "dynamodb:PutItem" in front.carried_out
@@ -122,23 +127,25 @@ async def test_the_leader_exports_and_health_shows_what_is_denied(aws, front, ta
     assert (values["CostSavings", "ours", "practice"], values["MirrorFailing", "ours"]) == (70, 1)
     assert values["CostSavings", "live", "ours"] == 3
     lines = (
-        line for each in dashboard(own_sources("ours"), REGION)["widgets"] for line in each["properties"]["metrics"]
+        line
+        for each in build_cloudwatch_dashboard(build_own_metric_sources("ours"), REGION)["widgets"]
+        for line in each["properties"]["metrics"]
     )
     assert {(line[1], *sorted(line[3:-1:2])) for line in lines} <= values.keys()
-    assert set(map(series, alarms(own_sources("ours")).values())) <= values.keys()
+    assert set(map(series, build_cloudwatch_alarms(build_own_metric_sources("ours")).values())) <= values.keys()
 
 
 def test_verify_accepts_archived_events_and_reports_a_removed_copy(aws, table, moto, capsys):
     async def fill() -> None:
-        database = database_of(Settings())
+        database = build_database(Settings())
         await database.open()
         async with database.write() as unit:
             await unit.incidents.add(incident(status="closed", ended_at=NOON))
             await unit.ledger.append(new_event("kept", incident_id="other"))
         await append(database, "abc")
-        await Mirror(aws, database, table, 1).copy()
-        assert await retention.archive(Settings(), database, retention.cutoff(-36_500))
-        await Mirror(aws, database, table, 1).copy()
+        await LedgerMirror(aws, database, table, 1).copy()
+        assert await retention.archive_incidents(Settings(), database, retention.compute_cutoff(-36_500))
+        await LedgerMirror(aws, database, table, 1).copy()
         await database.close()
 
     run(capsys, "migrate")
@@ -155,7 +162,7 @@ def test_verify_accepts_archived_events_and_reports_a_removed_copy(aws, table, m
 def set_up(capsys, moto):
     name = uuid4().hex
     yield partial(run, capsys, "setup", "aws", "--only", "cloudwatch", IC_CLOUDWATCH_INSTALLATION=name)
-    names = [f"IncidentCommander-{name}-{each}" for each in alarms(own_sources(name))]
+    names = [f"IncidentCommander-{name}-{each}" for each in build_cloudwatch_alarms(build_own_metric_sources(name))]
     client_of("cloudwatch", moto).delete_alarms(AlarmNames=names)  # other tests read all alarms
 
 

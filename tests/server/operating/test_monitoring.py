@@ -14,7 +14,7 @@ from incident_commander.bench.chaos.servers import open_http_receiver
 from incident_commander.bench.chaos.workload import ChaosWorkload
 from tests.running import REPOSITORY, require_program
 
-ALARMS = REPOSITORY / "incident_commander" / "operating" / "alarms.yml"
+ALARMS = REPOSITORY / "incident_commander/server/operating/alarms.yml"
 NAMES = re.findall(r"alert: (\w+)", ALARMS.read_text())
 
 

@@ -99,7 +99,7 @@ async def test_an_action_and_the_tasks_that_it_starts_run_in_utc(team):
 def test_only_the_pages_know_the_readers_zone():
     package = REPOSITORY / "incident_commander"
     users = (each for each in package.rglob("*.py") if "reader_zone import" in each.read_text("utf-8"))
-    assert {each.relative_to(package).parts[0] for each in users} == {"ui", "views"}
+    assert {each.relative_to(package).parts[:2] for each in users} == {("web", "ui"), ("web", "views")}
 
 
 def test_a_warning_about_a_schedule_is_converted_unless_its_zone_is_ambiguous():

@@ -1,4 +1,4 @@
-"""Defines the list and status responses of the Kubernetes API. The objects are defined in `domain/cluster`."""
+"""Defines the list and status responses of the Kubernetes API. The objects are defined in `core/kubernetes`."""
 
 from typing import Generic, TypeVar
 

@@ -1,4 +1,4 @@
-"""Defines a route for each alert source that is listed in `ingest/sources`."""
+"""Defines a route for each alert source that is listed in `alerts/sources`."""
 
 from collections.abc import Awaitable, Callable
 from datetime import UTC, datetime
