@@ -1,4 +1,4 @@
-"""Defines what the probe on a Linux host reports. `platforms/hosts/probe.py` produces these values.
+"""Defines what the host probe reports. `platforms/hosts/probe.py` produces these values.
 
 Everything in a report is untrusted input, and says something only about the host that sent it.
 """

@@ -225,7 +225,7 @@ class HostsReading:
 
 
 class HostsPort(Protocol):
-    """The probes on Linux hosts. Only `read` chooses hosts, so that one limit covers a whole diagnosis."""
+    """The host probes. Only `read` chooses hosts, so that one limit covers a whole diagnosis."""
 
     async def read(self, topology: Topology, alerts: Sequence[Alert], window: Window) -> HostsReading:
         """Return the present state of the hosts that matter to some alerts, with their history since the window began.
@@ -418,7 +418,7 @@ class Environment:
         queries: The sources that evaluate PromQL, in order of preference.
         routine_logs: The sources that can read the routine log lines of one service.
         capacities: The sources that can be scanned for risks.
-        hosts: The probes on Linux hosts. None if there is no hosts file.
+        hosts: The host probes. None if there is no hosts file.
         host_services: Verifies actions on hosts. None if there is no hosts file.
         traits: How incidents in this environment are handled. The value must equal what `traits_of` returns for the
             environment.

@@ -36,7 +36,7 @@ Signal = Literal[
 """The kinds of evidence.
 
 Most are kinds of telemetry, including `cluster` for the state of Kubernetes objects, `account` for the state of AWS
-resources and `host` for what the probe on a host reports. `memory` is evidence from past incidents, `model` is what
+resources and `host` for what the host probe reports. `memory` is evidence from past incidents, `model` is what
 language models suspect, and `hint` is what a person suspects. `details` is used only to report that additional series
 of suspected services could not be read. Such a gap does not lower the confidence of a diagnosis.
 """
@@ -671,7 +671,7 @@ class Observations:
         quiet_days: Some of the same series at the same time yesterday and last week, if the alerts did not fire then.
         constant: Series that are not in `discovered` because they did not change, such as a setting or the expiry of a
             certificate. They may have only a few samples. The diagnosis does not use them.
-        hosts: The hosts of the alerting services and their dependencies, with what their probes report.
+        hosts: The hosts of the alerting services and their dependencies, with what the host probes report.
         aws_lookups: What a model has looked up in AWS. The diagnosis does not use it.
     """
 

@@ -123,7 +123,7 @@ class EndOfLifeCheck:
         problems = [each for id in asked if (each := catalogue.standing(id, datetime.now(UTC))).state != "ok"]
         if not problems:
             return CatalogueState(state="ok", detail=f"{format_count(len(asked), 'model')}, none at its end of life")
-        # "degraded" even if a model is retired, because the next model or local analysis replaces it.
+        # "degraded" even if a model is retired, because the next model or the built-in checks replace it.
         told = "; ".join(f"{each.id}: {each.detail}" for each in problems)
         remedies = "; ".join(dict.fromkeys(each.remedy for each in problems))
         return CatalogueState(state="degraded", detail=f"{told}; {remedies}")

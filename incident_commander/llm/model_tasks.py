@@ -1,6 +1,6 @@
 """Uses language models to assess an incident's severity, category and cause, and to draft text.
 
-Each task has a local fallback, which uses only the results of local analysis.
+Each task has a local fallback, which uses only the results of the built-in checks.
 """
 
 from collections.abc import Callable, Mapping
@@ -92,13 +92,13 @@ class ModelTasks:
         return await self._ask_in_form("classify", asked, situation, _SeverityForm, _severity, local)
 
     async def match(self, asked: Asked, situation: Situation) -> MeteredAnswer[PatternOpinion]:
-        """Return the category of an incident. The local fallback uses the top-ranked fault from local analysis."""
+        """Return the category of an incident. The fallback is the fault that the built-in checks rank first."""
         return await self._ask_in_form("match", asked, situation, _PatternForm, _pattern, _local_pattern(situation))
 
     async def analyse(self, asked: Asked, situation: Situation) -> MeteredAnswer[Analysis]:
         """Return the likely causes.
 
-        The fallback is the result of local analysis. Models are not shown that result, so they cannot simply repeat it.
+        The fallback is the result of the built-in checks. Models are not shown it, so they cannot simply repeat it.
         """
         read, local = partial(_analysis, situation=situation), Analysis(suspicions=situation.suspicions)
         return await self._ask_in_form("analyse", asked, situation, _AnalysisForm, read, local)

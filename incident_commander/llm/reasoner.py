@@ -1,4 +1,4 @@
-"""Tries AI services in order until one answers, falls back to local analysis, and records each call's time and cost."""
+"""Tries AI services in order, falls back to the built-in checks, and records each call's time and cost."""
 
 import asyncio
 import time
@@ -140,7 +140,7 @@ class _Question:
 
 
 class Reasoner:
-    """Tries AI services in order, within the budgets, and falls back to local analysis.
+    """Tries AI services in order, within the budgets, and falls back to the built-in checks.
 
     Args:
         latencies: The measured latencies, which are updated after every call and used to choose between models.

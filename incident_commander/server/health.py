@@ -125,12 +125,12 @@ def faculty_rows(ai_services: "AiServices") -> tuple[HealthRow, ...]:
             return (HealthRow(name="models", state="degraded", detail=detail, link=f"{SETUP_PATH}#ai"),)
         if not provider.has_answered:
             return (HealthRow.untested("models", f"{who} has not answered yet. Test it on the Setup page."),)
-        return (HealthRow(name="models", state="ok", detail=f"{who} is used in addition to local analysis."),)
+        return (HealthRow(name="models", state="ok", detail=f"{who} is used in addition to the built-in checks."),)
     resting = ai_services.resting()
     if resting:
-        detail = f"{'; '.join(resting)} failed at the last call, so local analysis is used instead."
+        detail = f"{'; '.join(resting)} failed at the last call, so the built-in checks are used instead."
         return (HealthRow(name="models", state="degraded", detail=detail, link=f"{SETUP_PATH}#ai"),)
-    return (HealthRow(name="models", state="ok", detail="AWS AI services are used in addition to local analysis."),)
+    return (HealthRow(name="models", state="ok", detail="AWS AI services are used besides the built-in checks."),)
 
 
 def end_of_life_row(end_of_life: "EndOfLifeCheck") -> HealthRow:

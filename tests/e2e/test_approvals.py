@@ -67,7 +67,7 @@ def test_a_person_changes_the_plan_agrees_and_it_is_voted_on_anew_and_carried_ou
     question.get_by_label("Factor").fill("3")
     question.get_by_label("Reason (optional)").fill("it will grow further")
     press(page, "Approve")
-    expect(outcome).to_contain_text("Approved by Grace Hopper. The agents vote again on the changed plan.")
+    expect(outcome).to_contain_text("Approved by Grace Hopper. The agents vote again on the changed fix.")
     expect(question).to_have_count(0)
     page.get_by_role("link", name="Decision").click()
     expect(page.locator("#action .action-text")).to_have_text(

@@ -78,7 +78,7 @@ class Cure(Value):
             defect on a host, it is the host's name.
         setting: For `restore_setting`, the name of the setting in AWS's API. A setting of a part of the resource, such
             as an index, is written as `part.Name`. For `restore_file`, it is the file's path, and `previous` and
-            `current` are the probe's names for its versions.
+            `current` are the host probe's names for its versions.
         previous: The value to restore. It comes from AWS's API or from an earlier reading, never from a received event.
         current: The value that the setting has now.
     """
@@ -110,7 +110,7 @@ class Defect(Value):
             defect.
         change: The reference of the change in an AWS account or on a host that introduced the defect, if it is known.
         cures: The actions that would remove a defect in an AWS account or on a host, the most direct one first.
-        host: The name of the host, for a defect that its probe shows.
+        host: The name of the host, for a defect that its host probe shows.
     """
 
     service: ServiceName
@@ -134,7 +134,7 @@ class Defect(Value):
     def only_advises(self) -> bool:
         """Whether it merely tells a person what to do on a host, so that the usual actions for its fault still apply.
 
-        For example, a volume can be enlarged although the probe deletes no files.
+        For example, a volume can be enlarged although the host probe deletes no files.
         """
         return bool(self.host) and not self.cures and not self.change
 

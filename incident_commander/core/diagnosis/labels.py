@@ -34,7 +34,7 @@ class CauseLabel(Value):
             page.
         service: The faulty service, or None if nothing was wrong.
         kinds: The kinds of fault that count as correct. Empty if the kind is unknown.
-        confirms: True if the person confirmed the agents' diagnosis, or a model's conclusion that says the same.
+        confirms: True if the person confirmed the diagnosis, or a model's conclusion that says the same.
         occasion: A key that identifies the same outage in different backtests. Empty for a live incident.
         unusable: A sentence that explains why the label cannot be used for learning. Empty if it can be used.
         link_to: The component at the other end, if the fault was in the link between `service` and that component.

@@ -1,4 +1,4 @@
-"""Compares a model's conclusion with the faults that a person, or the agents, found in an incident."""
+"""Compares a model's conclusion with the faults that a person, or the built-in checks, found in an incident."""
 
 from collections.abc import Sequence
 from typing import Literal
@@ -27,7 +27,7 @@ def build_stated_faults(
 
 
 def find_diagnosed_fault(diagnosis: Diagnosis | None) -> StatedFault | None:
-    """Return the agents' cause, or the failing service if they found only that. Return None if they found neither."""
+    """Return the diagnosed cause, or the failing service if only that was found. Return None if neither was."""
     if diagnosis is None or (known := diagnosis.cause or diagnosis.place) is None:
         return None
     return StatedFault(service=known.service, fault=diagnosis.cause.fault if diagnosis.cause else "unknown")
@@ -46,7 +46,7 @@ def list_concluded_faults(investigation: ModelInvestigation, *, with_names: bool
 def review_concluded_faults(concluded: Sequence[StatedFault], label: CauseLabel) -> Review | None:
     """Return whether a person's label confirms or corrects the faults that a model concluded.
 
-    Return None if the label leaves that open. The agents name only one component, so a person who confirms their cause
+    Return None if the label leaves that open. A diagnosis names only one component, so a person who confirms its cause
     says nothing about a second fault, or about the other end of a link.
     """
     stated = label.faults

@@ -14,7 +14,7 @@ from .joining import AliasEvidence, Basis, map_to_main_names
 from .programs import find_programs_by_port, get_program
 
 MIN_SERVICES_OF_MONITORING_HOST = 3
-"""A host without a probe at which this many services are scraped may run only their exporters."""
+"""A host without a host probe at which this many services are scraped may run only their exporters."""
 MIN_PLACES_OF_LARGE_SERVICE = 20
 """Discovery records at most this many addresses of a service, so such a service may run on other hosts too."""
 

@@ -1,4 +1,4 @@
-"""Adds the machines, services, addresses and calls that the probes on hosts report to a topology.
+"""Adds the machines, services, addresses and calls that the host probes report to a topology.
 
 Everything that is added is an inference, so it never widens a right. No known service or machine is renamed.
 """
@@ -70,7 +70,7 @@ def add_hosts_to_topology(topology: Topology, hosts: Sequence[HostState]) -> Hos
 def _add_new_services(
     draft: TopologyDraft, network: HostNetwork, known: Mapping[Unit, ServiceName]
 ) -> dict[Unit, ServiceName]:
-    """Add the services that only the probes know. A unit that runs on several hosts becomes one service."""
+    """Add the services that only the host probes know. A unit that runs on several hosts becomes one service."""
     earlier = frozenset(draft.services)
     host_of_machine = {each.machine.lower(): host for host, each in network.identities.items()}
     added: dict[Unit, ServiceName] = {}

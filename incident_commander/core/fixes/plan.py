@@ -1,4 +1,4 @@
-"""Defines remediation plans: their actions, the checks that verify them, their authorisation and their results."""
+"""Defines the plans of fixes: their actions, the checks that verify them, their authorisation and their results."""
 
 from typing import Literal, Self
 
@@ -35,7 +35,7 @@ class FileVersions(Value):
     """The version of a file to put back, and the version that it replaces. The content of both stays on the host.
 
     Attributes:
-        version, current: The probe's names for the two versions.
+        version, current: The host probe's names for the two versions.
         permissions, current_permissions: Their owners and modes. None if the file does not exist in that version.
         change, changed_at: The reference and the time of the change that replaced `version`.
         undone: The versions after `version`, up to and including `current`.

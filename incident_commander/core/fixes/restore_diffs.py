@@ -12,7 +12,7 @@ Omission = Literal["cut", "maybe_cut", "binary", "secret"]
 
 CUT_NOTE = "\\ More lines were left out."
 BINARY_NOTE = "\\ The content is binary, so it is not shown."
-"""The probe writes these two notes into its diffs too."""
+"""The host probe writes these two notes into its diffs too."""
 _NO_DIFF_NOTE = "\\ The host gave no diff of this change."
 _MAYBE_CUT_NOTE = "\\ The host's probe may have cut long lines or replaced characters."
 _OMISSIONS: dict[str, Omission] = {
@@ -22,14 +22,14 @@ _OMISSIONS: dict[str, Omission] = {
     _MAYBE_CUT_NOTE: "maybe_cut",
 }
 _MAX_OLD_LINE_CHARACTERS = 300
-"""A probe of version 0.5 cuts each line of a diff to this length, and does not say so."""
+"""A host probe of version 0.5 cuts each line of a diff to this length, and does not say so."""
 _HUNK_HEADER = re.compile(r"@@ -(\S+) \+(\S+) @@")
 
 
 def build_restore(undone: Sequence[FileChange]) -> Restore:
     """Return the diff from a file's present version to the one before some changes, which are given oldest first.
 
-    If the probe has not reported that diff, each change is reversed, beginning with the newest.
+    If the host probe has not reported that diff, each change is reversed, beginning with the newest.
     """
     reported, current = undone[0].restore, undone[-1].version
     if reported is not None and reported.current == current:

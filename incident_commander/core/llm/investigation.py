@@ -64,7 +64,7 @@ class SuggestedCause(ServiceJudgement):
     """A cause that a model suggests. It never changes the verdict, and the agents do not vote on it.
 
     Attributes:
-        agrees: Whether local analysis had already found this service and kind of fault.
+        agrees: Whether the built-in checks had already found this service and kind of fault.
         actions: The actions from the catalogue that a person can order to fix this cause. Code selects them from the
             possible fixes, if there is the same evidence for them that a proposal needs.
         confidence: The model's own confidence. It is None in an investigation by an earlier version.
@@ -163,7 +163,7 @@ class ModelInvestigation(Value):
 
     Attributes:
         number: The position among the incident's investigations, starting at 1.
-        leading: The services that the local analysis suspected. They are not shown to the model.
+        leading: The services that the built-in checks suspected. They are not shown to the model.
         suggestions: The suggested causes, the likeliest first.
         conclusion: The accepted answer. It is None if there is none, and in an investigation by an earlier version.
         fix: The action that the model chose, or None if no action was possible or the model chose none.

@@ -125,7 +125,7 @@ def build_model_opinion(
     """Return the model's opinion, or None if it has none, cannot tell, or was replaced by a person's statement.
 
     Args:
-        cause: The agents' likely or confirmed cause.
+        cause: The likely or confirmed cause that the built-in checks found.
         is_labelled: Whether a person has stated the cause. Their statement does not end a disagreement, because people
             who may state a cause are not always allowed to approve an action.
         confirmed_number: The number of the investigation whose conclusion that person confirmed. It is not replaced.

@@ -64,7 +64,7 @@ class Situation(Value):
         severity: The highest severity among the alerts.
         services: The known services. An answer that mentions any other service is invalid.
         observations: The observations about the incident, each as one sentence, with the most important first.
-        suspicions: The causes that local analysis suspects, most likely first.
+        suspicions: The causes that the built-in checks suspect, most likely first.
     """
 
     title: str
@@ -205,7 +205,7 @@ class Guarded(Value):
 
 
 class AiAnswers(Value):
-    """The answers that AI services gave about an incident at one stage. They supplement the local analysis.
+    """The answers that AI services gave about an incident at one stage. They supplement the built-in checks.
 
     The answers are shown on the pages. Only the suspected causes affect the diagnosis, and their weight is capped. No
     action depends on an answer.

@@ -161,7 +161,7 @@ def format_answer_line(opinion: ModelOpinion) -> str:
 
 
 def format_model_headline(opinion: ModelOpinion | None) -> str:
-    """Return the API's `model_headline`: our own sentence about the conclusion, if the agents found no cause."""
+    """Return the API's `model_headline`: our sentence about the conclusion, if the checks found no cause."""
     return "" if opinion is None or opinion.found else describe_model_conclusion(opinion.conclusion, opinion.faults)
 
 
@@ -172,7 +172,7 @@ def format_opinion_with_warning(opinion: ModelOpinion) -> str:
 
 
 def describe_model_disagreement(opinion: ModelOpinion | None) -> str:
-    """State the agents' cause and the model's conclusion, or return an empty string if they do not disagree."""
+    """State the diagnosed cause and the model's conclusion, or return an empty string if they do not disagree."""
     if opinion is None or not opinion.disagrees:
         return ""
     return f"The agents {_finding(opinion)}. {format_opinion_with_warning(opinion)}"

@@ -68,7 +68,7 @@ def _is_running(
 
 
 def _has_running_processes(name: ServiceName, telemetry: Observations) -> bool:
-    """Return whether the probes report that a service runs on every host that has it."""
+    """Return whether the host probes report that a service runs on every host that has it."""
     states = []
     for host in telemetry.hosts:
         reported = {each.name: each.state for each in host.report.services} if host.report else {}

@@ -54,7 +54,7 @@ def add_change_reviews(context: CauseContext) -> CauseContext:
 
 
 def _without_host_changes(telemetry: Observations) -> Observations:
-    """Leave out the changes that the probes report. They have been judged as observations, and must not count twice."""
+    """Leave out the changes that host probes report. They were judged as observations, and must not count twice."""
     if not telemetry.hosts:
         return telemetry
     prefixes = tuple(f"{host.name}:" for host in telemetry.hosts)

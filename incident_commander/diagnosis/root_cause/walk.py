@@ -93,7 +93,7 @@ def _linked_by_timing(
 ) -> frozenset[ServiceName]:
     """Return the components whose failure is so close to the symptoms that an unknown call must connect the two.
 
-    A probe misses most short connections. A fault of another kind on a known path is still the better explanation.
+    A host probe misses most short connections. A fault of another kind on a known path is still the better explanation.
     """
     failing = {name for name, state in states.items() if state.fails_by_itself and state.strength >= CLEAR_STRENGTH}
     timely = frozenset(name for name in failing if _failed_after_event(states[name], reading))

@@ -22,7 +22,7 @@ class EpisodeCause(Value):
     """A cause that the agents rated likely or confirmed.
 
     Attributes:
-        fault: The kind of fault. It is None if none fits the cause, or if the agents identified only the service.
+        fault: The kind of fault. It is None if none fits the cause, or if only the service was identified.
         title: The title of a cause that no kind of fault fits.
     """
 

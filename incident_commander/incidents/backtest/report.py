@@ -35,7 +35,7 @@ class EvaluatedEpisode(Value):
     """An episode and its evaluation.
 
     Attributes:
-        named: Whether the cause was correct, or None if the agents identified no cause.
+        named: Whether the cause was correct, or None if the built-in checks found no cause.
         agreed: Whether people agreed with the action, or None if there was no action.
         harm: Whether the action would have been harmful, or None if there was no action.
         minutes_saved: The time saved, or None if unknown. `low` allows for the wait for approval, and `high` assumes no

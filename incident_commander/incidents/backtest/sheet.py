@@ -36,7 +36,7 @@ _NOTHING_WRONG = frozenset((NOBODY, "nobody", "nothing", "falsealarm"))
 
 
 def build_outcome_sheet(episodes: Sequence[Episode], stated: Sequence[EpisodeOutcome]) -> bytes:
-    """Return the CSV sheet, including earlier entries. It omits the agents' diagnosis to avoid biasing the reader."""
+    """Return the CSV sheet, including earlier entries. It omits the diagnosis to avoid biasing the reader."""
     known, unmatched = match_outcomes(episodes, stated)
     rows = []
     for episode, outcome in (

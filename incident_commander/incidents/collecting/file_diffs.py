@@ -74,7 +74,7 @@ async def store_file_diffs(database: Database, incident_id: IncidentId, found: D
 async def read_file_diffs(database: Database, who: Operator, incident_id: IncidentId) -> list[FileDiff]:
     """Return the changes that an incident's current plans undo, oldest first.
 
-    If no plan restores the file that the diagnosis blames, its changes are included, except the probe's own.
+    If no plan restores the file that the diagnosis blames, its changes are included, except the host probe's own.
     The result is empty unless `who` is signed in and may read the incident. A limited role gets only the changes of
     its own services.
     """

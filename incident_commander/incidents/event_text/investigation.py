@@ -108,7 +108,7 @@ def _ai_services_asked(answers: AiAnswers) -> EventText:
     if answers.trouble:
         title = "Some AI services could not be asked; the response continues without them"
         return EventText(title, ai_answers_text(answers), "warn")
-    return EventText("AI services were asked in addition to local analysis", ai_answers_text(answers), "quiet")
+    return EventText("AI services were asked in addition to the built-in checks", ai_answers_text(answers), "quiet")
 
 
 def _model_finished(investigation: ModelInvestigation) -> EventText:

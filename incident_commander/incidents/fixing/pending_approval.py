@@ -58,7 +58,7 @@ class PendingApproval(Value):
         warnings: Which part of the action cannot be shown, which later change it overwrites, and which tool may undo
             it. `rationale` ends with them too.
         reason: Why approval is needed.
-        disagreement: Both conclusions, if a model disagrees with the agents. `disagreement_key` identifies the model's.
+        disagreement: Both conclusions, if a model disagrees with the checks. `disagreement_key` identifies the model's.
         approvers: Who may answer. If empty, any operator may answer.
         votes: A description of which agents voted for the plan.
         denied_before: Earlier denials of the same action on the same target in other incidents, newest first.

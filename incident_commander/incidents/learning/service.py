@@ -66,7 +66,7 @@ class Learning:
             record = await _real_record(unit, incident_id)
             found = record.diagnosis
             if found is None or (fault := find_diagnosed_fault(found)) is None:
-                raise NotPossible("The agents found no cause that could be confirmed. Use Correct to state the cause.")
+                raise NotPossible("The built-in checks found no cause to confirm. Use Correct to state the cause.")
             if seen and seen != found.content_digest():
                 raise NotPossible("The agents have made a new diagnosis. Check it, and then confirm it.")
             label = await label_cause(unit, record, [fault], by, reason, confirms=True)

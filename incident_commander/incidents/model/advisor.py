@@ -88,7 +88,7 @@ class AiAdvisor:
     async def on_causes(self, case: Case, found: Diagnosis | None, seen: Sequence[Evidence]) -> AiAnswers:
         """Ask for suspected causes and for similar incidents.
 
-        This is called after local analysis has made its diagnosis.
+        This is called after the built-in checks have made their diagnosis.
         """
         asked_by = _for("diagnosis", case.incident)
         shown, situation, screened = await self._screened(asked_by, case, situation_of(case, found, seen))
@@ -204,9 +204,9 @@ def add_model_draft(update: Update, ai_answers: AiAnswers) -> Update:
 
 
 def situation_of(case: Case, found: Diagnosis | None, seen: Sequence[Evidence]) -> Situation:
-    """Describe an incident for a model: what was observed, without the conclusions of local analysis.
+    """Describe an incident for a model: what was observed, without the conclusions of the built-in checks.
 
-    The causes that local analysis suspects are included only for use by the local fallbacks.
+    The causes that the built-in checks suspect are included only for use by the local fallbacks.
 
     Args:
         seen: The evidence from detection.

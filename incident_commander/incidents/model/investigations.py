@@ -69,7 +69,7 @@ class ModelInvestigations:
     async def run(
         self, record: IncidentRecord, case: Case, found: Diagnosis, environment: Environment, news: Sequence[str] = ()
     ) -> None:
-        """Investigate a case that local analysis has diagnosed.
+        """Investigate a case that the built-in checks have diagnosed.
 
         If something has happened since the model's last conclusion, or `news` says so, its conversation is continued.
         """

@@ -112,7 +112,7 @@ class Investigator:
 
 
 def mark_shared_causes(done: ModelInvestigation, found: Diagnosis) -> ModelInvestigation:
-    """Mark the model's causes that the rules have found too."""
+    """Mark the model's causes that the built-in checks have found too."""
     own = found.cause and (found.cause.service, found.cause.fault)
     marked = (each.updated({"agrees": (each.service, each.fault) == own}) for each in done.suggestions)
     return done.updated({"suggestions": tuple(marked)})

@@ -18,7 +18,7 @@ _MAX_SERVICES = 8
 
 
 class StrandsInvestigator:
-    """Investigates a situation. If no model answers, the result of local analysis is returned.
+    """Investigates a situation. If no model answers, the result of the built-in checks is returned.
 
     Args:
         converse: The client for the models. If None, no model is configured, and every answer is local.

@@ -1,4 +1,4 @@
-"""`incident-commander hosts`: prints what an admin needs to install the probe on Linux hosts."""
+"""`incident-commander hosts`: prints what an admin needs to install the host probe on Linux hosts."""
 
 import json
 import re
@@ -33,9 +33,9 @@ class Format(StrEnum):
 
 _FORMAT_HELP = (
     "Print a shell script, user data for cloud-init, an Ansible playbook, a CloudFormation template with the "
-    "Systems Manager documents, or only the probe."
+    "Systems Manager documents, or only the host probe."
 )
-_URL_HELP = "Have the host download the probe from this URL and verify its checksum. EC2 user data needs this."
+_URL_HELP = "Have the host download the host probe from this URL and verify its checksum. EC2 user data needs this."
 
 
 @app.command()
@@ -43,7 +43,7 @@ def install(
     output_format: Annotated[Format, typer.Option("--format", help=_FORMAT_HELP)] = Format.SHELL,
     probe_url: Annotated[str, typer.Option(metavar="URL", help=_URL_HELP)] = "",
 ) -> None:
-    """Print what installs the probe on a host. The command itself contacts no host and changes nothing."""
+    """Print what installs the host probe. The command itself contacts no host and changes nothing."""
     if probe_url and output_format in (Format.SSM, Format.PROBE):
         exit_with_message(f"--probe-url has no effect with --format {output_format}; leave it out")
     if probe_url and not re.fullmatch(r"https?://[!-~]+", probe_url):

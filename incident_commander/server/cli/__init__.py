@@ -24,7 +24,7 @@ _COMMANDS = {
     "alerts": (".operations.alerts:app", "See how an alert would be read, and check sender files."),
     "notify": (".operations.notify:app", "Send a test page, explain who is paged, or import on-call."),
     "trust": (".operations.trust:app", "Show and set how much autonomy each action has."),
-    "hosts": ("incident_commander.platforms.hosts.commands:app", "Print what installs the probe on Linux hosts."),
+    "hosts": ("incident_commander.platforms.hosts.commands:app", "Print what installs the host probe on Linux hosts."),
     "backtest": (".backtest:app", "Replay past alerts to see what the agents would have done."),
     "shadow": (
         ".backtest.shadow:shadow",

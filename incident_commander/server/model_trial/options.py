@@ -14,7 +14,8 @@ WithModel = Annotated[
     bool, typer.Option("--with-model", help="Also ask the configured language model, which may cost money.")
 ]
 EvenIfConfirmed = Annotated[
-    bool, typer.Option("--even-if-confirmed", help="Ask the model even if local analysis has confirmed the cause.")
+    bool,
+    typer.Option("--even-if-confirmed", help="Ask the model even if the built-in checks have confirmed the cause."),
 ]
 Record = Annotated[Path | None, typer.Option(metavar="FILE", help="Write the model's answers to this new file.")]
 Replay = Annotated[

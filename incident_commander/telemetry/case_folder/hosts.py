@@ -1,4 +1,4 @@
-"""Reads and writes hosts.ndjson, which has one line for each host with what its probe reported."""
+"""Reads and writes hosts.ndjson, which has one line for each host with what its host probe reported."""
 
 from collections.abc import Sequence
 from pathlib import Path

@@ -129,8 +129,8 @@ def build_controls_router(services: ApiServices) -> APIRouter:
 
     @router.post(
         "/api/incidents/{incident_id}/advice",
-        responses=build_incident_error_docs("The incident has no plan that was only recorded or recommended."),
-        summary="Say whether a plan that was only recorded or recommended was right",
+        responses=build_incident_error_docs("The incident has no fix that was only recorded or recommended."),
+        summary="Say whether a fix that was only recorded or recommended was right",
         openapi_extra=build_model_body_schema(AdviceAsked),
     )
     async def advice(incident_id: IncidentKey, request: Request, operator: Acting) -> AdviceCounted:

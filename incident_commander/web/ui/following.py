@@ -19,7 +19,7 @@ STEP_WORDS: dict[Step, str] = {
     "detect": "Looking for abnormal metrics",
     "diagnose": "Finding the cause",
     "predict": "Predicting what breaks next",
-    "propose": "Proposing plans",
+    "propose": "Proposing fixes",
     "deliberate": "Five agents vote",
     "authorise": "Checking the policy",
     "execute": "Acting",

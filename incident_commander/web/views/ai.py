@@ -230,7 +230,7 @@ def _model(row: CallFigures) -> ModelRow:
 def _lines(rows: Sequence[CallFigures]) -> tuple[UsageLine, ...]:
     alike: dict[tuple[str, str], list[CallFigures]] = {}
     for row in rows:
-        alike.setdefault((row.service or "Local analysis", row.source), []).append(row)
+        alike.setdefault((row.service or "Built-in checks", row.source), []).append(row)
     return tuple(_line(service, source, group) for (service, source), group in alike.items())
 
 

@@ -61,7 +61,7 @@ async def test_confirming_the_model_against_the_agents_teaches_the_weights_and_m
         view = build_cause_label_view(await record_of(database))
         assert [each.text for each in view.buttons] == [
             "Confirm the model's conclusion",
-            "Confirm the built-in diagnosis",
+            "Confirm the built-in checks' cause",
         ]
         assert view.form.service == "orders"
         await press_first_button(database)

@@ -90,7 +90,7 @@ def test_a_data_folder_that_cannot_be_is_down(tmp_path: Path) -> None:
 
 
 def test_models_are_told_with_what_they_may_cost_and_an_unknown_name_is_down(tmp_path: Path) -> None:
-    assert "only local analysis is used; set IC_AI=aws" in run(tmp_path, "doctor").stdout
+    assert "only the built-in checks are used; set IC_AI=aws" in run(tmp_path, "doctor").stdout
     done = run(tmp_path, "doctor", IC_AI="aws", IC_AI_REGION="eu-west-1")
     assert "Bedrock in eu-west-1, at most 0.50 USD an incident, 10 USD a day" in done.stdout
     done = run(tmp_path, "doctor", IC_AI="aws", IC_MODEL_IDS='{"nova-mini": "x"}')

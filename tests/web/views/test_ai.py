@@ -66,7 +66,7 @@ def test_a_local_answer_carries_no_name_of_aws_and_no_cost() -> None:
     (world,) = shown(AttributedCall(answered)).worlds
     (line,) = world.lines
     assert world.models == ()
-    assert (line.service, line.source, line.cost) == ("Local analysis", "local", "")
+    assert (line.service, line.source, line.cost) == ("Built-in checks", "local", "")
     assert line.calls == "1 call, 1 as a fallback"
 
 

@@ -277,7 +277,7 @@ async def test_an_offer_is_ordered_with_its_arguments():
 
 def test_a_recording_without_an_investigation_says_why():
     assert build_ai_services_view(kept("storage_failure-1.json")).without_trace.startswith(
-        "Local analysis confirmed the cause"
+        "The built-in checks confirmed the cause"
     )
     old = ("counsel.given", "response", story.json(AiAnswers(investigation=Investigation(summary="It leaks."))), 60)
     assert explain_missing_model_trace(record(old)).startswith("An earlier version investigated")

@@ -200,7 +200,7 @@ def test_what_models_said_is_told_with_who_said_it_and_a_local_answer_without_a_
     )
     (event,) = story.events(("counsel.given", "response", ai_answers.model_dump(mode="json"), 65))
     row = build_timeline_row(event)
-    assert (row.title, row.tone) == ("AI services were asked in addition to local analysis", "quiet")
+    assert (row.title, row.tone) == ("AI services were asked in addition to the built-in checks", "quiet")
     assert row.detail == (
         "severity high (Nova eu.amazon.nova-micro-v1:0 by loopback, 12 ms, 0.00004 USD); "
         "no known pattern (local, since it was throttled); suspected nothing (local)"

@@ -1,4 +1,4 @@
-"""Writes the overview of an incident that a model reads first. It states observations, and not the rules' verdict."""
+"""Writes the overview of an incident that a model reads first. It states observations, but no verdict."""
 
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence

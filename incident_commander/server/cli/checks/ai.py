@@ -100,7 +100,7 @@ def _models(settings: Settings) -> HealthRow:
         return HealthRow(
             name="models",
             state="off",
-            detail="only local analysis is used; set IC_AI=aws, openai or anthropic, or connect a model in Setup",
+            detail="only the built-in checks are used; set IC_AI=aws, openai or anthropic, or connect a model in Setup",
             link=_SETUP_STEP,
         )
     from incident_commander.llm.models import ModelsError, load_models

@@ -39,7 +39,7 @@ class ApprovalBody(BaseModel):
         arguments: New values for arguments of the action. The agents vote on the changed plan in a new round. The
             arguments of a model's proposal cannot be changed, and its approval never covers a class.
         shown: The `disagreement_key` of the request that the person read. If it is given, an approval is refused if a
-            model has disagreed with the agents since then.
+            model has disagreed with the built-in checks since then.
     """
 
     model_config = ConfigDict(title="Answer", extra="forbid", strict=True, allow_inf_nan=False)
@@ -85,7 +85,7 @@ def build_approvals_router(services: ApiServices) -> APIRouter:
             **GUARDED,
             403: {"model": Problem, "description": "The policy does not allow this operator to answer."},
             **NO_INCIDENT,
-            409: {"model": Problem, "description": "There is no open approval request for this plan."},
+            409: {"model": Problem, "description": "There is no open approval request for this fix."},
         },
         summary="Answer an approval request",
         openapi_extra=build_model_body_schema(ApprovalBody),

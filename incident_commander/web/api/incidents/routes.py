@@ -58,7 +58,7 @@ class IncidentPage(BaseModel):
     """One page of incidents, newest first. `total` is the number of incidents that match the filters.
 
     Attributes:
-        model_conclusions: A language model's conclusion by incident id, if the agents found no cause or another one.
+        model_conclusions: A model's conclusion by incident id, if the built-in checks found no cause or another one.
         model_opinions: Each conclusion of a language model by incident id, with whether it is the incident's answer.
     """
 
@@ -108,8 +108,8 @@ class IncidentDetail(BaseModel):
         label: The cause that a person has confirmed or stated.
         model_investigations: The investigations by a language model, oldest first. Their `suggestions` are not part of
             the diagnosis. `ended` is empty while an investigation is running.
-        model_headline: The model's conclusion and its confidence, if the agents found no cause.
-        model_disagreement: The agents' cause and the model's conclusion, if they disagree.
+        model_headline: The model's conclusion and its confidence, if the built-in checks found no cause.
+        model_disagreement: The built-in checks' cause and the model's conclusion, if they disagree.
         model_opinion: The model's conclusion, whether it is the incident's answer, and what the built-in checks say.
         responders: The people who were added as responders, and whether they have answered.
     """

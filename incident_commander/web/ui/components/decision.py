@@ -59,7 +59,7 @@ def render_action(done: ActionView, none: str) -> rx.Component:
                     rx.cond(done.policy != "", render_fact("Policy", done.policy)),
                     rx.cond(done.approval != "", render_fact("Approval", done.approval)),
                     rx.cond(done.certificate_text != "", render_fact("Authorised by", done.certificate_text)),
-                    rx.cond(done.certificate != "", render_fact("Plan fingerprint", rx.el.code(done.certificate))),
+                    rx.cond(done.certificate != "", render_fact("Fingerprint", rx.el.code(done.certificate))),
                     rx.cond((done.detail != "") & (done.state == "applied"), render_fact("Result", done.detail)),
                     rx.cond(done.kind != "", render_fact("Carried out in", render_provenance(done.kind, done.source))),
                     class_name="facts stacked",

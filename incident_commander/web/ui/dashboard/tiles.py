@@ -19,7 +19,7 @@ _TILES = {
     "bedrock": ("Bedrock usage", "gauge", "ai"),
     "model": ("Model usage", "gauge", "ai"),
     "local-search": ("Similar incidents", "book-open", "memory"),
-    "local-analysis": ("Built-in analysis", "zap", "agents"),
+    "local-analysis": ("Built-in checks", "zap", "agents"),
     "no-model": ("Model usage", "gauge", "ai"),
 }
 """The title and icon of each tile, and the tab that shows the tile's details."""

@@ -149,7 +149,7 @@ def _budget(budget: BudgetView, calls: str | None = None) -> rx.Component:
         rx.cond(
             budget.spent_out,
             rx.el.p(
-                "The budget is used up, so the agents use only local analysis. To raise the budget, set ",
+                "The budget is used up, so only the built-in checks are used. To raise the budget, set ",
                 rx.el.code(budget.setting),
             ),
         ),

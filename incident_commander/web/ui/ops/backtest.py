@@ -50,7 +50,7 @@ def render_shadow_tab() -> rx.Component:
     """Show what the agents would have done in the real incidents of the last seven days."""
     about = render_muted_text(
         "If an action's trust level is Observe or Advise, the agents record their decision but do not run the "
-        "action. Open an incident to say whether its plan was right. This report is also sent every Monday, if "
+        "action. Open an incident to say whether its fix was right. This report is also sent every Monday, if "
         "notifications are set up."
     )
     return rx.el.div(

@@ -46,7 +46,7 @@ class ControlState(OperatorState):
             await operations.approvals.answer(
                 incident, plan, "approved", by, reason, scope, arguments or None, shown=shown, responder=responder
             )
-            return f"Approved by {by}." + (" The agents vote again on the changed plan." if arguments else "")
+            return f"Approved by {by}." + (" The agents vote again on the changed fix." if arguments else "")
 
         await run_control(self, APPROVALS, work)
 
@@ -64,7 +64,7 @@ class ControlState(OperatorState):
                 await acknowledge_own_share(
                     operations.database, routing, incident, _responder(operations, by), takes_over=True
                 )
-            return f"Denied by {by}. The agents will not run this plan."
+            return f"Denied by {by}. The agents will not run this fix."
 
         await run_control(self, APPROVALS, work)
 

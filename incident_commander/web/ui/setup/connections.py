@@ -135,7 +135,7 @@ def render_metrics_step() -> rx.Component:
     )
     return render_setup_step(
         "metrics",
-        "The agents read metrics to find the root cause. Prometheus, Thanos, Mimir and VictoriaMetrics all work.",
+        "Metrics are read to find the root cause. Prometheus, Thanos, Mimir and VictoriaMetrics all work.",
         rx.cond(_VIEW.metrics.rows, render_step_test_form("metrics", "Find services")),
         rx.cond(
             SetupState.ready & ~_VIEW.metrics_locked,
@@ -212,7 +212,7 @@ def render_delete_secret_dialogs() -> rx.Component:
             "disconnect",
             "Disconnect Prometheus?",
             rx.el.p(
-                "The Prometheus URL and credentials will be deleted. Without metrics, the agents can find only "
+                "The Prometheus URL and credentials will be deleted. Without metrics, the built-in checks find only "
                 "causes that are visible in Kubernetes."
             ),
             render_control_form(

@@ -52,7 +52,9 @@ def render_infrastructure_step() -> rx.Component:
                 "Linux hosts",
                 rx.el.p('List your hosts in a file, as the manual explains in "Connect Linux hosts".'),
                 _variables("IC_HOSTS_FILE=hosts.toml", "Variable for Linux hosts"),
-                rx.el.p("This command prints the script that installs the probe. Run the script as root on each host."),
+                rx.el.p(
+                    "This command prints the script that installs the host probe. Run the script as root on each host."
+                ),
                 render_command(
                     SetupState.program, " hosts install", label="Command that prints the installation script"
                 ),

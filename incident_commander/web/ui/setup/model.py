@@ -65,7 +65,7 @@ def render_disconnect_dialog() -> rx.Component:
     return render_dialog(
         "disconnect-model",
         "Disconnect the model?",
-        rx.el.p("Nothing more will be sent to the model, and its key will be deleted. The built-in diagnosis goes on."),
+        rx.el.p("Nothing more will be sent to the model, and its key will be deleted. The built-in checks go on."),
         render_control_form(
             render_control_error("toast:disconnect model"),
             render_submit_button("Disconnect", "toast:disconnect model", "danger"),

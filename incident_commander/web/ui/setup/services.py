@@ -45,7 +45,7 @@ def render_services_step() -> rx.Component:
     )
     return render_setup_step(
         "services",
-        "The agents follow the calls between your services to find the root cause. Check that they are right.",
+        "The built-in checks follow these calls between your services to the root cause. Check the calls.",
         rx.cond(_VIEW.graph.nodes, rx.el.div(render_service_graph(_VIEW.graph), legend, class_name="drawing")),
         render_rows(_VIEW.services, _service, class_name="rows service-rows"),
         render_rows(_VIEW.others, rx.el.li, class_name="service-facts"),

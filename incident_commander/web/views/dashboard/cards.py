@@ -192,7 +192,7 @@ def _with_suggestion(card: AgentCard, shown: IncidentRecord) -> AgentCard:
     cause = standing.suggestions[0]
     suggested = f"Suggested by the model: {format_fault_phrase(cause.fault, cause.service)}."
     if found.cause is None:
-        # The confidence is that of local analysis, so it must not stand next to a suggestion.
+        # The confidence is that of the built-in checks, so it must not stand next to a suggestion.
         why = cause.explanation if cause.fault == "unknown" else ""
         return _with("diagnosis", "incomplete", AgentFinding(f"{suggested} {why}", shortfall="Not sure"), shown)
     agrees = (found.cause.service, found.cause.fault) == (cause.service, cause.fault)

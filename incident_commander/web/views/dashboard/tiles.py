@@ -51,13 +51,13 @@ class Tile(Value):
 _NO_MODEL = Tile(
     name="no-model",
     value="No model in use",
-    note="A model is optional. It investigates causes that the built-in analysis cannot find.",
+    note="A model is optional. It investigates causes that the built-in checks cannot find.",
 )
 
 
 @dataclass(frozen=True, slots=True)
 class AiWork:
-    """What the AI services and the local analysis have done.
+    """What the AI services and the built-in checks have done.
 
     Attributes:
         runs, recalls: The newest `agent.ran` and `memory.recalled` events, newest first.

@@ -118,12 +118,12 @@ class _Answer(NamedTuple):
 
 
 def _answers(record: IncidentRecord) -> list[_Answer]:
-    """Return the agents' cause and the model's conclusion, the incident's answer first. Equal answers count as one."""
+    """Return the conclusions of the built-in checks and the model, the leading one first. Equal ones count once."""
     standing, found = record.standing_investigation, record.diagnosis
     has_conclusion = standing is not None and standing.is_decided
     answers = []
     if found and (diagnosed := find_diagnosed_fault(found)):
-        words = "Confirm the built-in diagnosis" if has_conclusion else "Confirm"
+        words = "Confirm the built-in checks' cause" if has_conclusion else "Confirm"
         answers.append(_Answer(ConfirmButton(text=words, diagnosis=found.content_digest()), (diagnosed,)))
     if standing is None or not has_conclusion:
         return answers

@@ -163,7 +163,7 @@ def _proposal(record: IncidentRecord, standing: ModelInvestigation) -> str:
 
 
 def _row(record: IncidentRecord, cause: SuggestedCause, offers: tuple[OfferedAction, ...]) -> SuggestionRow:
-    """Return the row of a cause. It has no details if the agents found the same cause."""
+    """Return the row of a cause. It has no details if the built-in checks found the same cause."""
     own, row = record.diagnosis.cause if record.diagnosis else None, _cause_row(cause)
     is_same_cause = own is not None and (own.service, own.fault) == (cause.service, cause.fault)
     if not is_same_cause or cause.is_simultaneous or cause.link_to:

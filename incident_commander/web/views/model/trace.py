@@ -88,7 +88,7 @@ def explain_missing_model_trace(record: IncidentRecord) -> str:
         return "An earlier version investigated this incident, and did not record its steps."
     is_confirmed = record.diagnosis is not None and record.diagnosis.verdict == "confirmed"
     if is_confirmed and not record.incident.traits.followed_up:
-        return "Local analysis confirmed the cause. A model checks a confirmed cause only in a real incident."
+        return "The built-in checks confirmed the cause. A model checks a confirmed cause only in a real incident."
     return "No model has investigated this incident."
 
 

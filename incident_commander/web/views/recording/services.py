@@ -140,7 +140,7 @@ def _opinions(ai_answers: AiAnswers) -> Iterator[InsightRow]:
 def _said(ai_answers: AiAnswers, task: ReasoningTask, label: str, said: str) -> Iterator[InsightRow]:
     usage = ai_answers.by(task)
     if usage is not None:
-        answered = (identify_answering_service(usage, "Local analysis"),)
+        answered = (identify_answering_service(usage, "Built-in checks"),)
         yield InsightRow(name=task, label=label, text=truncate_external_text(said), sources=(), answered=answered)
 
 

@@ -206,7 +206,7 @@ def _fix_lines(report: ModelReport) -> Iterator[str]:
 def _cause_title(cause: SuggestedCause) -> str:
     label = f"{LABEL.capitalize()}, as a simultaneous fault" if cause.is_simultaneous else LABEL.capitalize()
     phrase = format_suggested_cause_phrase(cause) if cause.link_to else format_fault_phrase(cause.fault, cause.service)
-    agrees = " Local analysis found the same cause." if cause.agrees else ""
+    agrees = " The built-in checks found the same cause." if cause.agrees else ""
     unknown = "" if cause.is_monitored or cause.link_to else " There is no telemetry for this component."
     confidence = f" ({cause.confidence} confidence)" if cause.confidence else ""
     return f"{label}: {phrase}{confidence}.{agrees}{unknown}"

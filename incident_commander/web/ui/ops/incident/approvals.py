@@ -44,7 +44,7 @@ def _approval(row: ApprovalRow, position: int) -> rx.Component:
     return rx.el.section(
         rx.el.div(rx.el.h2(row.text), _summary(row), _disagreement(row), _objections(row), _refusal(row)),
         rx.el.div(
-            rx.cond(_is_refused(row), render_dialog_button("See the plan", "approve"), answers), class_name="buttons"
+            rx.cond(_is_refused(row), render_dialog_button("See the fix", "approve"), answers), class_name="buttons"
         ),
         WhenShown.create(on_shown=ApproversState.look),
         WhenShown.create(on_shown=DiffsState.look),
@@ -54,7 +54,7 @@ def _approval(row: ApprovalRow, position: int) -> rx.Component:
             row,
             "by-hand",
             "Fix it myself",
-            rx.el.p("The agents will not run this plan. The incident will be acknowledged in your name."),
+            rx.el.p("The agents will not run this fix. The incident will be acknowledged in your name."),
             render_hidden_field("take", "yes"),
             render_hidden_field("reason", "I will fix it myself."),
         ),
@@ -113,7 +113,7 @@ def _disagreement(row: ApprovalRow) -> rx.Component:
 def _approve(row: ApprovalRow) -> rx.Component:
     return render_dialog(
         "approve",
-        "Approve this plan",
+        "Approve this fix",
         rx.el.h3(row.text, class_name="approval-what", tab_index=-1, data_first=""),
         _summary(row),
         _disagreement(row),
@@ -143,7 +143,7 @@ def _approve(row: ApprovalRow) -> rx.Component:
             "Why this needs approval",
             rx.el.p(row.reason),
             rx.el.p(row.votes, ". Answer by ", row.expires, "."),
-            rx.el.p("Plan fingerprint: ", rx.el.code(row.plan)),
+            rx.el.p("Fingerprint: ", rx.el.code(row.plan)),
         ),
         rx.cond(~_is_refused(row), _approval_form(row)),
     )
@@ -155,14 +155,14 @@ def _approval_form(row: ApprovalRow) -> rx.Component:
         render_hidden_field("shown", row.disagreement_key),
         render_expandable(
             rx.cond(row.is_proposal, "Add a reason", "Change the arguments, or add a reason"),
-            rx.cond(row.arguments, render_muted_text("If you change the plan, the agents vote on it again.")),
+            rx.cond(row.arguments, render_muted_text("If you change the fix, the agents vote on it again.")),
             rx.foreach(row.arguments, _argument),
             render_reason_field("Reason (optional)", required=False),
         ),
         rx.cond(
             row.may_cover_class & (LiveState.about.kind != "fix"),
             render_checkbox(
-                "Also approve later plans with the action ",
+                "Also approve later fixes with the action ",
                 row.action,
                 " for this incident",
                 name="class",

@@ -53,7 +53,7 @@ def render_plans_panel() -> rx.Component:
 
 
 def _plan(row: PlanRow) -> rx.Component:
-    run = render_dialog_button("Run this plan", "plan", "quiet-button", plan=row.digest, shown=row.text)
+    run = render_dialog_button("Run this fix", "plan", "quiet-button", plan=row.digest, shown=row.text)
     return decision.render_plan(row, control=rx.cond(IS_OPEN & row.acts, run))
 
 

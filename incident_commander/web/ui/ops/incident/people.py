@@ -223,9 +223,9 @@ def render_command_dialogs() -> rx.Component:
         ),
         render_command_dialog(
             "plan",
-            "Run this plan",
+            "Run this fix",
             render_prefilled_field("plan"),
-            render_text_field("Plan", "shown", read_only=True),
+            render_text_field("Fix", "shown", read_only=True),
             render_reason_field(),
             render_order_help(),
         ),

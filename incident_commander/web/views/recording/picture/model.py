@@ -1,4 +1,4 @@
-"""What a language model's investigation added to the agents' own reasoning."""
+"""What a language model's investigation added to the built-in checks."""
 
 from incident_commander.core.llm.investigation import TOOL_UNAVAILABLE, ModelInvestigation
 from incident_commander.core.llm.opinion import Agreement
@@ -10,10 +10,10 @@ from incident_commander.core.texts.model_texts import describe_model_conclusion
 from .parts import PictureNode
 
 _AGREEMENTS: dict[Agreement, str] = {
-    "agree": "It found the same cause as the agents.",
-    "agree_in_part": "It agrees with the agents in part.",
-    "found_nothing": "The agents did not confirm its conclusion.",
-    "disagree": "It disagrees with the agents.",
+    "agree": "It found the same cause as the built-in checks.",
+    "agree_in_part": "It agrees with the built-in checks in part.",
+    "found_nothing": "The built-in checks did not confirm its conclusion.",
+    "disagree": "It disagrees with the built-in checks.",
 }
 
 
