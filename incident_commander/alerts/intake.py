@@ -240,14 +240,14 @@ class Intake:
             self._waiting -= alerts
 
     async def _accept(self, sent: Sequence[Alert]) -> IntakeResult:
-        alerts = [add_expiry(self._named(alert), self.expiry) for alert in sent]
+        alerts = [add_expiry(self._rename_service(alert), self.expiry) for alert in sent]
         contexts = {run: await self._context(run) for run in {alert.practice_run for alert in alerts}}
         acceptance = IntakeResult(outcomes=await self._commits.take(alerts, contexts))
         for incident_id in acceptance.opened:
             await self._tell(incident_id)
         return acceptance
 
-    def _named(self, alert: Alert) -> Alert:
+    def _rename_service(self, alert: Alert) -> Alert:
         """Return the alert with its service renamed to the name that telemetry and actions use."""
         if former := self._names.get(alert.labels.get(FORMER_SERVICE, "")):
             return alert.updated({"service": former, "labels": alert.labels | {FORMER_SERVICE: former}})

@@ -82,7 +82,7 @@ class RouteCriteria:
             annotations=restore_fields(self.annotations, originals),
         )
 
-    def named(self, services: tuple[str, ...]) -> "RouteCriteria":
+    def replace_services(self, services: tuple[str, ...]) -> "RouteCriteria":
         """Return the criteria that the alert would have if its service had only ever had this name, or none."""
         labels = {name: value for name, value in self.labels.items() if name not in NAMING_LABELS}
         return replace(self, services=services, labels=labels)

@@ -83,7 +83,11 @@ def count_test(tested_at: MutableMapping[T, list[datetime]], channels: Iterable[
 
 def _channels(routing: Routing, name: str, now: datetime) -> tuple[list[str], list[Tested]]:
     """Return the channels to test, and a failure for each address that is skipped."""
-    known = [*routing.named, *((*routing.file.schedules, *routing.file.teams) if routing.file else ()), *routing.always]
+    known = [
+        *routing.by_name,
+        *((*routing.file.schedules, *routing.file.teams) if routing.file else ()),
+        *routing.always,
+    ]
     if not known:
         raise UnknownRecipient(
             "no channel is configured; add one on the Setup page, or set IC_NOTIFY_FILE or IC_NOTIFY_URLS"
@@ -95,9 +99,9 @@ def _channels(routing: Routing, name: str, now: datetime) -> tuple[list[str], li
         )
     if found in routing.always:
         return [found], []
-    named = (routing.named[each] for each in routing.resolve_chosen_name(found, now))
+    named = (routing.by_name[each] for each in routing.resolve_chosen_name(found, now))
     if not (recipients := [each for each in named if each.is_reachable or each.unconnected]):
-        if found in routing.named:
+        if found in routing.by_name:
             raise UnknownRecipient(f"{found} has no channel; add one on the On call page")
         if routing.file and found in routing.file.teams:
             raise UnknownRecipient(f"no member of the team {found!r} has a channel or is currently on call")

@@ -223,7 +223,7 @@ class Notifications:
 
         `link` is added to the body, and a push notification opens it. It may be secret, so the ledger does not get it.
         """
-        recipients = (self.routing.named[name] for name in names if name in self.routing.named)
+        recipients = (self.routing.by_name[name] for name in names if name in self.routing.by_name)
         return await self._inform(unit, list_first_channels(recipients), subject, body, "medium", link)
 
     async def tell_route(self, unit: Unit, route: Route, subject: str, body: str, *, pages: bool = False) -> bool:

@@ -82,7 +82,7 @@ async def record_tests(
 
 async def record_channel_test(database: Database, unit: Unit, routing: Routing, channel: str, test: LastTest) -> None:
     """Store the result of a test page on a channel, if that channel belongs to an address."""
-    addresses = (each for recipient in routing.directory.named.values() for each in recipient.addresses)
+    addresses = (each for recipient in routing.directory.by_name.values() for each in recipient.addresses)
     if paged := next((each for each in addresses if each.channel == channel), None):
         await record_test(database, unit, paged.address, test)
 

@@ -94,7 +94,7 @@ class Statements(Value):
 
     @field_validator("calls", "not_calls")
     @classmethod
-    def _named(cls, calls: tuple[str, ...]) -> tuple[str, ...]:
+    def _check_call_names(cls, calls: tuple[str, ...]) -> tuple[str, ...]:
         for call in calls:
             names = _names(call)
             if len(names) < 2 or not all(name for several in names for name in several):

@@ -48,17 +48,18 @@ def enlarge_company(shop: Company, count: int) -> Company:
 def _copy(service: ServiceSpec, brand: str, copied: set[ServiceName]) -> ServiceSpec:
     """Return a brand's copy of a service. The copy uses the same brand's copies of the other services."""
 
-    def named(name: ServiceName) -> ServiceName:
+    def add_brand(name: ServiceName) -> ServiceName:
         return ServiceName(f"{brand}-{name}") if name in copied else name
 
     pool, cached = service.pool, service.cached
     return service.model_copy(
         update={
-            "name": named(service.name),
+            "name": add_brand(service.name),
             "brand": brand,
-            "calls": {named(callee): weight for callee, weight in service.calls.items()},
-            "consumes": service.consumes and named(service.consumes),
-            "pool": pool and pool.model_copy(update={"holds": tuple(map(named, pool.holds))}),
-            "cached": cached and cached.model_copy(update={"by": named(cached.by), "callee": named(cached.callee)}),
+            "calls": {add_brand(callee): weight for callee, weight in service.calls.items()},
+            "consumes": service.consumes and add_brand(service.consumes),
+            "pool": pool and pool.model_copy(update={"holds": tuple(map(add_brand, pool.holds))}),
+            "cached": cached
+            and cached.model_copy(update={"by": add_brand(cached.by), "callee": add_brand(cached.callee)}),
         }
     )

@@ -79,8 +79,8 @@ class TopologyDraft:
 
     def join(self, evidence: Iterable[AliasEvidence]) -> None:
         """Give services the other names and addresses that the evidence shows, unless those already mean something."""
-        for group in group_equivalent_names(each for each in evidence if not self.named(each.alias)):
-            if name := self.named(group.name):
+        for group in group_equivalent_names(each for each in evidence if not self.find_service(each.alias)):
+            if name := self.find_service(group.name):
                 aliases = [each.alias for each in group.aliases]
                 self._names |= {alias.lower(): name for alias in aliases}
                 self.services[name] = self.services[name].updated({"aliases": (*self.services[name].aliases, *aliases)})
@@ -129,7 +129,7 @@ class TopologyDraft:
                 del self.calls[old.service, server]
                 self.add_call(old.service, pooler, old.reason, assumed=old.is_assumed)
 
-    def named(self, text: str) -> ServiceName | None:
+    def find_service(self, text: str) -> ServiceName | None:
         """Return the service that has exactly this name or alias."""
         return self._names.get(text.lower())
 
@@ -172,20 +172,23 @@ class TopologyDraft:
 
     def at_socket(self, address: Address) -> ServiceName | None:
         """Return the service that is known at a host and port, under any name or IP address of that host."""
-        if known := self.named(address.socket):
+        if known := self.find_service(address.socket):
             return known
         # Sites that share an IP address and a web server are still different sites.
         is_site = address.name and address.scheme.startswith("http") and not self.hosts.is_machine(address)
         if is_site or address.port in WEB_PORTS:
             return None
-        services = {self.named(f"{host}:{address.port}") for host in self.hosts.other_names(address)} - {None}
+        services = {self.find_service(f"{host}:{address.port}") for host in self.hosts.other_names(address)} - {None}
         return services.pop() if len(services) == 1 else None
 
     def named_like_host(self, address: Address) -> ServiceName | None:
         """Return the service whose name is exactly that of a host, unless the port belongs to another program."""
         if address.port and self.hosts.is_machine(address):
             return None
-        service, keys = self.named(address.host) or self.named(address.name), find_programs_by_port(address.port)
+        service, keys = (
+            self.find_service(address.host) or self.find_service(address.name),
+            find_programs_by_port(address.port),
+        )
         return service if service and (not keys or self.services[service].program in ("", *keys)) else None
 
     @staticmethod
@@ -213,7 +216,7 @@ class TopologyDraft:
             reason: If it is given, an unknown server on the default port of well-known software is added with it.
         """
         address = Address.of(text)
-        if known := self.named(text) or self.at_socket(address) or self.named_like_host(address):
+        if known := self.find_service(text) or self.at_socket(address) or self.named_like_host(address):
             return known
         machine, keys = self.machine_of(address), self.programs_for(address)
         candidates = [name for name in self.running(keys, machine) if not self.is_elsewhere(name, address)]
@@ -244,7 +247,7 @@ class TopologyDraft:
         return callee in reached
 
     def _add_server(self, key: str, reason: str, machine: str = "") -> ServiceName | None:
-        if self.named(key) or not (new := self.add_service(key, reason)):
+        if self.find_service(key) or not (new := self.add_service(key, reason)):
             return None
         self.set_program(new, key, reason)
         self.place(new, machine, reason)

@@ -85,7 +85,7 @@ def _local_evidence(
             yield _evidence(Basis.UNIT, host.name, each.name, [each.name])
     for each in host.services:
         yield _evidence(Basis.UNIT, host.name, each.name, here.intersection(_named_like(draft, host, each)))
-        at_sockets = filter(None, map(draft.named, host.sockets_of(each)))
+        at_sockets = filter(None, map(draft.find_service, host.sockets_of(each)))
         fitting = (name for name in at_sockets if _may_be(draft, host.software[each.name], name))
         yield _evidence(Basis.ADDRESS, host.name, each.name, fitting)
     yield from _only_instances(draft, host, here)
@@ -102,7 +102,7 @@ def _watched_by(
     draft: TopologyDraft, network: HostNetwork, host: ReportingHost, exporter: HostService
 ) -> Iterator[AliasEvidence]:
     """Yield the evidence that the one program to which an exporter connects is the service that it is scraped as."""
-    scraped_as = set(filter(None, map(draft.named, host.sockets_of(exporter))))
+    scraped_as = set(filter(None, map(draft.find_service, host.sockets_of(exporter))))
     far_ends = {network.far_end(host, each) for each in host.connections.get(exporter.name, ())}
     software = {
         end: network.reporting[end.host].software[end.service]
@@ -132,7 +132,7 @@ def _named_like(draft: TopologyDraft, host: ReportingHost, service: HostService)
         name for name in service.programs[:1] if host.units_running[name] == 1 and not has_role(name, "runtimes")
     ]
     names = (service.name, service.name.replace("@", "-"), remove_unit_instance(service.name), *programs)
-    return list(filter(None, map(draft.named, names)))[:1]
+    return list(filter(None, map(draft.find_service, names)))[:1]
 
 
 def _may_be(draft: TopologyDraft, software: Sequence[str], service: ServiceName) -> bool:
@@ -149,7 +149,7 @@ def _evidence(basis: Basis, host: str, unit: str, services: Iterable[str]) -> Al
 
 
 def _find_joined_services(draft: TopologyDraft, evidence: Iterable[AliasEvidence]) -> dict[str, ServiceName]:
-    return {key: service for key, name in map_to_main_names(evidence).items() if (service := draft.named(name))}
+    return {key: service for key, name in map_to_main_names(evidence).items() if (service := draft.find_service(name))}
 
 
 def _key(host: str, unit: str) -> str:

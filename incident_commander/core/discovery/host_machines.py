@@ -36,7 +36,9 @@ def add_host_machines(draft: TopologyDraft, hosts: Sequence[HostState]) -> dict[
     own: dict[str, list[str]] = {}
     for name in listed:
         claims = [
-            each for each in reported[name] if taken.isdisjoint((each, places.of(each))) and not draft.named(each)
+            each
+            for each in reported[name]
+            if taken.isdisjoint((each, places.of(each))) and not draft.find_service(each)
         ]
         own[name] = [*trusted[name], *_select_accepted_names(claims, trusted[name], places)]
     machines = _remove_shared_names({name: places.machines_of(names) for name, names in own.items()})

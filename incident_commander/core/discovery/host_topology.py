@@ -79,9 +79,9 @@ def _add_new_services(
         for each in new[:MAX_NEW_SERVICES_PER_HOST]:
             name = _name_of(host, each)
             is_another_host = host_of_machine.get(name.lower(), host.name) != host.name
-            if is_another_host or draft.named(name) in earlier:
+            if is_another_host or draft.find_service(name) in earlier:
                 name = f"{name}-{sanitise_reported_name(host.identity.machine)}"
-            if not name or draft.named(name) in earlier:
+            if not name or draft.find_service(name) in earlier:
                 continue
             if service := draft.add_service(name, f"The probe on {host.name} reports it."):
                 added[host.name, each.name] = service
@@ -189,7 +189,7 @@ def _connect_probed_addresses(draft: TopologyDraft, network: HostNetwork, servic
         for each in host.services:
             listener = services.get((host.name, each.name))
             for socket in host.sockets_of(each):
-                probed = draft.named(socket)
+                probed = draft.find_service(socket)
                 if listener and probed and probed not in running and not draft.depends_on(listener, probed):
                     draft.add_call(probed, listener, f"The probe on {host.name} shows that {listener} serves {socket}.")
 

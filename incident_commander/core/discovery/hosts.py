@@ -87,14 +87,14 @@ class Hosts:
 
     def machine_of(self, address: Address) -> str:
         """Return the name of the machine at an address, or an empty string if it is unknown."""
-        if machine := self._named(address):
+        if machine := self._find_named_machine(address):
             return machine
-        at_same_ip = {self._named(Address(host)) for host in self._at_same_ip(address.host)} - {""}
+        at_same_ip = {self._find_named_machine(Address(host)) for host in self._at_same_ip(address.host)} - {""}
         return at_same_ip.pop() if len(at_same_ip) == 1 else ""
 
     def is_machine(self, address: Address) -> bool:
         """Return whether an address uses a machine's own name, rather than the name of a site on it."""
-        return bool(self._named(address))
+        return bool(self._find_named_machine(address))
 
     def other_names(self, address: Address) -> list[str]:
         """Return the other names and IP addresses of an address's host."""
@@ -107,7 +107,7 @@ class Hosts:
         """Return the hashes of the IP addresses that a host is known to have."""
         return {self._ip_of(host) for host in (address.host, *self.other_names(address))} - {0}
 
-    def _named(self, address: Address) -> str:
+    def _find_named_machine(self, address: Address) -> str:
         names = (name for name in (address.host, address.name) if name and name in self._machine_named)
         return next((self._machine_named[name] for name in names), "")
 

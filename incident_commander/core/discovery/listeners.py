@@ -47,14 +47,14 @@ def find_only_instance(draft: TopologyDraft, address: Address) -> ServiceName | 
 
 def find_backend_service(draft: TopologyDraft, name: str) -> ServiceName | None:
     """Return the service whose name a backend has, apart from words such as `backend` and the name of a machine."""
-    if known := draft.named(name):
+    if known := draft.find_service(name):
         return known
     words = [
         word
         for word in split_lower_case_words(name)
         if not (word in _BACKEND_WORDS or word in draft.machines or word.isdigit())
     ]
-    if known := draft.named("-".join(words)) or draft.named("_".join(words)):
+    if known := draft.find_service("-".join(words)) or draft.find_service("_".join(words)):
         return known
     software = "".join(words)
     servers = [

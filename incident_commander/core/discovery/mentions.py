@@ -86,13 +86,13 @@ def _find_named_services(
             yield draft.offering(protocol, caller), f'An error in its log contains "{word}".'
     for word in _NAME.findall(message):
         # A logger or a database user is often named after the application, so such a word is no dependency.
-        if (name := draft.named(word)) and word not in ignored and not caller.startswith(word):
+        if (name := draft.find_service(word)) and word not in ignored and not caller.startswith(word):
             yield name, f"An error in its log names {name}."
 
 
 def _merely_mentioned(draft: TopologyDraft, caller: ServiceName, message: str, add: bool) -> set[str]:
     """Return the names of services that are only words in a message. See `find_mentioned_dependencies` for `add`."""
-    names = {word: name for word in _NAME.findall(message) if (name := draft.named(word))}
+    names = {word: name for word in _NAME.findall(message) if (name := draft.find_service(word))}
     targets = find_call_targets(message) if names else set()
     mentions = (word for word in names if word.lower() not in targets)
     return {word for word in mentions if add or not draft.depends_on(caller, names[word])}

@@ -184,7 +184,7 @@ class Components:
     def running_as(self, unit: str, machine: ServiceName) -> ServiceName | None:
         """Return the service that a machine runs under a name such as `orders`, `redis-server` or `postgresql@15`."""
         stem = unit.partition("@")[0]
-        for named in filter(None, map(self._draft.named, (unit, stem))):
+        for named in filter(None, map(self._draft.find_service, (unit, stem))):
             if machine in (self.machines_of(named) or {machine}):
                 return named
         key = find_program_by_name(stem) or find_program_by_name(_PACKAGING.sub("", stem))

@@ -252,7 +252,7 @@ def _inside(history: ImpactHistory, period: Period, within: Within) -> list[Inci
 
 
 def _environment(incidents: Sequence[IncidentFacts], found: dict[str, Figure], amounts: Amounts) -> EnvironmentResults:
-    def listed(some: Sequence[IncidentFacts]) -> tuple[ListedIncident, ...]:
+    def list_first(some: Sequence[IncidentFacts]) -> tuple[ListedIncident, ...]:
         return tuple(_build_listed_incident(each, amounts) for each in some[:MAX_LISTED_INCIDENTS])
 
     unfinished = [each for each in incidents if each.ended_at is None]
@@ -263,12 +263,12 @@ def _environment(incidents: Sequence[IncidentFacts], found: dict[str, Figure], a
         incidents=len(incidents),
         open=len(unfinished),
         figures=found,
-        most_expensive=listed(nlargest(MAX_LISTED_INCIDENTS, priced, key=lambda each: each.cost(amounts) or ())),
-        oldest_open=listed(sorted(unfinished, key=lambda each: not each.is_outage)),
+        most_expensive=list_first(nlargest(MAX_LISTED_INCIDENTS, priced, key=lambda each: each.cost(amounts) or ())),
+        oldest_open=list_first(sorted(unfinished, key=lambda each: not each.is_outage)),
         outages=len(outages),
         measuring_since=max((each.measuring_since for each in incidents if each.measuring_since), default=None),
         estimable=sum(each.default_prices and each.cost("estimated") is not None for each in incidents),
-        longest_outages=listed(
+        longest_outages=list_first(
             nlargest(MAX_LISTED_INCIDENTS, ended, key=lambda each: (each.ended_at or each.began_at) - each.began_at)
         ),
     )

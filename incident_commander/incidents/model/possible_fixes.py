@@ -16,11 +16,11 @@ def apply_listed_resources(
 ) -> PossibleFixes:
     """Return the fixes for the resources that their targets have, even if those are listed under a former name."""
 
-    def listed(fix: PossibleFix) -> PossibleFix:
+    def retarget(fix: PossibleFix) -> PossibleFix:
         plan = plan_as_listed(fix.plan, incident, topology, environment)
         return fix.updated({"plan": plan, "action": plan.action or fix.action})
 
-    return possible.updated({"fixes": tuple(map(listed, possible.fixes))})
+    return possible.updated({"fixes": tuple(map(retarget, possible.fixes))})
 
 
 def filter_runnable_fixes(possible: PossibleFixes, record: IncidentRecord, environment: Environment) -> PossibleFixes:

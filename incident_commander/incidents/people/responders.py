@@ -79,7 +79,7 @@ async def add_responder(
 def list_responder_names(routing: Routing) -> tuple[str, ...]:
     """Return the names that can be added as responders. A schedule may have nobody on call at the moment."""
     groups = (*routing.file.schedules, *routing.file.teams) if routing.file else ()
-    return (*groups, *routing.named, *routing.directory.unlisted)
+    return (*groups, *routing.by_name, *routing.directory.unlisted)
 
 
 def _is_repeated(earlier: ResponderRequest, new: ResponderRequest) -> bool:
@@ -107,12 +107,12 @@ def _known_name(routing: Routing, written: str) -> str:
 
 def _recipients(routing: Routing, name: str, now: datetime) -> tuple[Recipient, ...]:
     unlisted = routing.directory.unlisted.get(name)
-    chosen = [routing.named[person] for person in routing.resolve_chosen_name(name, now)]
+    chosen = [routing.by_name[person] for person in routing.resolve_chosen_name(name, now)]
     if not chosen and unlisted:
         chosen = [unlisted]
     if found := tuple(recipient for recipient in chosen if recipient.is_reachable):
         return found
-    if name in routing.named or unlisted:
+    if name in routing.by_name or unlisted:
         raise UnknownPerson(f"{name} cannot be paged, because they have no channel")
     if people := routing.names_of(name, now):
         raise UnknownPerson(

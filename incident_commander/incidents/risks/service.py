@@ -54,7 +54,7 @@ class RiskService:
     def __init__(self, database: Database, ports: Callable[[], tuple[CapacityPort, ...]], interval: timedelta) -> None:
         self._database, self._ports, self.interval = database, ports, interval
 
-    async def listed(self, may_read: Callable[[str], bool] = lambda _: True) -> tuple[list[TrackedRisk], RiskScore]:
+    async def list_risks(self, may_read: Callable[[str], bool] = lambda _: True) -> tuple[list[TrackedRisk], RiskScore]:
         """Return the current risks, and the score of the last 30 days.
 
         Args:

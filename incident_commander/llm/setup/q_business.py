@@ -73,7 +73,7 @@ class Application:
         return (await self.aws.read(_Status, _VIA, "GetIndex", {"applicationId": id, "indexId": index})).status
 
     async def _make(self) -> str:
-        request = self._named() | {
+        request = self._name_and_tags() | {
             "description": self.wanted.q_business.description,
             "identityType": "ANONYMOUS",
         }
@@ -83,7 +83,7 @@ class Application:
         return made.application_id
 
     async def _make_index(self, id: str) -> str:
-        request = self._named() | {"applicationId": id, "type": "STARTER"}
+        request = self._name_and_tags() | {"applicationId": id, "type": "STARTER"}
         made = await self.aws.read(
             _MadeIndex, _VIA, "CreateIndex", request | {"clientToken": compute_idempotency_token(request)}
         )
@@ -91,12 +91,12 @@ class Application:
 
     async def _make_retriever(self, id: str, index: str) -> None:
         native = {"nativeIndexConfiguration": {"indexId": index}}
-        request = self._named() | {"applicationId": id, "type": "NATIVE_INDEX", "configuration": native}
+        request = self._name_and_tags() | {"applicationId": id, "type": "NATIVE_INDEX", "configuration": native}
         await self.aws.read(
             AwsResponse, _VIA, "CreateRetriever", request | {"clientToken": compute_idempotency_token(request)}
         )
 
-    def _named(self) -> dict[str, object]:
+    def _name_and_tags(self) -> dict[str, object]:
         tags = [{"key": key, "value": value} for key, value in self.wanted.tags.items()]
         return {"displayName": self.wanted.q_business.name, "tags": tags}
 

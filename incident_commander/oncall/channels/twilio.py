@@ -80,7 +80,7 @@ class TwilioLine:
         """Return the recipient whose number Twilio or a carrier has written in this way, or None if there is none."""
         return find_number(self.numbers, written)
 
-    def named(self, subjects: Sequence[str]) -> tuple[str, ...]:
+    def shorten_subjects(self, subjects: Sequence[str]) -> tuple[str, ...]:
         """Return the first subjects of a page, shortened, for which a text or a call has room."""
         short = [
             shorten_message_text(format_as_one_line(each), MAX_SUBJECT_CHARACTERS)

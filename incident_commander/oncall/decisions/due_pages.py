@@ -137,7 +137,7 @@ def _page_responders(
 def _channels_of_holders(routes: Collection[RouteAlerts], routing: Routing) -> tuple[str, ...]:
     """Return the channels of the people who acknowledged these routes, even if the routes file does not list them."""
     names = dict.fromkeys(routed.holder for routed in routes if not routed.unseen)
-    holders = (routing.named.get(name) or routing.directory.unlisted.get(name) for name in names)
+    holders = (routing.by_name.get(name) or routing.directory.unlisted.get(name) for name in names)
     return list_first_channels(holder for holder in holders if holder is not None)
 
 

@@ -24,10 +24,10 @@ def find_needed_channels(routing: Routing, route: Route, chain: Chain, now: date
     names: list[str] = []
     for name in (*route.notify, *route.then):
         names += routing.names_of(name, now)
-    is_for_people = any(routing.named[name].is_person for name in names)
+    is_for_people = any(routing.by_name[name].is_person for name in names)
     recipients = chain.recipients
     if chain.is_unstaffed:  # those who stand in are paged, but do not count
-        recipients = [routing.named[name] for name in names]
+        recipients = [routing.by_name[name] for name in names]
     needed = set(list_channels(recipient for recipient in recipients if recipient.is_person or not is_for_people))
     return needed.union(
         name for name in list_channels(recipients) if name not in needed and routing.channels[name].keeps_incidents
@@ -69,7 +69,7 @@ def build_fallback_chain(routing: Routing, chain: Chain, alert: RouteCriteria, n
     first = _reachable(list_admin_recipients(routing, alert.established_services), paged)
     second = _reachable(list_on_call_recipients(routing, now), {*paged, *first})
     steps = tuple(step for step in (first, second) if step)
-    people = [recipient for recipient in routing.named.values() if recipient.is_person]
+    people = [recipient for recipient in routing.by_name.values() if recipient.is_person]
     steps = steps or (_reachable(people, paged) or _reachable(people if chain.rounds else (), ()),)
     return Chain(steps, (chain.wait,) * len(steps), rounds=None)
 

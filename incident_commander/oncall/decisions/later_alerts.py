@@ -177,7 +177,7 @@ class LaterAlerts:
         holder = self._routing.directory.anybody(*find_aliases(name))
         if holder is None:
             return ()
-        cover = self._routing.recipients_of(holder.name, self._now) if holder.name in self._routing.named else ()
+        cover = self._routing.recipients_of(holder.name, self._now) if holder.name in self._routing.by_name else ()
         return tuple(person for person in dict.fromkeys((holder, *cover)) if person.is_reachable)
 
     def _find_news(

@@ -53,5 +53,5 @@ async def _due(unit: Unit, routing: Routing, incident_id: IncidentId, now: datet
     plan = compute_paging_plan(incident, history, known, routing, silences, now, in_trial_mode=in_trial_mode)
     if not (channels := {page.channel for page in plan.due}):
         return set()
-    everybody = (*routing.named.values(), *routing.directory.unlisted.values())
+    everybody = (*routing.by_name.values(), *routing.directory.unlisted.values())
     return {recipient.name for recipient in everybody if not channels.isdisjoint(recipient.channels)}

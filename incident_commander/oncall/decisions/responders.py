@@ -27,7 +27,7 @@ class AskedResponders:
     @classmethod
     def of(cls, request: ResponderRequest, routing: Routing) -> "AskedResponders":
         """Look up a request's recipients in the current routes."""
-        recipients = (routing.named.get(name) or routing.directory.unlisted.get(name) for name in request.recipients)
+        recipients = (routing.by_name.get(name) or routing.directory.unlisted.get(name) for name in request.recipients)
         return cls(
             request, tuple(recipient for recipient in recipients if recipient is not None and recipient.is_reachable)
         )

@@ -39,7 +39,7 @@ async def predict_next_page(
         in_trial_mode = await load_active_trial_mode(unit, now) is not None
     if known is None:
         return None
-    everybody = (*routing.named.values(), *routing.directory.unlisted.values())
+    everybody = (*routing.by_name.values(), *routing.directory.unlisted.values())
     recipients = [recipient for recipient in everybody if recipient.name not in besides]
     for _ in range(MAX_SIMULATED_STEPS):
         plan = compute_paging_plan(incident, history, known, routing, silences, now, in_trial_mode=in_trial_mode)

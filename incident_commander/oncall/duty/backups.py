@@ -130,7 +130,7 @@ def _sentences(findings: Iterable[_Finding], outlook: OnCallOutlook, route: Rout
 def _steps(outlook: OnCallOutlook, route: Route, absences: Sequence[CoveredPeriod], moment: datetime) -> _Steps:
     def recipients(name: str) -> tuple[str, ...]:
         people = (each for member in outlook.routing.members(name) for each in outlook.turn_at(member, moment).people)
-        return _distinct(each for each in people if outlook.routing.named[each].is_reachable)
+        return _distinct(each for each in people if outlook.routing.by_name[each].is_reachable)
 
     first = _distinct(each for name in route.notify for each in recipients(name))
     later = [name for name in route.then if recipients(name)]
@@ -176,7 +176,7 @@ def _absences(outlook: OnCallOutlook, route: Route) -> list[CoveredPeriod]:
 
 
 def _reachable(outlook: OnCallOutlook) -> set[str]:
-    return {name for name, each in outlook.routing.named.items() if each.is_reachable}
+    return {name for name, each in outlook.routing.by_name.items() if each.is_reachable}
 
 
 def _distinct(names: Iterable[str]) -> tuple[str, ...]:

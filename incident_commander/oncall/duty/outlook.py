@@ -46,7 +46,7 @@ class OnCallOutlook:
     def turns(self, name: str) -> tuple[Turn, ...]:
         """Return the turns of a schedule. For a person, they say who gets the pages in their name."""
         if name not in self._turns:
-            if name in self.routing.named:
+            if name in self.routing.by_name:
                 self._turns[name] = tuple(self.on_call.compute_direct_turns(name, self.start, self.end))
             else:
                 self._turns[name] = self.on_call.turns(name, self.start, self.end)

@@ -259,7 +259,7 @@ class PersonalChannels:
         served = select_paging_templates(each for name, each in self.templates.items() if name not in removed)
         personal = [each.channel_name for name, each in self.templates.items() if name in removed]
         names = []
-        for name, recipient in (self._routing.directory.named | self._routing.directory.unlisted).items():
+        for name, recipient in (self._routing.directory.by_name | self._routing.directory.unlisted).items():
             lost = {each.channel for each in recipient.addresses if each.address.method not in served}
             if recipient.is_reachable and lost.union(f"{name}: {each}" for each in personal) >= set(recipient.channels):
                 names.append(name)

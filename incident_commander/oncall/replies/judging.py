@@ -80,7 +80,7 @@ class AnsweredIncident:
             pages = after.paged.escalations[key].pages
             step = min((each.step for each in pages if each.outcome == "escalated" and each.channel in own), default=-1)
             channels.update(each.channel for each in pages if each.step > step)
-        everybody = (*self.routing.named.values(), *self.routing.directory.unlisted.values())
+        everybody = (*self.routing.by_name.values(), *self.routing.directory.unlisted.values())
         names = tuple(each.name for each in everybody if each.name != self.person and channels & {*each.channels})
         if not names:
             raise NotApplied("There is nobody to escalate to. The incident is still not acknowledged.")

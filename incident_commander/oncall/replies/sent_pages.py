@@ -162,7 +162,7 @@ class SentPages:
         line = channel.twilio
         if not (self.base and line and line.account and line.numbers):
             return message
-        named = line.named(subjects)
+        named = line.shorten_subjects(subjects)
         marked = tuple(each.updated({"is_named": at < len(named)}) for at, each in enumerate(incidents))
         try:
             async with self._database.write(urgent=True) as unit:

@@ -98,8 +98,8 @@ def _routes_of_each_name(
     """Yield the routes that an urgent alert takes under the former and under the present name of its service."""
     if alert.severity not in URGENT or chosen.mutes or alert.services == alert.established_services:
         return
-    yield from _routes_of(routes, alert.named(alert.established_services), now)
+    yield from _routes_of(routes, alert.replace_services(alert.established_services), now)
     # A mute matches only the former name. A route for all services was never written for the present one.
-    for route in _routes_of([each for each in routes if not each.mutes], alert.named(alert.services), now):
+    for route in _routes_of([each for each in routes if not each.mutes], alert.replace_services(alert.services), now):
         if route.names_services:
             yield route

@@ -152,7 +152,7 @@ class Directory:
         senders: The services through which phone numbers and email addresses are paged.
 
     Attributes:
-        named: The people and shared channels in the routes file, by name.
+        by_name: The people and shared channels in the routes file.
         unlisted: The accounts that have channels of their own but no person in the routes file, by name.
         channels: The channels of all these recipients, by name.
 
@@ -180,7 +180,7 @@ class Directory:
             if person.link_by_name or alias.casefold() not in self._accounts
         }
         known = tuple(each._entries for each in earlier)
-        self.named = self._add_file(file, known) if file else {}
+        self.by_name = self._add_file(file, known) if file else {}
         self.unlisted = self._add_unlisted(known) if file else {}
         self.channels = {channel.name: channel for each in self._entries.values() for channel in each.channels}
 
@@ -192,7 +192,7 @@ class Directory:
             *(self._by_account[name] for name in folded if name in self._by_account),
             *(self._by_alias[name] for name in folded if name in self._by_alias),
         )
-        return self.named[found[0]] if found else None
+        return self.by_name[found[0]] if found else None
 
     def anybody(self, *names: str) -> Recipient | None:
         """Return the person with one of these names, even if only their account has channels, or None."""
@@ -241,7 +241,7 @@ class Directory:
         return {
             each.name: self._add(each.name, _Source(True, _NO_CONTACTS, NO_SENDERS, each.channel_state), each, known)
             for each in self.accounts()
-            if each.channel_state is not None and each.name not in self.named and self.person(each.name) is None
+            if each.channel_state is not None and each.name not in self.by_name and self.person(each.name) is None
         }
 
     def _add(

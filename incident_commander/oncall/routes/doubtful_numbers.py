@@ -8,7 +8,7 @@ from .unconnected import summarise_people
 
 def describe_doubtful_numbers(directory: Directory) -> str:
     """Return one warning about all doubtful numbers, which contains none of them. It is empty if there are none."""
-    recipients = (*directory.named.values(), *directory.unlisted.values())
+    recipients = (*directory.by_name.values(), *directory.unlisted.values())
     names = [one.name for one in recipients if any(map(is_doubtful_number, _collect_numbers(directory, one)))]
     if not names:
         return ""

@@ -112,7 +112,7 @@ def _paging_nobody(routes: Sequence[tuple[int, Route]], routing: Routing, alerts
     if unreachable <= 1:
         return [f"{_title(number, route)} would page nobody for {alerts}." for number, route in routes]
     reason = ", because nobody on them has a channel"
-    if any(each.unconnected for each in routing.named.values()):
+    if any(each.unconnected for each in routing.by_name.values()):
         reason = " until you connect Twilio or a mail server"
     mutes = [(number, route) for number, route in routes if route.mutes]
     return [f"{unreachable:,} routes would page nobody for {alerts}{reason}.", *_paging_nobody(mutes, routing, alerts)]
@@ -122,7 +122,7 @@ def _has_listed_channel(routing: Routing, name: str) -> bool:
     """Return whether the routes list a URL for a person, or an address whose service is connected."""
     if routing.file is None or name not in routing.file.people:
         return False
-    skipped = sum(not each.is_connected for each in routing.named[name].addresses)
+    skipped = sum(not each.is_connected for each in routing.by_name[name].addresses)
     return len(routing.file.people[name].destinations) > skipped
 
 

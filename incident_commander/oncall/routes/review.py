@@ -143,7 +143,7 @@ def _mistakes(draft: Routing, now: datetime) -> Iterator[str]:
         problems = draft.on_call.problems(name, now) if is_known else ("Its shifts are read after you save.",)
         yield from (f"Schedule {name}: {each}" for each in problems)
     yield from filter(None, [check_unconnected_addresses(draft.directory)])
-    names = [name for name, each in draft.named.items() if not each.is_reachable and not each.unconnected]
+    names = [name for name, each in draft.by_name.items() if not each.is_reachable and not each.unconnected]
     if names:
         problem = "has no channel and is skipped" if len(names) == 1 else "have no channel and are skipped"
         yield f"{summarise_people(names)} {problem}."

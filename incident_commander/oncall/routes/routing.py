@@ -108,9 +108,9 @@ class Routing:
             self._use(file)
 
     @property
-    def named(self) -> Mapping[str, Recipient]:
+    def by_name(self) -> Mapping[str, Recipient]:
         """The people and shared channels in the routes file, by name."""
-        return self.directory.named
+        return self.directory.by_name
 
     async def prepare(self, file: RoutingFile) -> None:
         """Do the slow work for a file in another thread, so that switching to it is quick. Raises BadChannel."""
@@ -178,7 +178,7 @@ class Routing:
         first: list[Recipient] = []
         for name in (each for each in names if each not in shifts):
             found = self.recipients_of(name, now) or self._stand_ins(name, first, later, now)
-            first += found or (each for each in self.named.values() if each.is_person and each.is_reachable)
+            first += found or (each for each in self.by_name.values() if each.is_person and each.is_reachable)
         waits_until = None if _has_person(first) else min(shifts.values(), default=None)
         steps = (
             tuple(dict.fromkeys(first)),
@@ -205,7 +205,7 @@ class Routing:
         return tuple(each for step in self.file.routes[-1].notify for each in self.recipients_of(step, now))
 
     def _is_unstaffed(self, route: Route, now: datetime) -> bool:
-        named = (self.named[each] for name in (*route.notify, *route.then) for each in self.names_of(name, now))
+        named = (self.by_name[each] for name in (*route.notify, *route.then) for each in self.names_of(name, now))
         people = [each for each in named if each.is_person]
         return bool(people) and not any(each.is_reachable for each in people)
 
@@ -262,7 +262,7 @@ class Routing:
         if repeat is None:
             # A single shared channel has nobody to escalate to, and may be a pager that escalates by itself.
             repeat = bool(route.then) or any(
-                name not in self.named or self.named[name].is_person for name in self.members(*route.notify)
+                name not in self.by_name or self.by_name[name].is_person for name in self.members(*route.notify)
             )
         return None if repeat is True else 1 + repeat
 
@@ -271,14 +271,14 @@ class Routing:
 
         A person without a channel is left out, so that somebody else is paged at once.
         """
-        return tuple(self.named[each] for each in self.names_of(name, now) if self.named[each].is_reachable)
+        return tuple(self.by_name[each] for each in self.names_of(name, now) if self.by_name[each].is_reachable)
 
     def unreachable(self, now: datetime) -> tuple[str, ...]:
         """Return a warning for each person without a channel who is in a route, or is on call within a week.
 
         Many such people share one warning. `unconnected_warning` covers those whose addresses are skipped.
         """
-        names = [name for name, each in self.named.items() if not each.is_reachable and not each.unconnected]
+        names = [name for name, each in self.by_name.items() if not each.is_reachable and not each.unconnected]
         if not names or self.file is None:
             return ()
         needed = set(self.members(*(name for route in self.file.routes for name in (*route.notify, *route.then))))
@@ -299,13 +299,13 @@ class Routing:
         """
         if self.file and name in self.file.teams:
             return tuple(dict.fromkeys(each for member in self.members(name) for each in self.names_of(member, now)))
-        if name in self.named:
+        if name in self.by_name:
             return (self.on_call.find_direct_recipient(name, now) if self.on_call else name,)
         return self.on_call.people_of(name, now) if self.on_call else ()
 
     def resolve_chosen_name(self, name: str, now: datetime) -> Sequence[str]:
         """Return `names_of` for a name that somebody has chosen by hand. A chosen person is paged even while away."""
-        return (name,) if name in self.named else self.names_of(name, now)
+        return (name,) if name in self.by_name else self.names_of(name, now)
 
     def _directory_of(self, file: RoutingFile | None) -> Directory:
         return Directory(file, self._accounts, (self.directory, self._prepared), self._senders)

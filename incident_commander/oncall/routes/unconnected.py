@@ -19,7 +19,7 @@ _MESSAGES: Mapping[Method, str] = {"sms": "texts", "call": "calls", "email": "em
 
 def check_unconnected_addresses(directory: Directory) -> str:
     """Return one warning about all skipped addresses, which contains none of them. It is empty if there are none."""
-    affected = [each for each in directory.named.values() if each.unconnected]
+    affected = [each for each in directory.by_name.values() if each.unconnected]
     if not affected:
         return ""
     sentences = [_describe_skipped_messages(affected, reason) for reason in dict.fromkeys(NOT_CONNECTED.values())]

@@ -84,10 +84,10 @@ class ShiftNameMatcher:
         """
         key = (shift.names, shift.attendees)
         if key not in self._found:
-            self._found[key] = self._named(shift)
+            self._found[key] = self._find_people(shift)
         return self._found[key]
 
-    def _named(self, shift: Shift) -> ShiftPeople:
+    def _find_people(self, shift: Shift) -> ShiftPeople:
         titles = [self._person_part(title) for title in shift.names]
         mentions = [mention for title in titles for mention in self._mentions(_plain(title))]
         invited = {attendee: self._attendee(attendee) for attendee in shift.attendees}

@@ -96,7 +96,7 @@ async def rehearse_escalations(
 
 def _withheld(plan: PagingPlan, routing: Routing) -> list[WithheldPage]:
     """Return a record for each recipient of the due pages, except for the pages that are sent despite trial mode."""
-    owners = {name: each.name for each in routing.named.values() for name in each.channels}
+    owners = {name: each.name for each in routing.by_name.values() for name in each.channels}
     pages: dict[tuple[str, int, str], list[DuePage]] = {}
     for due in plan.due:
         is_sent = due.condition.is_requested or plan.routes[due.page.route.removeprefix(FALLBACK)].handover

@@ -164,7 +164,7 @@ class _Steps:
 
     def __init__(self, settings: Settings, by: str, test: bool) -> None:
         self._settings, self._by, self._test = settings, by, test
-        self._taken = tuple(create_routing(settings, read_saved_settings(settings)).named)
+        self._taken = tuple(create_routing(settings, read_saved_settings(settings)).by_name)
 
     def ask_for_prometheus(self) -> None:
         if self._settings.prometheus_url:

@@ -79,7 +79,7 @@ class LogScan:
     def check(self) -> Iterator[None]:
         """Examine the times of each file, and look for an entry of each unit."""
         now = datetime.now(UTC).timestamp()
-        for pattern, path, name in self._listed():
+        for pattern, path, name in self._list_files():
             with self._guarded(path, _PERMIT), _open_without_blocking(path) as file:
                 surveyed = self._survey(file, name, pattern, None, now)
                 if surveyed and path == name:
@@ -87,7 +87,7 @@ class LogScan:
             yield
         self._check_units()
 
-    def _listed(self) -> Iterator[tuple[LogPattern, str, str]]:
+    def _list_files(self) -> Iterator[tuple[LogPattern, str, str]]:
         """Yield each file with its pattern and its name before rotation. A current file precedes its copies."""
         for pattern in self._patterns:
             if not (paths := find_log_files(pattern.path)):
@@ -97,7 +97,7 @@ class LogScan:
     def _files(self, start: float, end: float) -> Generator[None, None, list[LogEntry]]:
         logs = defaultdict[str, Counter[LogEntry]](Counter)
         # The second listing finds the files that a rotation created or renamed during the first pass.
-        for pattern, path, name in chain(self._listed(), self._listed()):
+        for pattern, path, name in chain(self._list_files(), self._list_files()):
             if sum(map(len, logs.values())) >= MAX_ENTRIES_IN_MEMORY:
                 self._gap(f"{self._service} logged too many lines to read all of its files", _NARROW)
                 break

@@ -61,7 +61,7 @@ def derive_metric_definitions(
         for reading in _Program(own, whole, components).readings():
             best.setdefault(reading.metric, reading)
         found += best.values()
-        if name := components.draft.named(service):
+        if name := components.draft.find_service(service):
             counters = best["request_rate"].names if "request_rate" in best else ()
             web = (metric for metric, each in measures.items() if "http" in each.words and not each.is_outbound)
             works = (metric for metric, each in measures.items() if not _JOBS.isdisjoint(each.words))
@@ -156,7 +156,7 @@ def _of_backends(
     measure = survey.measures[sample.name]
     if label and (find_outcome_label(sample.labels) or "distribution" in measure.tags):
         values = {each.labels.get(label, "") for each in survey.peers if each.target[0] == sample.target[0]}
-        if known := sorted(value for value in values if components.draft.named(value)):
+        if known := sorted(value for value in values if components.draft.find_service(value)):
             where = f"{label}=~{json.dumps('|'.join(map(escape_regex, known)))}"
             yield from _of_requests(sample, components, where=(where,), named_by=(ServiceLabel(label=label),))
 

@@ -167,7 +167,7 @@ class PrometheusMetrics:
         series = (
             f"count by ({','.join(naming.written)}) ({{{self._match},{format_one_of_matcher('__name__', others)}}})"
         )
-        found, _ = await self._client.vector(f"count by ({SERVICE}) ({naming.named(series)})")
+        found, _ = await self._client.vector(f"count by ({SERVICE}) ({naming.add_service_label(series)})")
         return sorted(filter(naming.scrapers.is_forwarder, (labels.get(SERVICE, "") for labels in found)))
 
     def close(self) -> None:
@@ -259,7 +259,7 @@ class PrometheusMetrics:
                 yield _Query(metric, of_metric[0].unit, promql, parts, reach=reach)
 
     def _recorded(self, pattern: str, grid: PrometheusGrid, server: DiscoveredServer) -> str:
-        selected = server.naming.named(f'{{$match,__name__=~"{pattern}"}}')
+        selected = server.naming.add_service_label(f'{{$match,__name__=~"{pattern}"}}')
         return self._filled(f"avg by (__name__, {SERVICE}) ({selected})", grid, server)
 
     def _filled(self, promql: str, grid: PrometheusGrid, server: DiscoveredServer) -> str:

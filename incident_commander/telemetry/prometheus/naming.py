@@ -132,7 +132,7 @@ class Split:
         value = self.by.name_in(labels) if name in self.names else ""
         return self.template.format(name=name, value=value) if value else name
 
-    def named(self, expression: str) -> str:
+    def add_service_label(self, expression: str) -> str:
         """Wrap an expression to apply this rule to the `ic_service` label."""
         joined = _wrap_in_label_join(expression, _SPLIT, (SERVICE, self.by.label, *self.by.otherwise))
         pattern = f"(?-s:({'|'.join(map(escape_regex, self.names))})\n+(?:{self.by.take})){_REST}"
@@ -210,7 +210,7 @@ class Naming:
         return replace(self, labels=(*self.labels[:at], by_job, *self.labels[at:]))
 
     def service_of(self, labels: Mapping[str, str]) -> str:
-        """Return the service that `named` would assign to a series, or an empty string if no label identifies one."""
+        """Return the service that `add_service_label` gives a series, or an empty string if no label identifies one."""
         return self.part_of(self.unsplit_name(labels)[0], labels)
 
     def unsplit_name(self, labels: Mapping[str, str]) -> tuple[str, str]:
@@ -228,11 +228,11 @@ class Naming:
             name = split.renamed(name, labels)
         return name
 
-    def named(self, expression: str) -> str:
+    def add_service_label(self, expression: str) -> str:
         """Wrap an expression to store each series' service name in the `ic_service` label."""
         expression = self._named_by_labels(expression)
         for split in self.splits:
-            expression = split.named(expression)
+            expression = split.add_service_label(expression)
         return expression
 
     def _named_by_labels(self, expression: str) -> str:

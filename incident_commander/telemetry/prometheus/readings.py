@@ -122,7 +122,7 @@ class PrometheusMetricDefinition(Value):
             kept = (*by.label_names, *(name for names in copied.values() for name in names), *also)
             if function != "avg" and all(is_plain(name) or name in naming.dotted for name in kept):
                 expression = f"{function} by ({format_label_list(kept)}) ({expression})"
-            expression = by.named(expression)
+            expression = by.add_service_label(expression)
             for name, sources in copied.items():
                 expression = copy_first_label(expression, sources, name)
             return f"{function} by ({','.join((SERVICE, *copied, *also))}) ({expression})"
@@ -139,7 +139,7 @@ class PrometheusMetricDefinition(Value):
             return f"{scale}{part} / ({combined('sum', self.whole)} > 0)"
         if self.buckets:
             return f"{scale}histogram_quantile({self.quantile}, {combined('sum', self.buckets, 'le')})"
-        return scale + Naming((ServiceLabel(label="service"),)).named(f"({self.query})")
+        return scale + Naming((ServiceLabel(label="service"),)).add_service_label(f"({self.query})")
 
 
 def list_selected_metrics(expression: str) -> list[str]:

@@ -27,7 +27,7 @@ def add_assumed_calls(topology: Topology, parts: Iterable[Topology]) -> Topology
     if len(draft.services) > MAX_SERVICES:
         return draft.topology()
     draft.route_through_poolers()
-    listed = {draft.named(caller) for part in parts for caller in _listed_callers(part)}
+    listed = {draft.find_service(caller) for part in parts for caller in _listed_callers(part)}
     callers = [name for name in draft.services if name not in listed]
     for name in callers:
         _add_needs(draft, name)

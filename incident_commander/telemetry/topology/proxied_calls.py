@@ -69,7 +69,7 @@ def _known_backend(
     candidates = (
         find_listening_service(draft, address),
         draft.named_like_host(address),
-        draft.named(forwarding.server),
+        draft.find_service(forwarding.server),
         find_backend_service(draft, forwarding.backend.partition("@")[0]),
         draft.named_like_host(Address.of(forwarding.backend)),
     )
@@ -88,7 +88,7 @@ def _likely_backend(draft: TopologyDraft, address: Address) -> ServiceName | Non
 
 def _add_site(draft: TopologyDraft, proxy: ServiceName, host: str, backend: ServiceName | None) -> None:
     """Connect a site that only a probe knows to the proxy and the backend that serve it."""
-    site = draft.named(host)
+    site = draft.find_service(host)
     if site and "." in host and site.lower() == host.lower():
         reason = f"The log of {proxy} shows that it serves this site."
         draft.add_call(site, proxy, reason)

@@ -127,7 +127,7 @@ class TracesSource(HttpSource):
         if not spans:
             detail = "it is reachable but has no traces from the last hour; check that applications send them to it"
             return self._last.note("degraded", detail)
-        if gaps := gaps or (await self._listed(end))[1]:
+        if gaps := gaps or (await self._list_calls(end))[1]:
             return self._problem("degraded", gaps[0])
         return self._last.note(
             "ok", f"it has traces of {format_shortened_list(sorted({span.service for span in spans}), 3)}"
@@ -144,7 +144,7 @@ class TracesSource(HttpSource):
 
     async def _read_topology(self) -> Topology:
         end = self._now()
-        listed, unlisted = await self._listed(end)
+        listed, unlisted = await self._list_calls(end)
         spans, gaps = await self._spans(await self._reader.sample(end - GRAPH_SECONDS, end), "topology")
         gaps += unlisted
         calls = tuple(dict.fromkeys((*listed, *find_span_edges(spans))))
@@ -157,7 +157,7 @@ class TracesSource(HttpSource):
             source=self._reader.name,
         )
 
-    async def _listed(self, end: float) -> tuple[tuple[Call, ...], tuple[Gap, ...]]:
+    async def _list_calls(self, end: float) -> tuple[tuple[Call, ...], tuple[Gap, ...]]:
         """Return the calls that the server lists, or a gap if they cannot be read."""
         try:
             return await self._reader.calls(end), ()

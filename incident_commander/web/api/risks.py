@@ -86,7 +86,7 @@ def build_risks_router(services: ApiServices) -> APIRouter:
         offset: Annotated[int, Query(ge=0, description="Number of risks to skip")] = 0,
     ) -> RiskList:
         rights = request.user.rights
-        own, score = await risks.listed(lambda service: rights.has("read", [service]))
+        own, score = await risks.list_risks(lambda service: rights.has("read", [service]))
         page = own[offset : offset + limit]
         return RiskList(
             risks=[conceal_risk(risk) for risk in page],

@@ -47,7 +47,7 @@ def devices(team):
 
 
 def is_reachable(team):
-    return team.commander.notifications.routing.named["ana"].is_reachable
+    return team.commander.notifications.routing.by_name["ana"].is_reachable
 
 
 async def test_the_api_warns_before_and_after_an_invitation_takes_the_last_channel(team):

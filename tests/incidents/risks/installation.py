@@ -80,11 +80,11 @@ class Installation:
         for hour in hours:
             self.now = START + timedelta(hours=hour)
             await self.scanner().scan()
-        return (await self.service.listed())[0]
+        return (await self.service.list_risks())[0]
 
     async def score(self):
         self.now += timedelta(seconds=1)
-        return (await self.service.listed())[1].model_dump(exclude_defaults=True)
+        return (await self.service.list_risks())[1].model_dump(exclude_defaults=True)
 
     async def events(self, kind):
         async with self.database.read() as unit:

@@ -70,6 +70,6 @@ async def test_the_leader_scans_by_itself_in_a_worker_process(new_home):
     disks.used = {"orders": lambda hours: np.clip(80 + hours - hours[-1], 30, 100)}
     async with commander(new_home(), risk_scan_minutes=0.01) as serving, asyncio.timeout(120):
         connect(serving, disks)
-        while not (risks := (await serving.operations.risks.listed())[0]):  # noqa: ASYNC110
+        while not (risks := (await serving.operations.risks.list_risks())[0]):  # noqa: ASYNC110
             await asyncio.sleep(0.1)
     assert [each.service for each in risks] == ["orders"]

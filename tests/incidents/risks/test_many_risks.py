@@ -64,7 +64,7 @@ async def test_other_tasks_run_while_risks_are_parsed_and_only_changed_ones_are_
     assert set(parsed) >= set(range(1, MANY))
 
     await site.service.dismiss("copy-1", "ana")
-    listed, _ = await site.service.listed()
+    listed, _ = await site.service.list_risks()
     assert ([each.id for each in listed if each.dismissed_by], parse.call_count) == (["copy-1"], MANY + 1)
 
 

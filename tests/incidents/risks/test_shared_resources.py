@@ -24,7 +24,7 @@ async def test_a_shared_disk_is_listed_once_for_each_reader_and_scored_once(site
     (risk,) = await site.scan(0, 0.5, 1)
     assert risk.evidence.endswith("It affects billing, orders and wiki.")
     for service in site.disks.used:
-        assert [each.service for each in (await site.service.listed(service.__eq__))[0]] == [service]
+        assert [each.service for each in (await site.service.list_risks(service.__eq__))[0]] == [service]
     await site.scan(21)
     assert await site.score() == {"unattended": 1, "came_true": 1}
 

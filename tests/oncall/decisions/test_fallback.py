@@ -140,8 +140,8 @@ async def test_the_fallback_must_work_for_every_lost_route(tmp_path):
     people = "".join(f'people.{name}.notify = "json://{name}.example"\n' for name in ("ana", "ben", "cy"))
     async with team(tmp_path, routes, people=people) as shop:
         routing = shop.notifications.routing
-        failing = {*routing.named["ana"].channels, *routing.named["ben"].channels}
+        failing = {*routing.by_name["ana"].channels, *routing.by_name["ben"].channels}
         assert not has_fallback(routing, failing, shop.now)
         description = find_lost_routes(routing, failing, shop.now).description
         assert "They page cy instead, but on route 2 nobody else can be reached." in description
-        assert has_fallback(routing, routing.named["ana"].channels, shop.now)
+        assert has_fallback(routing, routing.by_name["ana"].channels, shop.now)

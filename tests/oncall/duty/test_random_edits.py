@@ -69,7 +69,7 @@ def times_with_a_backup(page, times):
     route = routing.file.routes[-1]
     for at in times:
         running = [each for each in routing.on_call.overrides if each.starts_at <= at < each.ends_at]
-        away = {each.replaces for each in running if each.schedule == "primary" and each.person in routing.named}
+        away = {each.replaces for each in running if each.schedule == "primary" and each.person in routing.by_name}
         away -= {each.person for each in running if each.schedule == "secondary"}
         if any(each.name not in away for step in routing.chain(route, at).steps[1:] for each in step):
             found.add(at)

@@ -30,7 +30,9 @@ async def shop(phoned):
 async def statuses(shop):
     async with shop.database.read() as unit:
         tested = await read_tested(shop.database, unit)
-    return [each.status for each in build_address_rows(shop.notifications.routing.named["ana"], tested, is_admin=True)]
+    return [
+        each.status for each in build_address_rows(shop.notifications.routing.by_name["ana"], tested, is_admin=True)
+    ]
 
 
 async def send_test(shop):

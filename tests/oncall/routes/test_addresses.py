@@ -74,7 +74,7 @@ def smtp():
 
 
 def contacts(routing, name):
-    return [(each.after / timedelta(minutes=1), *each.channels) for each in routing.named[name].contacts]
+    return [(each.after / timedelta(minutes=1), *each.channels) for each in routing.by_name[name].contacts]
 
 
 async def providers(shop):
@@ -86,7 +86,7 @@ async def statuses(shop, name, *, is_admin=True):
     async with shop.database.read() as unit:
         tested = await read_tested(shop.database, unit)
     return [
-        (each.label, each.state) for each in build_address_rows(shop.routing.named[name], tested, is_admin=is_admin)
+        (each.label, each.state) for each in build_address_rows(shop.routing.by_name[name], tested, is_admin=is_admin)
     ]
 
 
@@ -163,9 +163,9 @@ async def test_disconnecting_names_those_who_lose_their_last_channel(shop):
     assert await shop.personal.left_without_channel(["Call"]) == []
     with pytest.raises(LastChannel, match=r"^dee would have no channel left"):
         await shop.personal.remove_templates(names, "admin")
-    assert shop.routing.named["dee"].is_reachable
+    assert shop.routing.by_name["dee"].is_reachable
     await shop.personal.remove_templates(names, "admin", confirmed=True)
-    assert not shop.routing.named["dee"].is_reachable
+    assert not shop.routing.by_name["dee"].is_reachable
 
 
 async def test_a_saved_secret_is_never_shown_and_is_kept_only_for_the_same_server(shop, smtp):

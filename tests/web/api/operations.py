@@ -38,7 +38,7 @@ READS = {
     "learning.learned",
     "memory.learned",
     "quarantine.held",
-    "risks.listed",
+    "risks.list_risks",
     "risks.sources",
     "trust.kill_switch",
     "trust.rows",
@@ -97,7 +97,7 @@ class MockedOperations(Operations):
         self.action_items.tracker = ""
         self.personal_channels.entries.return_value = self.personal_channels.expired.return_value = ()
         self.action_items.create.side_effect = UnknownIncident("there is no such incident")
-        self.risks.listed.return_value, self.risks.sources.return_value = ([], RiskScore()), []
+        self.risks.list_risks.return_value, self.risks.sources.return_value = ([], RiskScore()), []
         for change in (self.risks.snooze, self.risks.dismiss, self.risks.restore, self.risks.confirm_fix):
             change.side_effect = UnknownRisk("there is no such risk")
         self.usage.report.return_value = reported()

@@ -238,7 +238,7 @@ def _colleague(situation: AbsenceSituation, part: str, name: str, absent: str) -
     colleague = require_known_name(part, name, situation.on_call.people)
     if colleague == absent:
         raise BadAbsence(part, name, "a person cannot cover for themselves", "choose somebody else")
-    if not situation.routing.named[colleague].is_reachable:
+    if not situation.routing.by_name[colleague].is_reachable:
         problem = f"{colleague} has no channel and cannot be paged"
         raise BadAbsence(part, name, problem, "add one for them, or choose somebody else")
     return colleague

@@ -61,7 +61,7 @@ def find_colleagues_to_ask(routing: Routing, absence: StoredAbsence, shifts: Seq
     for shift in shifts:
         candidates = absence.ask or on_call.in_order(find_sharers(on_call, absence.person, shift))
         found += [each for each in candidates if each not in found and is_free(on_call, each, shift)]
-    return [each for each in found if each in routing.named and routing.named[each].is_reachable][:MAX_ASKED]
+    return [each for each in found if each in routing.by_name and routing.by_name[each].is_reachable][:MAX_ASKED]
 
 
 def may_volunteer(on_call: OnCall, absence: StoredAbsence, person: str, shifts: Iterable[AbsentShift]) -> bool:

@@ -50,7 +50,7 @@ class Set(Value):
     metrics: tuple[CloudWatchMetricDefinition, ...] = Field(min_length=1)
 
     @model_validator(mode="after")
-    def _named(self) -> Self:
+    def _check_service_dimension(self) -> Self:
         if self.service not in self.dimensions:
             raise ValueError(
                 f"service is {self.service!r}, but must be one of the dimensions: {', '.join(self.dimensions)}"

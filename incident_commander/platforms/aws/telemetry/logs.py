@@ -74,14 +74,14 @@ class CloudWatchLogs(WindowReader[tuple[LogRecord, ...]]):
 
     async def refresh(self) -> None:
         """List the log groups again. Raises AwsError."""
-        await self._groups.refresh(None, self._listed)
+        await self._groups.refresh(None, self._list_groups)
 
     def close(self) -> None:
         """Cancel running reads."""
         super().close()
         self._groups.close()
 
-    async def _listed(self) -> "_Groups":
+    async def _list_groups(self) -> "_Groups":
         return await self._place.read_all(
             _Groups, "logs", "DescribeLogGroups", {"PaginationConfig": {"MaxItems": 3000}}
         )
@@ -96,7 +96,7 @@ class CloudWatchLogs(WindowReader[tuple[LogRecord, ...]]):
 
     async def sample(self, window: Window) -> None:
         """Search a few log groups with both methods, to test them. Raises AwsError."""
-        source, listed = await self._place.source("logs"), await self._groups.get(None, self._listed)
+        source, listed = await self._place.source("logs"), await self._groups.get(None, self._list_groups)
         groups = (await self._readable(listed))[:MAX_SAMPLED_GROUPS]
         start, end = int(window.start.timestamp()), int(window.end.timestamp())
         if groups:
@@ -111,7 +111,7 @@ class CloudWatchLogs(WindowReader[tuple[LogRecord, ...]]):
     async def _read(self, start: int, end: int) -> tuple[LogRecord, ...]:
         try:
             source = await self._place.source("logs")
-            listed = await self._groups.get(None, self._listed)
+            listed = await self._groups.get(None, self._list_groups)
         except AwsError as error:
             raise SourceUnavailable(self._place.gap("logs", error)) from error
         groups = await self._readable(listed)

@@ -40,7 +40,7 @@ class HostCapacities:
     async def capacities(self, window: Window, most_queries: int, cursor: str = "") -> Capacities:
         """Read the hosts from the cursor on, one request for each. See `CapacityPort`."""
         gaps: list[Gap] = []
-        remaining = sorted(name for name in await self._source.listed(gaps) if name >= cursor)
+        remaining = sorted(name for name in await self._source.list_hosts(gaps) if name >= cursor)
         limit = min(most_queries, MAX_HOSTS_PER_SCAN)
         found = await self._read(remaining[:limit], window, gaps)
         following = min(remaining[limit:], default="")

@@ -65,10 +65,10 @@ class HostsSource:
     async def read(self, topology: Topology, alerts: Sequence[Alert], window: Window) -> HostsReading:
         """Read the hosts that matter to some alerts. See `HostsPort`."""
         gaps: list[Gap] = []
-        listed = await self.listed(gaps)
+        listed = await self.list_hosts(gaps)
         since, began = window.start.replace(second=0, microsecond=0), time.monotonic()
         outcomes: dict[str, HostProbeOutcome] = {}
-        known = await self._named(topology, listed)
+        known = await self._add_hosts(topology, listed)
         wanted = choose_relevant_hosts(known, alerts)
         for _ in range(MAX_ROUNDS):
             new = [name for name in wanted if name not in outcomes][: MAX_HOSTS - len(outcomes)]
@@ -76,7 +76,7 @@ class HostsSource:
                 break
             answers = await asyncio.gather(*(self._reports.recent(listed[name], since) for name in new))
             outcomes.update(zip(new, answers, strict=True))
-            known = await self._named(topology, listed)
+            known = await self._add_hosts(topology, listed)
             wanted = choose_relevant_hosts(known, alerts)
         self._note_state(listed, gaps)
         in_order = (outcomes[name] for name in dict.fromkeys((*wanted, *outcomes)) if name in outcomes)
@@ -90,7 +90,7 @@ class HostsSource:
         self, hosts: Sequence[HostState], services: Sequence[ServiceName], window: Window
     ) -> tuple[LogRecord, ...]:
         """Return the log lines of some services on hosts that `read` has returned. See `HostsPort`."""
-        listed, wanted = await self.listed([]), set(services)
+        listed, wanted = await self.list_hosts([]), set(services)
         readings = [
             HostLogs(listed[each.name], each, each.report, services, window, self._search)
             for each in hosts
@@ -104,13 +104,13 @@ class HostsSource:
 
     async def changes(self, hosts: Sequence[HostState], window: Window) -> tuple[Change, ...]:
         """Return the changes in an earlier window on hosts that `read` has returned. See `HostsPort`."""
-        listed = await self.listed([])
+        listed = await self.list_hosts([])
         asked = [each for each in hosts if each.report and each.name in listed]
         outcomes = await asyncio.gather(*(self._reports.fresh(listed[each.name], window.start) for each in asked))
         states = (old.model_copy(update={"report": new.state.report}) for old, new in zip(asked, outcomes, strict=True))
         return Incomplete(list_host_changes(states, window), (each.gap for each in outcomes if each.gap))
 
-    async def listed(self, gaps: list[Gap]) -> dict[str, ListedHost]:
+    async def list_hosts(self, gaps: list[Gap]) -> dict[str, ListedHost]:
         """Return the fleet's hosts by their names, and add to `gaps` why some may be missing."""
         missing: list[Gap] = []
         listed = {each.name: each for each in await read_or(missing, self._fleet.hosts, ())}
@@ -123,10 +123,10 @@ class HostsSource:
         self, names: Iterable[str], since: datetime, topology: Topology, gaps: list[Gap]
     ) -> list[HostState]:
         """Read some hosts, a few at a time, and return them under the names of a topology."""
-        listed = await self.listed(gaps)
+        listed = await self.list_hosts(gaps)
         outcomes = await self._ask_in_turns([listed[name] for name in names if name in listed], since)
         gaps += (each.gap for each in outcomes if each.gap)
-        known = await self._named(topology, listed)
+        known = await self._add_hosts(topology, listed)
         return [_with_names(each.state, known) for each in outcomes]
 
     async def refresh(self) -> None:
@@ -148,7 +148,7 @@ class HostsSource:
 
     async def _ask_oldest(self, limit: int, min_age_seconds: float) -> None:
         gaps: list[Gap] = []
-        listed = await self.listed(gaps)
+        listed = await self.list_hosts(gaps)
         ages = {name: time.monotonic() - self._reports.asked_at.get(name, -math.inf) for name in listed}
         due = [name for name in listed if ages[name] >= min_age_seconds or self._reports.gaps.get(name)]
         oldest = sorted(due, key=ages.__getitem__, reverse=True)[:limit]
@@ -164,7 +164,7 @@ class HostsSource:
 
         return await asyncio.gather(*map(ask, hosts))
 
-    async def _named(self, topology: Topology, listed: Mapping[str, ListedHost]) -> HostsInTopology:
+    async def _add_hosts(self, topology: Topology, listed: Mapping[str, ListedHost]) -> HostsInTopology:
         hosts = [self._reports.last_known(each) for each in listed.values()]
         return await asyncio.to_thread(add_hosts_to_topology, topology, hosts)
 

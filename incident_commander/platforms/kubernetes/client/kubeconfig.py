@@ -104,7 +104,7 @@ def read_kubeconfig(path: Path, context: str | None, login_seconds: float) -> Cl
 
 
 def _select_cluster_and_user(document: _Document, context: str | None) -> tuple[_Cluster, _User]:
-    def named(kind: str, entries: list[dict[str, Any]], name: str) -> object:
+    def find_entry(kind: str, entries: list[dict[str, Any]], name: str) -> object:
         found = [each.get(kind) or {} for each in entries if str(each.get("name", "")) == name]
         if len(found) != 1:
             names = ", ".join(str(each.get("name")) for each in entries) or "none"
@@ -113,9 +113,9 @@ def _select_cluster_and_user(document: _Document, context: str | None) -> tuple[
 
     if not (context := context or document.current_context):
         raise ValueError("it has no current-context")
-    chosen = _Context.model_validate(named("context", document.contexts, context))
-    user = named("user", document.users, chosen.user) if chosen.user else {}
-    return _Cluster.model_validate(named("cluster", document.clusters, chosen.cluster)), _User.model_validate(user)
+    chosen = _Context.model_validate(find_entry("context", document.contexts, context))
+    user = find_entry("user", document.users, chosen.user) if chosen.user else {}
+    return _Cluster.model_validate(find_entry("cluster", document.clusters, chosen.cluster)), _User.model_validate(user)
 
 
 def _connection(cluster: _Cluster, user: _User, folder: Path, login_seconds: float) -> ClusterConnection:

@@ -62,14 +62,14 @@ class Operators:
         named = (each for each in self._apis if each.name.partition(".")[2] in text)
         return self.reports(sorted(named, key=lambda each: len(each.name))[-1:])
 
-    def named(self, namespace: str, name: str) -> list[Custom]:
+    def find_by_name(self, namespace: str, name: str) -> list[Custom]:
         """Return the custom resources with this name. Operators usually give it to the objects that they create."""
-        return self._named.get((namespace, name), [])
+        return self._by_name.get((namespace, name), [])
 
     def mentioned_in(self, message: str, namespace: str) -> Iterator[Custom]:
         """Yield the custom resources that a message about an object in `namespace` gives by their kind and name."""
         for kind, stated_namespace, name in _MENTIONED.findall(message):
-            namesakes = self.named(stated_namespace or namespace, name) or self.named("", name)
+            namesakes = self.find_by_name(stated_namespace or namespace, name) or self.find_by_name("", name)
             yield from (each for each in namesakes if each.kind.lower() == kind.lower() and each.kind not in KINDS)
 
     def is_current(self, resource: Custom) -> bool:
@@ -136,7 +136,7 @@ class Operators:
 
     def _owners(self, resource: Custom) -> Iterator[Custom]:
         for owner in resource.metadata.owner_references:
-            yield from (each for each in self.named(resource.namespace, owner.name) if each.kind == owner.kind)
+            yield from (each for each in self.find_by_name(resource.namespace, owner.name) if each.kind == owner.kind)
 
     def _below(self, resource: Custom, *, has_failed: bool) -> Iterator[Custom]:
         """Yield what an object refers to or blames and, if it has failed, the newest of each kind that it owns."""
@@ -149,7 +149,7 @@ class Operators:
     def _referenced_by(self, resource: Custom) -> Iterator[Custom]:
         for reference in resource.references:
             namespace = reference.namespace or resource.namespace
-            namesakes = self.named(namespace, reference.name) or self.named("", reference.name)
+            namesakes = self.find_by_name(namespace, reference.name) or self.find_by_name("", reference.name)
             yield from (each for each in namesakes if reference.kind in ("", each.kind))
 
     def _blamed_by(self, resource: Custom) -> Iterator[Custom]:
@@ -163,7 +163,7 @@ class Operators:
         return [each for each in self.objects if each.kind == "APIService" and "." in each.name.rstrip(".")]
 
     @cached_property
-    def _named(self) -> Mapping[tuple[str, str], list[Custom]]:
+    def _by_name(self) -> Mapping[tuple[str, str], list[Custom]]:
         by_name: defaultdict[tuple[str, str], list[Custom]] = defaultdict(list)
         for each in self.objects:
             by_name[each.namespace, each.name].append(each)

@@ -134,11 +134,11 @@ class InspectedCluster:
 
     def find(self, kind: type[T], namespace: str, name: str) -> T | None:
         """Return the object with this kind, namespace and name, or None."""
-        return cast(T | None, self._named.get((kind.kind, namespace), {}).get(name))
+        return cast(T | None, self._by_name.get((kind.kind, namespace), {}).get(name))
 
     def inside(self, kind: type[T], namespace: str) -> list[T]:
         """Return the objects of one kind in a namespace."""
-        return cast(list[T], [*self._named.get((kind.kind, namespace), {}).values()])
+        return cast(list[T], [*self._by_name.get((kind.kind, namespace), {}).values()])
 
     def lacks(self, kind: type[Object], namespace: str, name: str) -> bool:
         """Return whether an object is known not to exist. Return False unless all objects of its kind were read."""
@@ -199,7 +199,7 @@ class InspectedCluster:
         return [namesake] if namesake else []
 
     @cached_property
-    def _named(self) -> Mapping[tuple[str, str], dict[str, Object]]:
+    def _by_name(self) -> Mapping[tuple[str, str], dict[str, Object]]:
         by_name: defaultdict[tuple[str, str], dict[str, Object]] = defaultdict(dict)
         for kind, objects in self.state.objects.items():
             if kind == KubernetesEvent.kind:

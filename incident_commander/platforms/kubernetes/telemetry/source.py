@@ -179,7 +179,7 @@ class KubernetesSource:
         The state's timestamp is the time at which the oldest of the object lists was read.
         """
         keys = [key for key in self._mirrors if key[0] in kinds]
-        answers = dict(zip(keys, await asyncio.gather(*map(self._listed, keys)), strict=True))
+        answers = dict(zip(keys, await asyncio.gather(*map(self._fetch_list, keys)), strict=True))
         self._note(keys)
         lists = {key: answer for key, answer in answers.items() if not isinstance(answer, KubeError)}
         objects: dict[str, list[Object]] = {}
@@ -191,7 +191,7 @@ class KubernetesSource:
         )
         return state, [answer for answer in answers.values() if isinstance(answer, KubeError)]
 
-    async def _listed(self, key: _List) -> _Listed | KubeError:
+    async def _fetch_list(self, key: _List) -> _Listed | KubeError:
         async def read() -> _Listed:
             found = await self._mirrors[key].read()
             return datetime.now(UTC), found

@@ -101,7 +101,7 @@ async def _probe_channels(routing: Routing) -> dict[str, Probed]:
 
 def _to_probe(routing: Routing) -> dict[str, Channel]:
     """Return all channels, but only one for each method of addresses and each Twilio login, which they share."""
-    addresses = [each for one in routing.named.values() for each in one.addresses if not each.is_personal]
+    addresses = [each for one in routing.by_name.values() for each in one.addresses if not each.is_personal]
     chosen = {each.address.method: each.channel for each in reversed(addresses)}
     left_out = {each.channel for each in addresses}.difference(chosen.values())
     channels = {name: channel for name, channel in routing.channels.items() if name not in left_out}

@@ -70,14 +70,14 @@ def _needing_stored_state(routing: Routing) -> list[str]:
         *routing.file.schedules,
         *routing.file.teams,
         *linked,
-        *(name for name, each in routing.named.items() if each.addresses),
+        *(name for name, each in routing.by_name.items() if each.addresses),
     ]
 
 
 async def _send_test(settings: Settings, routing: Routing, name: str, by: str) -> Sequence[Tested]:
     """Send a test page. Store the results for phones and addresses, so that /health and the On call page show them."""
     has_phones = any(channel.twilio for channel in routing.channels.values())
-    needs_database = has_phones or any(recipient.addresses for recipient in routing.named.values())
+    needs_database = has_phones or any(recipient.addresses for recipient in routing.by_name.values())
     async with open_existing_database(settings) if needs_database else nullcontext() as database:
         if database is None:
             return await send_test(routing, name, by, datetime.now(UTC))

@@ -22,7 +22,7 @@ class MetricOrigin:
     namespace: str
     dimensions: Mapping[str, str]
 
-    def listed(self) -> list[dict[str, str]]:
+    def format_dimensions(self) -> list[dict[str, str]]:
         """The dimensions in the format of the CloudWatch API."""
         return [{"Name": name, "Value": value} for name, value in sorted(self.dimensions.items())]
 
@@ -57,7 +57,7 @@ def build_cloudwatch_alarms(sources: Mapping[str, MetricOrigin]) -> dict[str, di
             "AlarmDescription": alarm.description,
             "Namespace": source.namespace,
             "MetricName": alarm.metric.name,
-            "Dimensions": source.listed(),
+            "Dimensions": source.format_dimensions(),
             "Statistic": alarm.metric.statistic,
             "Period": PERIOD_SECONDS,
             "EvaluationPeriods": alarm.periods,

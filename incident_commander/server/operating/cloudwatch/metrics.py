@@ -30,7 +30,7 @@ async def publish_metrics(aws: Aws, operations: Operations, installation: str) -
     sources, now = build_own_metric_sources(installation), datetime.now(UTC)
     points = [*await _backend(operations, now), *await _incidents(operations, now), *await _agents(operations, now)]
     data = [
-        {"MetricName": name, "Dimensions": sources[source].listed(), "Value": float(value), "Unit": unit}
+        {"MetricName": name, "Dimensions": sources[source].format_dimensions(), "Value": float(value), "Unit": unit}
         for source, name, value, unit in points
         if value is not None
     ]

@@ -70,7 +70,7 @@ class SurveyedComponents:
         self._add_services(served, survey)
         containers = list(find_watched_containers(self.draft, self.services, (*survey.roles, *survey.own)))
         names = (each.alias for each in containers if not Address.of(each.alias).port)
-        self.joined |= {name: () for name in names if not self.draft.named(name)}
+        self.joined |= {name: () for name in names if not self.draft.find_service(name)}
         self.draft.join(containers)
         self._add_processes([each for each in survey.roles if each.name == PROCESSES])
         for each in survey.targets:
@@ -83,7 +83,7 @@ class SurveyedComponents:
     def is_named_after_target(self, sample: SurveyedSeries) -> bool:
         """Return whether a series is stored under a name of its target's service. A label of its own may misname it."""
         service = self.services.get(sample.target)
-        return service is None or service == self.draft.named(self.naming.service_of(sample.labels))
+        return service is None or service == self.draft.find_service(self.naming.service_of(sample.labels))
 
     def _tools(self, targets: Sequence[SurveyedSeries]) -> dict[Target, str]:
         """Return the targets that report on something else, each with the metric that shows it."""
@@ -148,7 +148,7 @@ class SurveyedComponents:
         main_names = map_to_main_names(evidence)
         for name, targets in by_name.items():
             self._add_service(main_names.get(name.lower(), name), name, targets)
-        for name in filter(None, {self.draft.named(each.name) for each in of_pods}):
+        for name in filter(None, {self.draft.find_service(each.name) for each in of_pods}):
             self.draft.services[name] = self.draft.services[name].updated({"is_workload": True})
         self.draft.join(evidence)
         scraped = (each for targets in by_name.values() for each in targets[:MAX_ADDRESSES])
@@ -228,7 +228,7 @@ class SurveyedComponents:
         for each in groups:
             group, machine = each.labels.get("groupname", ""), draft.machine_of(Address.of(each.target[1]))
             key, reason = find_program_by_suffix(group), f"The process exporter at {each.target[1]} reports it."
-            service = draft.named(group) or self._only_instance(find_program_by_name(group), machine)
+            service = draft.find_service(group) or self._only_instance(find_program_by_name(group), machine)
             is_service = not _EXPORTER.fullmatch(group) and (key or sizes[each.target] <= MAX_PROCESS_GROUPS)
             if not service and not is_service:
                 draft.add_tool(group, "It is only the name of a process.")

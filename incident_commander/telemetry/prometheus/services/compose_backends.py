@@ -20,7 +20,7 @@ def join_compose_backends(
     draft: TopologyDraft, backends: Iterable[ProxyBackend], containers: Sequence[SurveyedSeries]
 ) -> list[FormerName]:
     """Make each such backend an alias of its Compose service, and return the services that this replaces."""
-    unknown = {each.name: each for each in backends if not draft.named(each.plain_name)}
+    unknown = {each.name: each for each in backends if not draft.find_service(each.plain_name)}
     replaced = []
     for written, name, reason in _default_backends(draft, containers):
         backend = unknown.get(written)
@@ -38,7 +38,7 @@ def _default_backends(draft: TopologyDraft, containers: Sequence[SurveyedSeries]
     written = {pair: _PUNCTUATION.sub("-", "-".join(pair)) for pair in pairs if all(pair)}
     projects, meanings = Counter(service for service, _ in written), Counter(written.values())
     for (service, project), backend in written.items():
-        name = draft.named(f"{project}-{service}") or (service if projects[service] == 1 else "")
+        name = draft.find_service(f"{project}-{service}") or (service if projects[service] == 1 else "")
         if name and meanings[backend] == 1:
             reason = (
                 f"Traefik names the backend {backend} after the service {service} of the Compose project {project}."

@@ -59,7 +59,7 @@ def add_dependencies(
 
 def _reporter(components: SurveyedComponents, sample: SurveyedSeries) -> ServiceName | None:
     """Return the service that reports a series. A collector's target has the series of many services."""
-    named = components.draft.named(components.naming.service_of(sample.labels))
+    named = components.draft.find_service(components.naming.service_of(sample.labels))
     scraped = components.services.get(sample.target)
     if "exported_job" in sample.labels and named:
         return named
@@ -108,7 +108,9 @@ def _add_clients(draft: TopologyDraft, server: ServiceName, sample: SurveyedSeri
     """Add a call from each service whose name a database or a broker reports as a user or as a database."""
     if draft.services[server].kind in ("database", "queue"):
         for label in (label for label in CLIENT_LABELS if label in sample.labels):
-            client = draft.named(sample.labels[label].replace("_", "-")) or draft.named(sample.labels[label])
+            client = draft.find_service(sample.labels[label].replace("_", "-")) or draft.find_service(
+                sample.labels[label]
+            )
             if client and draft.services[client].kind in ("api", "worker", "unknown"):
                 draft.add_call(client, draft.entrance([server], client), _says(sample, label, sample.labels[label]))
 

@@ -59,7 +59,9 @@ def _add_targets(draft: TopologyDraft, components: SurveyedComponents, targets: 
             draft.set_program(service, present.services[now].program, _REASON)
             draft.place(service, draft.machine_of(Address.of(each.target[1])), _REASON)
             aliases = (
-                alias for alias in (name, *list_target_aliases(each, components.naming)) if present.named(alias) == now
+                alias
+                for alias in (name, *list_target_aliases(each, components.naming))
+                if present.find_service(alias) == now
             )
             evidence += (AliasEvidence(Basis.NAME, alias, service, _REASON) for alias in aliases)
     draft.join(evidence)
@@ -69,8 +71,8 @@ def _add_process(draft: TopologyDraft, sample: SurveyedSeries, present: Topology
     """Add a process group. One that has a program's name in its own was the only server of that program."""
     group, machine = sample.labels.get("groupname", ""), draft.machine_of(Address.of(sample.target[1]))
     key = find_program_by_suffix(group)
-    service = draft.named(group) or _only(draft.running([key], machine) if key else [])
-    if not service and present.named(group):
+    service = draft.find_service(group) or _only(draft.running([key], machine) if key else [])
+    if not service and present.find_service(group):
         service = draft.add_service(group, _REASON)
     if service:
         draft.set_program(service, key, _REASON)
@@ -101,12 +103,12 @@ def _add_backends(draft: TopologyDraft, backends: Sequence[ProxyBackend], called
 
 def _service_at(draft: TopologyDraft, text: str) -> ServiceName | None:
     address = Address.of(text)
-    if known := draft.named(text) or draft.named(address.socket) or draft.named_like_host(address):
+    if known := draft.find_service(text) or draft.find_service(address.socket) or draft.named_like_host(address):
         return known
     machine, keys = draft.machine_of(address), draft.programs_for(address)
     running = draft.running(keys, machine)
     nearby = [name for name in running if not machine or machine in (draft.services[name].runs_on or (machine,))]
-    if nearby or len(keys) != 1 or draft.named(keys[0]):
+    if nearby or len(keys) != 1 or draft.find_service(keys[0]):
         return _only(nearby)
     if server := draft.add_service(keys[0], _REASON):
         draft.set_program(server, keys[0], _REASON)
@@ -117,7 +119,7 @@ def _service_at(draft: TopologyDraft, text: str) -> ServiceName | None:
 def _similar(draft: TopologyDraft, backend: ProxyBackend) -> ServiceName | None:
     """Return the only service whose name has the words of a backend's name, as `shop` has those of `shop_web1`."""
     stems = {word: word.rstrip("0123456789") for word in split_lower_case_words(backend.plain_name)}
-    words = {stem if draft.named(stem) else word for word, stem in stems.items() if stem}
+    words = {stem if draft.find_service(stem) else word for word, stem in stems.items() if stem}
     words = {word for word in words if word not in _FILLER and word not in draft.machines}
     longest = max(words, key=len, default="")
     others = {

@@ -30,11 +30,11 @@ class JoinedNames:
         """Return each former service whose names and addresses now mean another service."""
         aliases: dict[tuple[str, ServiceName], list[str]] = defaultdict(list)
         for alias, former in (self._probed | self._scraped).items():
-            if (present := self._draft.named(alias)) and present.lower() != former.lower():
+            if (present := self._draft.find_service(alias)) and present.lower() != former.lower():
                 aliases[former, present].append(alias)
         successors, split = Counter(former for former, _ in aliases), set(self._split_from.values())
         for (former, present), known in aliases.items():
-            is_gone = self._draft.named(former) in (None, present)
+            is_gone = self._draft.find_service(former) in (None, present)
             if is_gone and successors[former] == 1 and former not in split:
                 known.append(former)
         return tuple(
@@ -49,7 +49,9 @@ class JoinedNames:
                 continue  # its former name is that of the split service
             yield name.lower(), name
             for alias in (alias for each in targets for alias in list_target_aliases(each, self._components.naming)):
-                if alias not in self._draft.services and self._draft.named(alias) == self._draft.named(name):
+                if alias not in self._draft.services and self._draft.find_service(alias) == self._draft.find_service(
+                    name
+                ):
                     yield alias.lower(), name
 
     def _changed_names(self, before: TopologyDraft) -> Iterator[tuple[str, str]]:
@@ -58,7 +60,7 @@ class JoinedNames:
         for service in self._draft.services.values():
             for alias in (service.name, *service.aliases):
                 # An alert kept a name that was unknown, but it was not named after an unknown address.
-                former = before.named(alias) or ("" if Address.of(alias).port else alias)
+                former = before.find_service(alias) or ("" if Address.of(alias).port else alias)
                 if former not in ("", service.name) and split.isdisjoint((former, service.name)):
                     yield alias.lower(), former
 
@@ -82,14 +84,14 @@ class JoinedNames:
         if labelled != derive_name_from_job(probe, naming):
             return self._former(labelled) or labelled
         folder = address.path.strip("/").partition("/")[0]
-        by_path = self._draft.named(folder)
+        by_path = self._draft.find_service(folder)
         if by_path and self._draft.services[by_path].kind in ("api", "unknown"):
             return self._former(folder)
         by_host = self._draft.named_like_host(address) and (self._former(address.host) or self._former(address.name))
         return self._former(text) or self._former(address.socket) or by_host or _server_on_port(self._draft, address)
 
     def _former(self, alias: str) -> str:
-        return self._scraped.get(alias.lower()) or self._draft.named(alias) or ""
+        return self._scraped.get(alias.lower()) or self._draft.find_service(alias) or ""
 
 
 def _server_on_port(draft: TopologyDraft, address: Address) -> str:
@@ -100,7 +102,7 @@ def _server_on_port(draft: TopologyDraft, address: Address) -> str:
     if nearby:
         return nearby[0] if len(nearby) == 1 else ""
     if len(keys) == 1:
-        return "" if draft.named(keys[0]) else keys[0]
+        return "" if draft.find_service(keys[0]) else keys[0]
     shared = find_programs_by_port(address.port)
     return next(iter(get_program(shared[0]).offers), "") if shared and not running else ""
 

@@ -41,8 +41,10 @@ class PeerNames:
         if self._is_foreign(address.host):
             return self._foreign_server(text, reason)
         # In Consul's `v2.orders.service.consul`, the first word is a tag that another service may be named after.
-        exact = self._draft.named(text) or self._draft.named(f"{address.host}:{address.port}")
-        by_name = (self._draft.named(name) for name, _ in _names_in(address.host, namespace) if name != address.name)
+        exact = self._draft.find_service(text) or self._draft.find_service(f"{address.host}:{address.port}")
+        by_name = (
+            self._draft.find_service(name) for name, _ in _names_in(address.host, namespace) if name != address.name
+        )
         return exact or next(filter(None, by_name), None) or self._draft.service_at(text, reason)
 
     def _is_foreign(self, host: str) -> bool:
@@ -52,10 +54,12 @@ class PeerNames:
     def _foreign_server(self, text: str, reason: str) -> ServiceName | None:
         """Return the service at a public address. The host `api.stripe.com` is not the service that is named `api`."""
         address, draft = Address.of(text), self._draft
-        if known := draft.named(text) or draft.named(address.host):
+        if known := draft.find_service(text) or draft.find_service(address.host):
             return known
         found = draft.service_at(text, reason)
-        is_namesake = found is not None and found == draft.named(address.name) and not draft.services[found].program
+        is_namesake = (
+            found is not None and found == draft.find_service(address.name) and not draft.services[found].program
+        )
         return None if is_namesake else found
 
 

@@ -63,7 +63,7 @@ class _Probes:
         by_path = self._by_path(address, has_named_host=by_host is not None)
         return (
             by_path
-            or draft.named(text)
+            or draft.find_service(text)
             or find_listening_service(draft, address)
             or by_host
             or self._by_port(address, text)
@@ -72,7 +72,7 @@ class _Probes:
     def _by_path(self, address: Address, *, has_named_host: bool) -> ServiceName | None:
         """Return the application that a URL's first folder names, as in `https://example.com/wiki/`."""
         folder = address.path.strip("/").partition("/")[0]
-        service = self._draft.named(folder)
+        service = self._draft.find_service(folder)
         if not service or (has_named_host and folder in _COMMON_NAMES):
             return None
         return service if self._draft.services[service].kind in ("api", "unknown") else None
@@ -80,7 +80,7 @@ class _Probes:
     def _by_host_name(self, address: Address) -> ServiceName | None:
         """Return the service that a host is named after, unless the name may be that of somebody else's site."""
         is_ambiguous = address.name in _COMMON_NAMES or self._hosts_named[address.name] > 1
-        is_bare = address.host == address.name or ".svc" in address.host or self._draft.named(address.host)
+        is_bare = address.host == address.name or ".svc" in address.host or self._draft.find_service(address.host)
         if is_ambiguous and not is_bare and not self._is_in_main_domain(address):
             return None
         return self._draft.named_like_host(address)

@@ -56,7 +56,7 @@ def _service_behind(draft: TopologyDraft, backend: ProxyBackend) -> ServiceName 
 def _candidates(draft: TopologyDraft, backend: ProxyBackend) -> Iterator[ServiceName | None]:
     for text in (*backend.addresses, backend.plain_name):
         address = Address.of(text)
-        yield draft.named(text) or find_listening_service(draft, address) or draft.named_like_host(address)
+        yield draft.find_service(text) or find_listening_service(draft, address) or draft.named_like_host(address)
         if address.port and draft.running(draft.programs_for(address)):
             yield find_only_instance(draft, address)
         elif address.port:

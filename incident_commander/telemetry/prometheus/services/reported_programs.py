@@ -83,7 +83,7 @@ class ReportedPrograms:
     def _known(self, labels: Sequence[ServiceLabel], samples: Sequence[SurveyedSeries]) -> int:
         """Count the known services that these labels name."""
         naming = Naming(labels)
-        return len({self._draft.named(naming.service_of(each.labels)) for each in samples} - {None})
+        return len({self._draft.find_service(naming.service_of(each.labels)) for each in samples} - {None})
 
     def _add_machines(self, samples: Sequence[SurveyedSeries]) -> None:
         for name, instance in sorted({(HOST.name_in(each.labels), each.target[1]) for each in samples}):
@@ -104,7 +104,7 @@ class ReportedPrograms:
         for name, each in named:
             lists_all = report.subject == "process" and len(names_at[HOST.name_in(each.labels)]) > MAX_PROCESS_GROUPS
             is_noise = self._naming.scrapers.is_scraper(name) or (lists_all and not find_program_by_suffix(name))
-            if is_noise and not self._draft.named(name):
+            if is_noise and not self._draft.find_service(name):
                 self._draft.add_tool(name, "It is only the name of a process.")
             elif service := self._add(report, name, self._machine_of(each)):
                 rule = next(label for label in labels if label.name_in(each.labels))
@@ -156,7 +156,7 @@ class ReportedPrograms:
 
     def _join_member(self, service: ServiceName, member: str, report: ProgramReport) -> None:
         """Make the identifier of a cloud resource, after which its alerts are named, an alias of its service."""
-        if not self._draft.named(member):
+        if not self._draft.find_service(member):
             self._draft.join(
                 [AliasEvidence(Basis.NAME, member, service, f"{report.reporter} reports on it as {member}.")]
             )
@@ -168,7 +168,7 @@ class ReportedPrograms:
     def _remember(self, service: ServiceName, sample: SurveyedSeries, marks: Sequence[str]) -> None:
         """Record the labels that identify a program's series, and the service that those belonged to before."""
         name = self._naming.unsplit_name(sample.labels)[0]
-        if self._draft.named(name) != service:
+        if self._draft.find_service(name) != service:
             former = ServiceName("" if self._naming.scrapers.is_forwarder(name) else name)
             labels = tuple((mark, sample.labels[mark]) for mark in marks if mark in sample.labels)
             self.former_names[FormerName(name=former, service=service, labels=labels, job=sample.target[0])] = None

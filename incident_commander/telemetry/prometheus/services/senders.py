@@ -46,7 +46,7 @@ def add_senders(draft: TopologyDraft, survey: SeriesSurvey, naming: Naming, plat
             if each.target in of_platform:
                 names_at[each.target[1]].add(service)
     for address, (name, *others) in names_at.items():
-        service = draft.named(name)
+        service = draft.find_service(name)
         if service and not others and len(draft.services[service].aliases) < MAX_SENDER_ADDRESSES:
             draft.join([AliasEvidence(Basis.ADDRESS, address, service, f"Prometheus scrapes it at {address}.")])
 

@@ -300,9 +300,9 @@ def _within_limit(splits: Sequence[Split]) -> tuple[tuple[Split, ...], list[str]
     left: list[str] = []
     length = 0
     for each in splits:
-        if length + len(each.named("")) <= MAX_RULE_CHARACTERS:
+        if length + len(each.add_service_label("")) <= MAX_RULE_CHARACTERS:
             kept.append(each)
-            length += len(each.named(""))
+            length += len(each.add_service_label(""))
         else:
             left += each.names
     return tuple(kept), left

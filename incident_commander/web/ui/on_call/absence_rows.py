@@ -63,13 +63,13 @@ async def read_absences(operations: Operations, viewer: Operator) -> dict[str, o
         is_asked = bool(absence.announced) and actor.person in absence.asked
         return absence.person != actor.person, not is_asked, not absence.announced, absence.starts_at
 
-    def listed(situation: AbsenceSituation) -> dict[str, object]:
+    def list_absences(situation: AbsenceSituation) -> dict[str, object]:
         current = sorted(situation.current, key=place)
         rows = [_row(situation, each, actor) for each in current[:MAX_LISTED]]
         return {"absences": rows, "unlisted_absences": len(current) - len(rows)}
 
     own = {"own_person": actor.person, "acts_for_others": actor.acts_for_others}
-    return await operations.absences.read(listed) | own
+    return await operations.absences.read(list_absences) | own
 
 
 def build_absence_row(absence: AbsenceOverview, now: datetime, *, is_preview: bool = False) -> AbsenceRow:

@@ -144,7 +144,7 @@ def _lists(
     numbers = set(map(int, listing.shown(file, "routes"))) if file and rights.has("read") else set()
 
     def with_addresses(row: RecipientRow) -> RecipientRow:
-        recipient = routing.named.get(row.name)
+        recipient = routing.by_name.get(row.name)
         if recipient is None:
             return row
         return row.updated({"addresses": build_address_rows(recipient, tested, phones, is_admin=is_admin)})

@@ -160,7 +160,7 @@ class SetupState(OperatorState):
         """Send a test notification to a URL, and save the URL if the test succeeds."""
 
         async def change(setup: Setup, by: str) -> SetupResult:
-            taken = tuple(setup.notifications.routing.named)
+            taken = tuple(setup.notifications.routing.by_name)
             added = await setup.changes.add_channel(by, _field(form, "url"), _field(form, "name"), taken=taken)
             return SetupResult(summary=f"{added.name} accepted a test notification and is saved.")
 

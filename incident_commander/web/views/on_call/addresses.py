@@ -62,7 +62,7 @@ def build_provider_rows(
     templates: Mapping[str, ChannelTemplate], directory: Directory, failures: Mapping[str, TemplateFailure]
 ) -> list[ProviderRow]:
     """Return Twilio and the mail server, for admins."""
-    missing = {method for each in directory.named.values() for method in each.unconnected}
+    missing = {method for each in directory.by_name.values() for method in each.unconnected}
     rows = []
     for provider, methods in METHODS.items():
         by_method = select_provider_templates(templates, provider)

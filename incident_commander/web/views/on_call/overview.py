@@ -252,7 +252,7 @@ def _kind(schedule: Schedule) -> Literal["rotation", "ical", "pagerduty"]:
 
 
 def _recipient(routing: Routing, name: str, calendar_url: str) -> RecipientOverview:
-    channels = (channel for contact in routing.named[name].contacts for channel in contact.channels)
+    channels = (channel for contact in routing.by_name[name].contacts for channel in contact.channels)
     services = tuple(parse_channel_service(channel.removeprefix(f"{name}: ")) for channel in channels)
     return RecipientOverview(name=name, services=services, calendar_url=calendar_url)
 

@@ -121,7 +121,7 @@ class CloudWatchDiscovery:
                 known[service].append(statistic)
         (watched, alarm_gaps), (index, gaps) = await asyncio.gather(self._watched(suspects), self._index(listing))
         scopes = await asyncio.to_thread(find_metric_scopes, known, watched, inventory, index)
-        listed, truncated = await self._listed(scopes)
+        listed, truncated = await self._list_metrics(scopes)
         selections = []
         for service, own in scopes.items():
             metrics = [*watched.get(service, ())]
@@ -165,7 +165,7 @@ class CloudWatchDiscovery:
             return await asyncio.to_thread(MetricIndex, metrics, is_complete=False), [gap]
         return await asyncio.to_thread(MetricIndex, [*metrics, *more], is_complete=is_complete), []
 
-    async def _listed(
+    async def _list_metrics(
         self, scopes: Mapping[ServiceName, Sequence[MetricScope]]
     ) -> tuple[dict[MetricScope, tuple[MetricIdentity, ...]], set[MetricScope]]:
         """List the metrics of the most relevant resources now, because a count of errors exists only after the first.

@@ -154,13 +154,13 @@ class Lister:
     async def _read(self) -> MetricListing:
         gaps: list[Gap] = []
         (metrics, is_complete), alarms, detectors = await asyncio.gather(
-            self._listed(gaps), self._alarms(gaps), self._detectors(gaps)
+            self._list_active_metrics(gaps), self._alarms(gaps), self._detectors(gaps)
         )
         known = tuple(self._known(metrics))
         watched = _list_watched_statistics([*chain.from_iterable(alarm.metrics for alarm in alarms), *detectors], known)
         return MetricListing((*watched, *known), alarms, tuple(gaps), metrics, is_complete)
 
-    async def _listed(self, gaps: list[Gap]) -> tuple[tuple[MetricIdentity, ...], bool]:
+    async def _list_active_metrics(self, gaps: list[Gap]) -> tuple[tuple[MetricIdentity, ...], bool]:
         """Return the active metrics, and whether those are all."""
         first = await self._place.read(_Listed, "cloudwatch", "ListMetrics", {"RecentlyActive": _ACTIVE})
         if not first.next_token:

@@ -61,7 +61,7 @@ class CallRound:
         self.skipped = 0
         self.truncated: list[str] = []
 
-    async def listed(self, listing: Sequence[Read], noun: str) -> list[JsonObject]:
+    async def list_items(self, listing: Sequence[Read], noun: str) -> list[JsonObject]:
         """Make the calls of a listing, and return the items that the last one gives.
 
         Raises:

@@ -68,7 +68,7 @@ async def survey_resources(
 
 async def _list_entries(kind: ResourceType, earlier: AccountSurvey, calls: CallRound) -> list[ResourceEntry]:
     try:
-        items = await calls.listed(kind.listing, kind.noun)
+        items = await calls.list_items(kind.listing, kind.noun)
     except AwsError as error:
         calls.failed.setdefault(error.call, error)
         return earlier.of(kind.key)
@@ -79,7 +79,7 @@ async def _list_entries(kind: ResourceType, earlier: AccountSurvey, calls: CallR
 async def _alarm_dimensions(calls: CallRound) -> list[tuple[str, str, str]]:
     """Return the namespace, the name and the value of each dimension that an alarm watches."""
     try:
-        dimensions = await calls.listed([_ALARMS], "alarm")
+        dimensions = await calls.list_items([_ALARMS], "alarm")
     except AwsError as error:
         calls.failed.setdefault(error.call, error)
         return []

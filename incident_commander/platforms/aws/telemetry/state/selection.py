@@ -41,7 +41,7 @@ class ResourceSelection:
                 continue
             calls.left -= ceil(kind.triage.max_items / kind.triage.page_size) if kind.triage.is_paged else 1
             try:
-                broken = [str(item["Id"]) for item in await calls.listed([kind.triage], kind.noun)]
+                broken = [str(item["Id"]) for item in await calls.list_items([kind.triage], kind.noun)]
             except AwsError as error:
                 calls.failed.setdefault(error.call, error)
             else:

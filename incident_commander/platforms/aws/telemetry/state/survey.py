@@ -139,7 +139,7 @@ class AccountSurvey:
         """Return the links in the value of an environment variable. No part of a secret becomes an identifier."""
         name = variable.rpartition(".")[2]
         others = [self._resolved(reference) for reference in _REFERENCE.findall(value)]
-        if not others and (named := self._named(name.upper(), value)):
+        if not others and (named := self._find_by_bare_name(name.upper(), value)):
             others = [named]
         if not others:
             return list(self._at_addresses(variable, extract_public_value(name, value) or _aws_endpoints(value)))
@@ -153,7 +153,7 @@ class AccountSurvey:
             is_called = entry.kind.is_called_by_name(is_listed=entry.is_listed)
         return Link(kind="calls" if is_called else "uses", to=other, through=variable)
 
-    def _named(self, variable: str, value: str) -> str | None:
+    def _find_by_bare_name(self, variable: str, value: str) -> str | None:
         """Return the resource whose bare name an upper-case variable holds, if the variable suggests its type."""
         for kind in RESOURCE_TYPES.values():
             other = self._index.get(f"{kind.api}:{value}")

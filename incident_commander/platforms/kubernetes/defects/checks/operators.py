@@ -103,7 +103,7 @@ def _reports_about(defect: DetectedDefect, operators: Operators) -> list[Operato
         keys += list_used_volumes(defect.app, operators.cluster)
     warnings = (warning for failing in defect.explains for warning in failing.warnings)
     mentioned = (each for warning in warnings for each in operators.mentioned_in(warning.message, warning.namespace))
-    namesakes = (each for _, namespace, name in defect.lacks for each in operators.named(namespace, name))
+    namesakes = (each for _, namespace, name in defect.lacks for each in operators.find_by_name(namespace, name))
     return operators.reports((*operators.connected([*keys, *defect.lacks]), *namesakes, *mentioned))
 
 

@@ -36,7 +36,7 @@ class ColleaguesState(OperatorState):
         routing, now = operations.notifications.routing, operations.database.now()
         schedules, own = routing.file.schedules if routing.file else (), routing.person(CALLER.get().name)
         on_call = {each.name for name in schedules for each in routing.recipients_of(name, now)}
-        names = (name for name, each in routing.named.items() if each.is_person and each.is_reachable and each != own)
+        names = (name for name, each in routing.by_name.items() if each.is_person and each.is_reachable and each != own)
         self.colleagues = [
             Colleague(name=name, label=f"{name} (on call)" if name in on_call else name)
             for name in sorted(names, key=lambda name: (name not in on_call, name.casefold()))
@@ -91,11 +91,11 @@ def render_responder_field() -> rx.Component:
 
 
 def _is_person(routing: Routing, name: str) -> bool:
-    return routing.named[name].is_person if name in routing.named else name in routing.directory.unlisted
+    return routing.by_name[name].is_person if name in routing.by_name else name in routing.directory.unlisted
 
 
 def _group_label(routing: Routing, name: str, now: datetime) -> str:
-    if name in routing.named:
+    if name in routing.by_name:
         return f"{name} (shared channel)"
     recipients = [each.name for each in routing.recipients_of(name, now)]
     return f"{name} ({format_shortened_list(recipients, _MAX_NAMES) or 'nobody can be paged now'})"

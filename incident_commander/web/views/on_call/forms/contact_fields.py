@@ -54,8 +54,11 @@ class ContactFields:
             build_select_field("order", ORDER_LABEL, order, [*ORDER_CHOICES, (CUSTOM, "Choose the times")], wide=True),
             *(_time_field(method, label, times[method], "Never") for method, label in METHOD_LABELS.items()),
             _time_field("url", "New URL", 0),
-            *(_time_field(str(place), f"Channel {place}", self._entries[index][1]) for place, index in self._listed()),
-            *(build_removal_field(place, *self._entries[index]) for place, index in self._listed()),
+            *(
+                _time_field(str(place), f"Channel {place}", self._entries[index][1])
+                for place, index in self._list_extra_entries()
+            ),
+            *(build_removal_field(place, *self._entries[index]) for place, index in self._list_extra_entries()),
         ]
 
     def apply(self, answers: SubmittedValues, name: str) -> Document:
@@ -67,7 +70,7 @@ class ContactFields:
         if answers["email"] and "email" not in wanted:
             raise RoutingError("enter a time for the email, or remove the email address")
         edits = {index: wanted.get(method) for method, index in self._indexes.items()}
-        for place, index in self._listed():
+        for place, index in self._list_extra_entries():
             entry = self._updated(self._entries[index][0], addresses)
             typed = answers[f"at-{place}"] if f"at-{place}" in answers.changed else ""
             minutes = _minutes(typed) if typed else self._entries[index][1]
@@ -79,7 +82,7 @@ class ContactFields:
             self._timeline.add(answers["url"], _minutes(answers["at-url"] or "0"))
         return self._timeline.written()
 
-    def _listed(self) -> list[tuple[int, int]]:
+    def _list_extra_entries(self) -> list[tuple[int, int]]:
         """Return the number in the form and the index of each entry that has no field of its own."""
         return list(enumerate(self._others, 1))
 
