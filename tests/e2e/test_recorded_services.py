@@ -10,7 +10,7 @@ from playwright.sync_api import expect
 
 from incident_commander.demo.replay.recording import Recording, load_recording
 from tests.e2e.conftest import Server, Viewer
-from tests.loopback.account.stand_in_recordings import RUNS, SCRIPTED, has_answers
+from tests.loopback.account.stand_in_recordings import INVESTIGATED, RUNS, SCRIPTED
 from tests.loopback.aws.ai.test_practice_with_services import SCENARIO, SEED
 from tests.loopback.aws.all_services import all_services, settings_of
 from tests.web.ui.recorded import FILES
@@ -46,7 +46,7 @@ def test_shipped_recordings_are_local_or_say_who_really_answered(server: Server,
             expect(page.locator("#requests")).to_contain_text("No real service answered.")
             expect(page.locator("#requests [data-by=Nova]")).to_have_count(3)
             expect(page.locator("body")).not_to_contain_text(SCRIPTED)
-            if has_answers(file.stem):
+            if file.stem in INVESTIGATED:
                 expect(page.locator("#investigated-by")).to_contain_text("through an OpenAI-compatible endpoint")
                 expect(page.locator("#model-trace")).to_contain_text("The model reached a conclusion.")
             page.locator("#calls summary").click()

@@ -2,9 +2,12 @@
 
 A recording can be played without a database or a running service. /demo plays the recording of the viewer's own run,
 and /transparency plays the files in `assets/scenarios/`, which `incident-commander record-scenarios` creates.
+
+A recording shows what one version did on one day. Later versions must open it, but need not repeat it word for word.
 """
 
 import os
+import re
 import secrets
 from pathlib import Path
 
@@ -18,6 +21,7 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.practice import Baseline, Courses, PracticeRun, TrueCause
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.record import IncidentRecord
+from incident_commander.core.release import PROJECT_NAME, UNKNOWN_VERSION
 from incident_commander.core.telemetry import MetricTrace
 from incident_commander.core.times import IncidentTimes, compute_incident_times
 
@@ -28,6 +32,8 @@ RECORDING_FORMAT = 2
 """The version of the file format. Increase it when a change makes older recordings unreadable."""
 MAX_RECORDING_BYTES = 16 * 2**20
 _AGAIN = "record it again with `incident-commander record-scenarios`"
+_LIST_OF_NUMBERS = re.compile(r"\[\n(?: +(?:null|-?\d[\d.e+-]*),?\n)+ *\]")
+"""Matches such a list in indented JSON. It cannot match inside a string, because line breaks are escaped there."""
 
 
 class AssumedFigure(Value):
@@ -107,6 +113,22 @@ class Recording(Value):
         return None if record is None else remove_stand_in_data(record)
 
     @property
+    def has_model_investigation(self) -> bool:
+        """Whether a real language model investigated the incident and gave an answer."""
+        record = self.shown_record
+        return bool(record and record.standing_investigation)
+
+    @property
+    def version(self) -> str:
+        """The version of Incident Commander that made the recording."""
+        return self.versions.get(PROJECT_NAME, UNKNOWN_VERSION)
+
+    @property
+    def date_and_version(self) -> str:
+        """When the recording was made, such as `on 1 Mar 2026 with version 1.2.0`."""
+        return f"on {self.recorded_at.day} {self.recorded_at:%b %Y} with version {self.version}"
+
+    @property
     def times(self) -> IncidentTimes | None:
         """The key times of the run's incident, or None if the run ended without an alert."""
         record = self.record
@@ -141,13 +163,16 @@ class _Envelope(BaseModel):
 def write_recording(recording: Recording, path: Path) -> None:
     """Write a recording to a file atomically.
 
+    So that a diff can be read, each field has its own line. A list of numbers, such as a metric's values, has one line.
+
     Raises:
         OSError: The file cannot be written.
     """
+    lines = _LIST_OF_NUMBERS.sub(lambda numbers: "".join(numbers[0].split()), recording.model_dump_json(indent=1))
     unfinished = path.with_name(f".{path.name}.{secrets.token_hex(8)}")
     try:
         with unfinished.open("xb") as file:
-            file.write(recording.model_dump_json().encode())
+            file.write(f"{lines}\n".encode())
             file.flush()
             os.fsync(file.fileno())
         unfinished.replace(path)

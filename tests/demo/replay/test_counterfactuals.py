@@ -19,6 +19,7 @@ from incident_commander.demo.replay.recording import Recording
 from incident_commander.demo.replay.vote_again import NotReplayable
 from incident_commander.demo.replay.what_if import WhatIf
 from incident_commander.fixes.consensus.faults import FAULT_KINDS
+from tests.real_run import RealRun
 from tests.web.ui.recorded import kept
 
 pytestmark = pytest.mark.usefixtures("long_computation")
@@ -40,10 +41,11 @@ async def counterfactuals() -> AsyncIterator[Counterfactuals]:
     counterfactuals.close()
 
 
-@pytest.mark.usefixtures("processes")
-async def test_a_question_is_answered_beside_the_vote_as_it_was(counterfactuals: Counterfactuals) -> None:
+async def test_a_question_is_answered_beside_the_vote_as_it_was(
+    counterfactuals: Counterfactuals, real_run: RealRun
+) -> None:
     question = WhatIfQuestion(suppose=WhatIf(absent=("detection",), faults={"prediction": "lie"}))
-    replay = await counterfactuals.ask(kept(NAME), question)
+    replay = await counterfactuals.ask(real_run.recording, question)
     assert (replay.as_it_was.decision, replay.as_it_was.ending, replay.differs) == ("Restart accounts", "acts", "")
     (found,) = replay.supposed
     assert (found.title, found.ending, found.flips) == ("without detection, prediction: lie", "no_quorum", True)

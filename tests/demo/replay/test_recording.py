@@ -112,6 +112,23 @@ def test_a_file_gives_back_what_was_written(stored_recording: Recording, tmp_pat
     assert list(tmp_path.iterdir()) == [file]
 
 
+def test_a_file_has_a_line_for_each_field_and_for_each_list_of_numbers(
+    stored_recording: Recording, tmp_path: Path
+) -> None:
+    file, title = tmp_path / "one.json", "A text that looks like a list: [\n 1,\n 2\n]"
+    recording = stored_recording.updated({"title": title}).sealed()
+    write_recording(recording, file)
+    lines = [line.strip().removesuffix(",") for line in file.read_text(encoding="utf-8").splitlines()]
+    assert f'"title": {json.dumps(title)}' in lines
+    series = [json.loads(line.removeprefix('"values": ')) for line in lines if line.startswith('"values": ')]
+    assert list(recording.traces[0].values) in series
+    assert load_recording(file) == recording
+
+
+def test_a_file_of_one_line_as_earlier_versions_wrote_it_is_read(stored_recording: Recording) -> None:
+    assert read_recording(stored_recording.model_dump_json().encode(), "a.json") == stored_recording
+
+
 def edited(stored_recording: Recording, **changes: object) -> bytes:
     """The file with some fields changed, as by hand."""
     return json.dumps({**stored_recording.model_dump(mode="json"), **changes}).encode()

@@ -1,11 +1,9 @@
-"""The stored results that the pages show are what the current code computes.
+"""The outcomes of practice cases and the calibration, which the pages show, are what the current code computes.
 
 CI computes a sample of each kind again. `scripts/test --full` computes all of them.
 """
 
-import os
 import re
-from pathlib import Path
 
 import pytest
 
@@ -20,39 +18,17 @@ from incident_commander.demo.replay.case_results import (
 )
 from incident_commander.demo.simulator.scenarios import load_scenarios
 from incident_commander.diagnosis.learning.calibration_report import CalibrationReport, load_report
-from incident_commander.server.cli.demo.recordings import chosen_recordings
-from tests.forked import run_command
-from tests.loopback.account import stand_in_recordings
-from tests.running import PUBLIC_DATA, REPOSITORY
+from tests.running import PUBLIC_DATA
 
 pytestmark = pytest.mark.usefixtures("long_computation")
 
-RECORDINGS = [f"{each.scenario}-{each.seed}" for each in chosen_recordings()]
-SAMPLED_RECORDING = "api_overload-3"
 SAMPLED_CASE = ("database_cascade", 2001)
 ROUNDING = 1e-3
 """Probabilities may differ by this much between processors."""
 
 
-def stale(*commands: str) -> str:
-    return "This stored result does not match the current code. To refresh it, run:\n" + "\n".join(commands)
-
-
-@pytest.mark.usefixtures("processes")
-@pytest.mark.parametrize(
-    "run", [each if each == SAMPLED_RECORDING else pytest.param(each, marks=pytest.mark.full) for each in RECORDINGS]
-)
-def test_a_recording_is_what_the_agents_do(run: str, tmp_path: Path) -> None:
-    if run in stand_in_recordings.RUNS:
-        done = stand_in_recordings.record(run, "--diff")
-    else:
-        scenario, seed = run.split("-")
-        folder = str(REPOSITORY / "assets" / "scenarios")
-        arguments = ["record-scenarios", "--diff", "--only", scenario, "--seed", seed, "--folder", folder]
-        done = run_command(arguments, {"PATH": os.environ["PATH"], "HOME": str(tmp_path)}, tmp_path)
-    remedy = stale("incident-commander record-scenarios", f"python -m {stand_in_recordings.__name__}")
-    assert done.returncode == 0, f"{done.stdout}{done.stderr or ''}{remedy}"
-    assert f"{run}.json: the same" in done.stdout
+def stale(command: str) -> str:
+    return f"This stored result does not match the current code. To refresh it, run:\n{command}"
 
 
 @pytest.mark.usefixtures("processes")

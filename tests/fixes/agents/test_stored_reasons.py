@@ -40,6 +40,7 @@ def test_only_the_products_own_old_words_are_translated(
 
 def test_no_reason_that_the_current_code_writes_needs_a_translation() -> None:
     recordings = map(load_recording, (REPOSITORY / "assets" / "scenarios").glob("*.json"))
-    reasons = {str(event.payload.get("reason", "")) for each in recordings for event in each.events}
+    refreshable = [recording for recording in recordings if not recording.has_model_investigation]
+    reasons = {str(event.payload.get("reason", "")) for recording in refreshable for event in recording.events}
     assert len(reasons) > 10
     assert [reason for reason in reasons if update_stored_wording(reason) != reason] == []

@@ -1,7 +1,7 @@
 """Records the shipped runs that use AI services: run it with `python -m`.
 
-The requests for AWS services go to a stand-in server, whose answers the pages never show. A real model investigates,
-and its answers are saved in ANSWERS, so that the runs can be recorded again without a model.
+The requests for AWS services go to a stand-in server, whose answers the pages never show. The runs in INVESTIGATED also
+have a real model's investigation, so they are only recorded again with `--ask`.
 """
 
 import argparse
@@ -18,8 +18,8 @@ from ..aws.front import Front
 from ..aws.services import GOOD
 
 INVESTIGATED = ("ddos_attack-1", "ddos_attack-3", "memory_leak-6", "database_cascade-3")
-RUNS = (*INVESTIGATED, "ddos_attack-2", "security_breach-1", "storage_failure-1")
-ANSWERS = Path(__file__).parent / "model_answers"
+NOT_INVESTIGATED = ("ddos_attack-2", "security_breach-1", "storage_failure-1")
+RUNS = (*INVESTIGATED, *NOT_INVESTIGATED)
 SCRIPTED = "A scripted answer of a stand-in server."
 
 
@@ -38,40 +38,31 @@ def script(front: Front) -> None:
     front.serve("bedrock-agentcore", {"RetrieveMemoryRecords": lambda asked: {"memoryRecordSummaries": []}})
 
 
-def has_answers(run: str, answers: Path = ANSWERS) -> bool:
-    return (answers / f"{run}.jsonl").exists()
-
-
-def record(
-    run: str, *options: str, endpoint: dict[str, str] | None = None, answers: Path = ANSWERS
-) -> "subprocess.CompletedProcess[str]":
+def record(run: str, *options: str, model: dict[str, str] | None = None) -> "subprocess.CompletedProcess[str]":
     """Run `record-scenarios` for one run, with further options such as `--diff`.
 
-    Saved answers are replayed. `endpoint` holds the settings of a model that gets the requests without a saved answer.
+    `model` holds the settings of the model that investigates. If it is None, the run has no model.
     """
     own = {name: value for name, value in os.environ.items() if not name.startswith(("AWS_", "IC_"))}
     scenario, seed = run.split("-")
-    model = ["--replay", str(answers)] if has_answers(run, answers) else []
-    model += ["--record", str(answers)] if endpoint is not None else []
     with all_services() as front:
         script(front)
         command = [sys.executable, "-m", "incident_commander", "record-scenarios"]
-        command += ["--with", "aws+model" if model else "aws", *model, "--only", scenario, "--seed", seed, *options]
-        environment = own | settings_of(front) | (endpoint or {})
+        command += ["--with", "aws" if model is None else "aws+model", "--only", scenario, "--seed", seed, *options]
+        environment = own | settings_of(front) | (model or {})
         return subprocess.run(command, env=environment, cwd=REPOSITORY, text=True, capture_output=True)
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("runs", nargs="*", metavar="RUN", help="such as ddos_attack-1; the default is all of them")
-    parser.add_argument("--ask", action="store_true", help="ask the model that the IC_AI settings name")
+    parser.add_argument("runs", nargs="*", metavar="RUN", help="record only these runs, such as ddos_attack-1")
+    parser.add_argument("--ask", action="store_true", help="record the investigations, with the model in IC_AI")
     parser.add_argument("--folder", type=Path, default=REPOSITORY / "assets" / "scenarios")
-    parser.add_argument("--answers", type=Path, default=ANSWERS)
     given = parser.parse_args()
-    endpoint = {name: value for name, value in os.environ.items() if name.startswith("IC_AI")} if given.ask else None
+    model = {name: value for name, value in os.environ.items() if name.startswith("IC_AI")} if given.ask else None
     code = 0
-    for run in given.runs or (INVESTIGATED if given.ask else RUNS):
-        done = record(run, "--folder", str(given.folder.resolve()), endpoint=endpoint, answers=given.answers.resolve())
+    for run in given.runs or (INVESTIGATED if given.ask else NOT_INVESTIGATED):
+        done = record(run, "--folder", str(given.folder.resolve()), model=model)
         print(done.stdout, done.stderr, sep="", end="", flush=True)
         code = code or done.returncode
     return code

@@ -1,19 +1,16 @@
-"""`scenario record` and `record-scenarios`, and the recordings that are kept."""
+"""The commands `scenario record` and `record-scenarios`."""
 
 import os
+import shutil
 import subprocess
 from pathlib import Path
 
 import pytest
 
-from incident_commander.demo.replay.recording import load_recording
 from incident_commander.demo.simulator import load_scenarios
 from incident_commander.server.cli.demo.recordings import chosen_recordings
 from tests.forked import run_command
-from tests.loopback.account.stand_in_recordings import RUNS, has_answers
 from tests.running import REPOSITORY
-
-KEPT = REPOSITORY / "assets" / "scenarios"
 
 
 def run(folder: Path, *arguments: str) -> "subprocess.CompletedProcess[str]":
@@ -56,21 +53,11 @@ def test_every_scenario_is_recorded_and_each_seed_once() -> None:
     assert {scenario for scenario, _ in chosen} == {scenario.name for scenario in load_scenarios()}
 
 
-def test_the_kept_recordings_are_those_and_all_can_be_played() -> None:
-    played = [load_recording(file) for file in KEPT.glob("*.json")]
-    assert {(each.run.scenario, each.run.seed) for each in played} == {
-        (each.scenario, each.seed) for each in chosen_recordings()
-    }
-
-
-def test_the_shipped_recordings_with_ai_services_went_to_stand_ins() -> None:
-    for run in RUNS:
-        record = load_recording(KEPT / f"{run}.json").record
-        sources = {each.provenance.source for each in record.ai_answers.usage} if record else set()
-        assert sources == {"loopback"}, "run python -m tests.loopback.account.stand_in_recordings"
-
-
-@pytest.mark.parametrize("run", RUNS)
-def test_a_shipped_recording_shows_a_conclusion_exactly_if_a_models_answers_are_saved(run: str) -> None:
-    investigations = load_recording(KEPT / f"{run}.json").shown_record.model_investigations
-    assert any(each.conclusion for each in investigations) == has_answers(run)
+@pytest.mark.usefixtures("processes")
+def test_a_run_without_a_model_does_not_replace_a_models_investigation(tmp_path: Path) -> None:
+    shipped = REPOSITORY / "assets" / "scenarios" / "memory_leak-6.json"
+    copy = Path(shutil.copy(shipped, tmp_path))
+    done = run(tmp_path, "record-scenarios", "--only", "memory_leak", "--seed", "6", "--folder", ".")
+    assert done.returncode == 0, done.stderr
+    assert "not replaced, because it has a model's investigation" in done.stdout
+    assert copy.read_bytes() == shipped.read_bytes()

@@ -58,6 +58,7 @@ def test_at_the_end_the_figures_are_the_reports(file: Path) -> None:
 def test_every_recording_that_comes_with_the_product_can_be_shown(file: Path) -> None:
     of = kept(file.name)
     view = build_demo_view(played(of), "recorded")
+    assert view.when.endswith(f"{of.recorded_at:%b %Y} with version {of.versions['incident-commander']}")
     assert view.ending.title
     assert view.ending.really
     assert view.result

@@ -105,10 +105,23 @@ async def _record_all(runs: DemoRuns, wanted: Sequence[tuple[str, int]], folder:
             typer.echo(f"{file}: {error}", err=True)
             failed.append(file.name)
             continue
+        if not recording.has_model_investigation and _has_model_investigation(file):
+            typer.echo(
+                f"{file}: not replaced, because it has a model's investigation and the new run has none. "
+                "To replace it, record it with --with model, or delete it first."
+            )
+            continue
         write_recording(recording, file)
         size = f"{file.stat().st_size / 1000:.0f} kB"
         typer.echo(f"{file}: {recording.report.status}, {_describe_answering_services(recording)}, {size}")
     return failed
+
+
+def _has_model_investigation(file: Path) -> bool:
+    try:
+        return load_recording(file).has_model_investigation
+    except UnreadableRecording:  # The file is missing or cannot be played, so a new recording loses nothing.
+        return False
 
 
 async def _compare_all(runs: DemoRuns, wanted: Sequence[tuple[str, int]], folder: Path) -> int:

@@ -55,7 +55,7 @@ class DemoView(Value):
 
     Attributes:
         origin: Where the run comes from. It is `none` if there is no run to show.
-        when: When the run was computed, as text.
+        when: When the run was computed and with which version, as text.
         seconds: The length of the comparison in simulated time.
         lasts: The length of the comparison, formatted as text.
         result: A sentence that compares the agents' time to resolve with the engineer's.
@@ -96,7 +96,7 @@ def build_demo_view(played: Played, origin: Origin, incidents_a_year: float | No
         scenario=recording.run.scenario,
         title=format_scenario_label(recording.run.scenario),
         seed=str(recording.run.seed),
-        when=f"computed on {recording.recorded_at.day} {recording.recorded_at:%b %Y}",
+        when=f"computed {recording.date_and_version}",
         seconds=played.seconds,
         lasts=text.format_duration(played.seconds),
         result=_result(recording),

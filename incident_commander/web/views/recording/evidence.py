@@ -23,6 +23,8 @@ from .traces import TraceView, build_metric_trace_view
 MAX_CLAIM_ID_LENGTH = 40
 """The maximum length of a claim ID."""
 _SHOWN_DIGEST = 12
+_MOVED_FILES = {"sandbox/assumptions.toml": "demo/simulator/assumptions.toml"}
+"""The current paths of the files that recordings of earlier versions cite."""
 
 
 class NoSuchClaim(LookupError):
@@ -312,6 +314,6 @@ def _observation(evidence: Evidence) -> ObservationRow:
         weight_text=f"{evidence.weight:+.2f}",
         share=0.0,
         kind=evidence.provenance.kind,
-        source=evidence.provenance.source,
+        source=_MOVED_FILES.get(evidence.provenance.source, evidence.provenance.source),
         reference=evidence.reference()[:_SHOWN_DIGEST],
     )

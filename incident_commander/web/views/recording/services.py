@@ -89,7 +89,7 @@ def build_ai_services_view(recording: Recording) -> RecordedServicesView:
     answers = (*_opinions(ai_answers), *build_insight_rows(ai_answers), *draft)
     return RecordedServicesView(
         answers=tuple(_as_recorded(row) for row in answers),
-        investigated_by=_investigated_by(record.ai_usage),
+        investigated_by=_describe_endpoint_investigation(recording, record.ai_usage),
         requests=build_ai_request_rows(record.ai_usage),
         has_guardrail=not any(each.is_stand_in and each.task == "guard" for each in record.ai_usage),
         traces=build_model_trace_rows(record, recording.recorded_at, recorded=True),
@@ -110,13 +110,13 @@ def _sources(usage: Sequence[Usage]) -> tuple[tuple[str, str], ...]:
     return tuple((source, text.join_with_and(tuple(names))) for source, names in services.items())
 
 
-def _investigated_by(usage: Sequence[Usage]) -> str:
+def _describe_endpoint_investigation(recording: Recording, usage: Sequence[Usage]) -> str:
     kind = next((ENDPOINT_KINDS[each.service] for each in usage if each.service in ENDPOINT_KINDS), None)
     if kind is None:
         return ""
     return (
-        f"This investigation was recorded. The model answered through an {kind}, which also supplied the token "
-        "counts. Strands, the open-source agent library from AWS, ran the conversation locally."
+        f"This was recorded {recording.date_and_version}. The model answered through an {kind}, which counted the "
+        "tokens. Strands, AWS's open-source agent library, ran the conversation locally."
     )
 
 

@@ -34,7 +34,7 @@ async def test_the_first_recording_has_a_models_investigation_and_a_verified_fix
     name = await RecordingsFolder(FILES[0].parent).default_name()
     view = build_picture_view(shipped(name))
     assert name == LEAKING_DEPLOYMENT
-    assert view.model.title == "“Accounts deploy leaks database connections, exhausting its pool”"
+    assert view.model.title == f"“{shipped(name).record.standing_investigation.conclusion.title}”"
     assert "the same cause and fix as the agents" in view.model.notes[0]
     assert view.model.label == "From an OpenAI-compatible endpoint, not Bedrock"
     assert (view.vote.title, view.fix.label) == ("5 of 5 agents agree", "Applied automatically")
