@@ -7,7 +7,6 @@ import logging
 from collections.abc import Awaitable, Callable
 from urllib.parse import urlsplit
 
-import httpx
 from pydantic import SecretStr
 
 from incident_commander.alerts import Intake
@@ -15,6 +14,7 @@ from incident_commander.core.alert import Alert
 from incident_commander.core.base import Fingerprint, get_utc_now
 from incident_commander.core.health import HealthRow
 from incident_commander.core.store.upkeep.outage import summarise_database_error
+from incident_commander.core.utilities.http import HttpFailed, send_http_request
 
 TIMEOUT_SECONDS = 10.0
 
@@ -59,10 +59,9 @@ class LeaderHeartbeat:
 
     async def _call(self) -> str:
         try:
-            async with httpx.AsyncClient(timeout=TIMEOUT_SECONDS, follow_redirects=True) as client:
-                answer = await client.get(self._url)
-        except (httpx.HTTPError, httpx.InvalidURL) as error:
-            return f"{self._host} was not reached ({type(error).__name__}); check IC_HEARTBEAT_URL"
+            answer = await send_http_request("GET", self._url, TIMEOUT_SECONDS, follow_redirects=True)
+        except HttpFailed as failure:
+            return f"{self._host} was not reached ({failure}); check IC_HEARTBEAT_URL"
         return "" if answer.is_success else f"{self._host} answered {answer.status_code}; check IC_HEARTBEAT_URL"
 
 

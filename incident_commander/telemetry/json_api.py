@@ -17,8 +17,10 @@ from pydantic import BaseModel, JsonValue, ValidationError
 
 from incident_commander.core.texts.messages import format_validation_error
 from incident_commander.core.utilities.breaker import Breaker, BreakerOpen
+from incident_commander.core.utilities.http import AnswerTooLarge, HttpFailed, guard_http_call
+from incident_commander.core.utilities.retry_after import parse_retry_delay
 
-from .http_answers import AnswerTooLarge, HttpResponse, describe_no_response, parse_retry_delay, send_http_query
+from .http_answers import HttpResponse, describe_no_response, send_http_query
 from .source import SourceMisconfigured
 
 A = TypeVar("A", bound=BaseModel)
@@ -74,7 +76,7 @@ class JsonApi(ABC):
         name: The server's name in messages.
         url: The base URL, including any path prefix but without credentials.
         http: The HTTP client, which adds the credentials to every request. Calling `close` also closes this client.
-        seconds: How long one request may take.
+        seconds: How long one request may take in total. The HTTP client needs no timeout of its own.
     """
 
     at_once: ClassVar[int] = MAX_CONCURRENT_REQUESTS
@@ -90,7 +92,6 @@ class JsonApi(ABC):
         self.name = name
         self._url = url.rstrip("/")
         self._http = http
-        self._http.timeout = httpx.Timeout(None)  # `_send` limits the whole request instead of its phases.
         self._remedies = remedies
         self._seconds = seconds
         self._breaker = breaker or Breaker()
@@ -137,7 +138,7 @@ class JsonApi(ABC):
     def _refusal(self, status: int, body: bytes) -> ApiError:
         """Return the error for a response whose status is not 200."""
 
-    def _unanswered(self, request: httpx.Request, error: Exception, begun_at: float) -> ApiError:
+    def _unanswered(self, request: httpx.Request, error: HttpFailed, begun_at: float) -> ApiError:
         """Return the error for a request that got no response.
 
         The circuit breaker counts the error as a failure only if its `down` attribute is true.
@@ -165,14 +166,15 @@ class JsonApi(ABC):
         begun_at = time.monotonic()
         try:
             self._breaker.enter()
-            async with asyncio.timeout(self._seconds):
+            async with guard_http_call(self._seconds):
                 answer = await send_http_query(self._http, request, self.most_bytes)
         except BreakerOpen as rest:
             raise ApiError(str(rest), self._remedies.reach, down=True) from rest
         except AnswerTooLarge as size:
             self._worked()
-            raise ResponseTooLarge(f"an answer of {self.name} is {size}", self._remedies.smaller, 200) from size
-        except (httpx.HTTPError, httpx.InvalidURL, TimeoutError) as error:
+            reason = f"an answer of {self.name} is larger than {self.most_bytes // 2**20} MiB"
+            raise ResponseTooLarge(reason, self._remedies.smaller, 200) from size
+        except HttpFailed as error:
             failure = self._unanswered(request, error, begun_at)
             if failure.down:
                 self._breaker.failed(failure.reason)

@@ -1,8 +1,12 @@
 """Fetches signing certificates from SNS and confirms subscriptions, over HTTPS."""
 
-import asyncio
-
-import httpx
+from incident_commander.core.utilities.http import (
+    AnswerTooLarge,
+    HttpFailed,
+    create_http_client,
+    guard_http_call,
+    read_limited_body,
+)
 
 from .sns_trust import SnsRefused, SnsUnavailable
 
@@ -24,23 +28,16 @@ class SnsOverHttps:
     async def _get(self, url: str) -> bytes:
         try:
             async with (
-                asyncio.timeout(TIMEOUT_SECONDS),
-                httpx.AsyncClient() as client,
-                client.stream("GET", url) as answer,
+                guard_http_call(TIMEOUT_SECONDS),
+                create_http_client() as http,
+                http.stream("GET", url) as answer,
             ):
                 if answer.status_code == 429 or answer.is_server_error:
                     raise SnsUnavailable(f"SNS answered {answer.status_code}")
                 if answer.status_code != 200:
                     raise SnsRefused(f"it answered {answer.status_code}")
-                return await _read_limited_body(answer)
-        except (httpx.HTTPError, TimeoutError) as error:
-            raise SnsUnavailable(f"SNS could not be reached: {type(error).__name__}") from error
-
-
-async def _read_limited_body(answer: httpx.Response) -> bytes:
-    body = b""
-    async for chunk in answer.aiter_bytes():
-        body += chunk
-        if len(body) > MAX_ANSWER_BYTES:
-            raise SnsRefused(f"it answered with more than {MAX_ANSWER_BYTES} bytes")
-    return body
+                return await read_limited_body(answer, MAX_ANSWER_BYTES)
+        except AnswerTooLarge:
+            raise SnsRefused(f"it answered with more than {MAX_ANSWER_BYTES} bytes") from None
+        except HttpFailed as failure:
+            raise SnsUnavailable(f"SNS could not be reached: {failure}") from failure

@@ -8,9 +8,11 @@ from typing import Any
 
 import httpx
 
+from incident_commander.core.utilities.http import load_trusted_certificates
+
 from ..costs.prices import find_listed_context_size
 from .endpoint import ModelEndpoint
-from .http import create_endpoint_client, load_trusted_certificates
+from .http import create_endpoint_client
 
 MIN_CONTEXT_TOKENS = 4_096
 """The minimum context size for an investigation, which is also Ollama's smallest default."""

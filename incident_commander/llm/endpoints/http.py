@@ -1,9 +1,8 @@
 """Creates the HTTP client for a model endpoint."""
 
-import ssl
-from functools import cache
-
 import httpx
+
+from incident_commander.core.utilities.http import create_http_client
 
 from .endpoint import ModelEndpoint
 
@@ -25,17 +24,4 @@ def create_endpoint_client(endpoint: ModelEndpoint) -> httpx.AsyncClient:
             del request.headers[name]
         request.headers.update(endpoint.credentials)
 
-    return httpx.AsyncClient(
-        verify=load_trusted_certificates(),
-        timeout=httpx.Timeout(None, connect=CONNECT_SECONDS),
-        event_hooks={"request": [authenticate]},
-    )
-
-
-@cache
-def load_trusted_certificates() -> ssl.SSLContext:
-    """Return an SSL context with the default trusted certificates, or with those in SSL_CERT_FILE.
-
-    Loading the certificates blocks, so make the first call in a thread.
-    """
-    return httpx.create_ssl_context()
+    return create_http_client(httpx.Timeout(None, connect=CONNECT_SECONDS), before_request=authenticate)

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from incident_commander.core.base import get_utc_now
 from incident_commander.core.llm.usage import UNPRICED, Cost
+from incident_commander.core.utilities.http import load_trusted_certificates
 
 from ..chat import CUT_REASONS, ChatTurn, ToolUse, TurnRequest, compute_cache_key, estimate_json_tokens
 from ..costs.funds import TokenPrice
@@ -19,7 +20,6 @@ from .context_size import ContextSize
 from .dialect import SAFE_OUTPUT_TOKENS, Dialect, build_verbatim_messages
 from .endpoint import ModelEndpoint
 from .failures import EndpointRefused, explain_endpoint_refusal
-from .http import load_trusted_certificates
 from .json_calls import extract_tool_call, parse_json_or_keep_text, remove_thinking_text
 from .retries import is_brief_response, parse_retry_after_seconds
 

@@ -1,14 +1,11 @@
 """Decides which errors of a model's API are brief, and how long to wait before a request is sent again."""
 
-import math
 import random
 import re
 from collections.abc import Mapping
-from datetime import UTC
-from email.utils import parsedate_to_datetime
 
 from incident_commander.core.aws.sdk.errors import AwsError, NoAnswer, ServerFault, Throttled, Unreachable
-from incident_commander.core.base import get_utc_now
+from incident_commander.core.utilities.retry_after import MAX_DELAY_SECONDS, parse_retry_delay
 
 from .account_limits import detect_account_limit
 
@@ -50,8 +47,9 @@ def is_brief_aws_error(error: AwsError) -> bool:
 def parse_retry_after_seconds(headers: Mapping[str, str], body: str = "") -> float:
     """Return how long a server asked its client to wait, or 0 if it did not say. Header names are in lower case."""
     delay = _RETRY_DELAY.search(body)
-    after = headers.get("retry-after", delay[1] if delay else "")
-    return _number(headers.get("retry-after-ms", "")) / 1000 or _number(after) or _seconds_until(after)
+    stated = {"retry-after": delay[1] if delay else "", **headers}
+    milliseconds = parse_retry_delay(stated, "retry-after-ms", 1000 * MAX_DELAY_SECONDS)
+    return milliseconds / 1000 if milliseconds else parse_retry_delay(stated) or 0
 
 
 def wait_seconds(retries: int, retry_after: float, seconds_left: float) -> float | None:
@@ -64,19 +62,3 @@ def wait_seconds(retries: int, retry_after: float, seconds_left: float) -> float
     backoff = FIRST_WAIT_SECONDS * 2.0**retries
     wait = max(backoff, retry_after) + random.uniform(0, _JITTER * backoff)
     return wait if wait + MIN_ANSWER_SECONDS <= seconds_left else None
-
-
-def _number(text: str) -> float:
-    try:
-        number = float(text)
-    except ValueError:
-        return 0
-    return number if math.isfinite(number) and number > 0 else 0
-
-
-def _seconds_until(http_date: str) -> float:
-    try:
-        moment = parsedate_to_datetime(http_date)
-    except (ValueError, OverflowError):
-        return 0
-    return max((moment.replace(tzinfo=moment.tzinfo or UTC) - get_utc_now()).total_seconds(), 0)

@@ -17,8 +17,8 @@ from typing import Any
 from urllib.parse import parse_qsl, urlsplit
 
 import requests
-from urllib3.exceptions import InvalidHeader
-from urllib3.util import Retry
+
+from incident_commander.core.utilities.retry_after import parse_retry_delay
 
 from .mail_failures import NO_STARTTLS, explain_smtp_reply, explain_smtp_session_error
 from .smtp_login import Smtp
@@ -170,11 +170,10 @@ def _http_failure(response: requests.Response) -> str:
         return MessageRefusal(reason)
     if status == HTTPStatus.INTERNAL_SERVER_ERROR and "retry-after" not in response.headers:
         return InternalError(reason)
-    try:
-        limit = RateLimit(reason)
-        limit.seconds = Retry().parse_retry_after(response.headers["retry-after"])
-    except (KeyError, InvalidHeader, ValueError, OverflowError):
+    if (seconds := parse_retry_delay(response.headers)) is None:
         return reason
+    limit = RateLimit(reason)
+    limit.seconds = seconds
     return limit
 
 

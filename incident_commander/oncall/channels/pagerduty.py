@@ -3,6 +3,8 @@
 import httpx
 from pydantic import BaseModel, SecretStr, ValidationError
 
+from incident_commander.core.utilities.http import HttpFailed, send_http_request
+
 LOOKUP_SECONDS = 4.0
 """The timeout for looking up an incident's alerts. PagerDuty waits only five seconds for a webhook response."""
 
@@ -25,11 +27,11 @@ async def fetch_pagerduty_alert_keys(api: str, token: SecretStr | None, incident
         "Authorization": f"Token token={token.get_secret_value()}",
         "Accept": "application/vnd.pagerduty+json;version=2",
     }
+    url = f"{api.rstrip('/')}/incidents/{incident}/alerts"
     try:
-        async with httpx.AsyncClient(timeout=LOOKUP_SECONDS, headers=headers) as client:
-            answer = await client.get(f"{api.rstrip('/')}/incidents/{incident}/alerts", params={"limit": 100})
-    except (httpx.HTTPError, httpx.InvalidURL) as error:
-        raise AlertsUnreadable(f"PagerDuty could not be reached: {type(error).__name__}", temporary=True) from None
+        answer = await send_http_request("GET", url, LOOKUP_SECONDS, headers=headers, query={"limit": "100"})
+    except HttpFailed as failure:
+        raise AlertsUnreadable(f"PagerDuty could not be reached: {failure}", temporary=True) from None
     if answer.is_server_error or answer.status_code == httpx.codes.TOO_MANY_REQUESTS:
         raise AlertsUnreadable(f"PagerDuty answered {answer.status_code}", temporary=True)
     try:

@@ -9,6 +9,8 @@ from pydantic import SecretStr, TypeAdapter, ValidationError
 
 from incident_commander.core.base import JsonObject
 from incident_commander.core.health import HealthRow
+from incident_commander.core.utilities.http import HttpFailed, send_http_request
+from incident_commander.core.utilities.retry_after import parse_retry_delay
 
 TIMEOUT_SECONDS = 10.0
 REPLIES_HOST = "hooks.slack.com"
@@ -179,11 +181,9 @@ class SlackOverHttps:
         query: dict[str, str] | None = None,
     ) -> httpx.Response:
         try:
-            async with httpx.AsyncClient(timeout=TIMEOUT_SECONDS) as client:
-                answer = await client.post(url, json=message, headers=headers, params=query)
-        except (httpx.HTTPError, httpx.InvalidURL, UnicodeError) as error:
-            # The error's text may contain the URL, which is a secret.
-            raise SlackRefused(f"Slack could not be reached: {type(error).__name__}") from None
+            answer = await send_http_request("POST", url, TIMEOUT_SECONDS, headers=headers, query=query, json=message)
+        except HttpFailed as failure:
+            raise SlackRefused(f"Slack could not be reached: {failure}") from None
         if not answer.is_success:
             code = answer.text[:80]
             raise SlackRefused(f"Slack answered {answer.status_code}: {code!r}", code, _wait_seconds(answer))
@@ -191,8 +191,7 @@ class SlackOverHttps:
 
 
 def _wait_seconds(answer: httpx.Response) -> float:
-    asked = answer.headers.get("retry-after", "")
-    return min(float(asked), MAX_WAIT_SECONDS) if asked.isdecimal() else 0.0
+    return min(parse_retry_delay(answer.headers) or 0.0, MAX_WAIT_SECONDS)
 
 
 def is_secure(url: str) -> bool:

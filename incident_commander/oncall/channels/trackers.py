@@ -14,6 +14,7 @@ from pydantic import AliasChoices, BaseModel, Field, JsonValue, RootModel, Secre
 from incident_commander.core.base import JsonObject
 from incident_commander.core.health import HealthRow
 from incident_commander.core.settings import BadSettings, Settings
+from incident_commander.core.utilities.http import HttpFailed, send_http_request
 
 from .slack import is_secure
 
@@ -234,12 +235,13 @@ class _Api:
     ) -> httpx.Response:
         headers = {"Authorization": self.authorization.get_secret_value(), "Accept": "application/json"}
         try:
-            async with httpx.AsyncClient(timeout=TIMEOUT_SECONDS, headers=headers) as client:
-                return await client.request(method, self.url + path, json=body, params=query)
-        except (httpx.ConnectError, httpx.ConnectTimeout, httpx.InvalidURL) as error:
-            raise TrackerRefused(f"{self.name} could not be reached ({type(error).__name__}); check its URL") from None
-        except httpx.HTTPError as error:
-            raise TrackerError(f"{self.name} did not answer ({type(error).__name__})") from None
+            return await send_http_request(
+                method, self.url + path, TIMEOUT_SECONDS, headers=headers, query=query, json=body
+            )
+        except HttpFailed as failure:
+            if failure.may_have_arrived:
+                raise TrackerError(f"{self.name} did not answer ({failure})") from None
+            raise TrackerRefused(f"{self.name} could not be reached ({failure}); check its URL") from None
 
     def read(self, model: type[M], answer: httpx.Response) -> M:
         answered = f"{self.name} answered {answer.status_code}"

@@ -7,6 +7,13 @@ import httpx
 from pydantic import AliasPath, BaseModel, Field, SecretStr, ValidationError
 
 from incident_commander.core.base import UtcDatetime
+from incident_commander.core.utilities.http import (
+    AnswerTooLarge,
+    HttpFailed,
+    create_http_client,
+    guard_http_call,
+    read_limited_body,
+)
 
 from ..schedules.ical_events import MAX_SHIFTS, read_calendar_shifts
 from ..schedules.ical_text import split_calendar
@@ -129,16 +136,18 @@ def _url(address: str) -> httpx.URL:
 async def _get(url: httpx.URL, headers: dict[str, str], redirects: int) -> tuple[bytes, str | None]:
     """Fetch a URL, and return the response body and its declared character set."""
     try:
-        async with asyncio.timeout(TIMEOUT_SECONDS), httpx.AsyncClient(timeout=None) as client:
+        async with guard_http_call(TIMEOUT_SECONDS), create_http_client() as client:
             for _ in range(redirects + 1):
                 async with client.stream("GET", url, headers=headers) as answer:
                     if not (redirects and answer.has_redirect_location):
                         return await _body(answer), answer.charset_encoding
                     url = _resolve_redirect(url, answer.headers["location"])
-    except TimeoutError:
-        raise CalendarUnreadable(f"{url.host} did not answer within {TIMEOUT_SECONDS:.0f} seconds") from None
-    except (httpx.HTTPError, httpx.InvalidURL) as error:
-        raise CalendarUnreadable(f"{url.host} could not be reached: {type(error).__name__}") from None
+    except AnswerTooLarge:
+        raise CalendarUnreadable(f"{url.host} answered with more than {MAX_CALENDAR_BYTES // 1_000_000} MB") from None
+    except HttpFailed as failure:
+        if failure.is_timeout:
+            raise CalendarUnreadable(f"{url.host} did not answer within {TIMEOUT_SECONDS:.0f} seconds") from None
+        raise CalendarUnreadable(f"{url.host} could not be reached: {failure}") from None
     raise CalendarUnreadable(f"{url.host} redirects more than {redirects} times; check the schedule's address")
 
 
@@ -163,9 +172,4 @@ async def _body(answer: httpx.Response) -> bytes:
         raise CalendarUnreadable(
             f"{host} answered {answer.status_code}; check the calendar URL, or the PagerDuty schedule ID and API token"
         )
-    body = bytearray()
-    async for chunk in answer.aiter_bytes():
-        body += chunk
-        if len(body) > MAX_CALENDAR_BYTES:
-            raise CalendarUnreadable(f"{host} answered with more than {MAX_CALENDAR_BYTES // 1_000_000} MB")
-    return bytes(body)
+    return await read_limited_body(answer, MAX_CALENDAR_BYTES)

@@ -9,6 +9,15 @@ from typing import TypeVar
 import httpx
 from pydantic import BaseModel, ValidationError
 
+from incident_commander.core.utilities.http import (
+    AnswerTooLarge,
+    HttpFailed,
+    create_http_client,
+    guard_http_call,
+    read_limited_body,
+)
+from incident_commander.core.utilities.retry_after import parse_retry_delay
+
 TIMEOUT_SECONDS = 60.0
 MAX_CONCURRENT_REQUESTS = 4
 MAX_REDIRECTS = 5
@@ -110,11 +119,11 @@ class Client:
             await asyncio.sleep(wait_seconds)
             try:
                 response, body = await self._send(url)
-            except httpx.HTTPError as error:
+            except HttpFailed as failure:
                 problem = (
                     f"the connection to {self._title} broke during the import; check your network"
                     if self._has_answered
-                    else f"the connection to {url.host} failed ({type(error).__name__}); check the address"
+                    else f"the connection to {url.host} failed ({failure}); check the address"
                 )
                 continue
             self._has_answered = True
@@ -124,13 +133,11 @@ class Client:
         raise ImportFailed(f"{problem}, and try again")
 
     async def _send(self, url: httpx.URL) -> tuple[httpx.Response, bytes]:
-        body = bytearray()
-        async with self._http.stream("GET", url) as response:
-            async for chunk in response.aiter_bytes():
-                body += chunk
-                if len(body) > MAX_RESPONSE_BYTES:
-                    raise ImportFailed(f"{url.path} returned more than the limit of {MAX_RESPONSE_BYTES:,} bytes")
-        return response, bytes(body)
+        try:
+            async with guard_http_call(), self._http.stream("GET", url) as response:
+                return response, await read_limited_body(response, MAX_RESPONSE_BYTES)
+        except AnswerTooLarge:
+            raise ImportFailed(f"{url.path} returned more than the limit of {MAX_RESPONSE_BYTES:,} bytes") from None
 
     def _require_success(self, response: httpx.Response, url: httpx.URL) -> None:
         status = response.status_code
@@ -154,10 +161,10 @@ async def open_import_client(
         raise ImportFailed("the address of the API must begin with https:// or http://, and contain no password")
     if not all(each.isascii() and each.isprintable() for each in headers.values()):
         raise ImportFailed("the API key contains an invalid character; copy it again")
-    async with httpx.AsyncClient(headers=dict(headers), timeout=TIMEOUT_SECONDS, follow_redirects=False) as http:
+    async with create_http_client(TIMEOUT_SECONDS, headers=headers) as http:
         yield Client(http, title, base, waiting)
 
 
 def _wait_seconds(response: httpx.Response) -> float:
-    stated = (response.headers.get(name, "") for name in _WAIT_HEADERS)
-    return next((max(1.0, float(each)) for each in stated if each.isdecimal()), RATE_LIMIT_WAIT_SECONDS)
+    stated = (parse_retry_delay(response.headers, name) for name in _WAIT_HEADERS)
+    return next((max(1.0, seconds) for seconds in stated if seconds is not None), RATE_LIMIT_WAIT_SECONDS)

@@ -16,8 +16,10 @@ from pydantic import BaseModel, Field, JsonValue, ValidationError
 
 from incident_commander.core.telemetry import FloatArray
 from incident_commander.core.utilities.breaker import Breaker
+from incident_commander.core.utilities.http import create_http_client
+from incident_commander.core.utilities.retry_after import parse_retry_delay
 
-from ..http_answers import HttpResponse, parse_retry_delay
+from ..http_answers import HttpResponse
 from ..json_api import ApiError, RateLimitedApi, Remedies
 
 KEYS = "IC_DATADOG_API_KEY and IC_DATADOG_APP_KEY"
@@ -64,7 +66,7 @@ class DatadogClient(RateLimitedApi):
         remedies = Remedies(REACH, REACH, "restrict what is read with IC_DATADOG_ENV")
         site = _SITE.fullmatch(urlsplit(url).netloc)
         self.app_url = f"https://{site['region'] or 'app'}.{site['domain']}" if site else ""
-        super().__init__(name, url, httpx.AsyncClient(headers=keys), remedies, seconds, breaker)
+        super().__init__(name, url, create_http_client(headers=keys), remedies, seconds, breaker)
 
     async def active_metrics(self, since: int) -> frozenset[str]:
         """Return the names of the metrics that were reported since a time in Unix seconds.

@@ -11,8 +11,8 @@ import httpx
 from pydantic import BaseModel, Field
 
 from incident_commander.core.utilities.breaker import Breaker
+from incident_commander.core.utilities.http import HttpFailed
 
-from ..http_answers import is_late
 from ..json_api import ApiError, JsonApi, Remedies, format_server_name, summarise_error_body
 
 _NANOSECONDS = 1_000_000_000
@@ -77,10 +77,10 @@ class LokiClient(JsonApi):
     async def _names(self, path: str, parameters: Mapping[str, str]) -> Sequence[str]:
         return (await self.ask(_NamesAnswer, "GET", f"/{path}", query=parameters)).data or ()
 
-    def _unanswered(self, request: httpx.Request, error: Exception, begun_at: float) -> ApiError:
+    def _unanswered(self, request: httpx.Request, error: HttpFailed, begun_at: float) -> ApiError:
         """Return the error for an unanswered request. A log search that times out does not mean that Loki is down."""
         failure = super()._unanswered(request, error, begun_at)
-        if is_late(error) and request.url.path.endswith("/query_range"):
+        if error.is_timeout and request.url.path.endswith("/query_range"):
             return ApiError(failure.reason, _REMEDIES.smaller)
         return failure
 

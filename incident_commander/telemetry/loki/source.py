@@ -4,11 +4,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from urllib.parse import urlsplit
 
-import httpx
-
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import LogRecord, Suspect, Window
 from incident_commander.core.utilities.breaker import Breaker
+from incident_commander.core.utilities.http import create_http_client
 
 from ..http_source import HttpSource
 from ..json_api import REQUEST_SECONDS, parse_basic_auth
@@ -57,7 +56,7 @@ class LokiSource(HttpSource):
             headers["Authorization"] = f"Bearer {_header('IC_LOKI_TOKEN', at.token)}"
         if at.tenant:
             headers["X-Scope-OrgID"] = _header("IC_LOKI_TENANT", at.tenant)
-        client = LokiClient(at.url, httpx.AsyncClient(headers=headers, auth=user), seconds, breaker)
+        client = LokiClient(at.url, create_http_client(headers=headers, auth=user), seconds, breaker)
         services = LokiServices(client, load_queries(at.queries).labels, at.match.strip("{}, "))
         self._logs = LokiLogs(client, services)
         super().__init__(client, self._logs.close, services.close)

@@ -6,10 +6,9 @@ from base64 import b64encode
 from collections.abc import Callable
 from dataclasses import dataclass
 
-import httpx
-
 from incident_commander.core.telemetry import LogRecord, Window
 from incident_commander.core.utilities.breaker import Breaker
+from incident_commander.core.utilities.http import create_http_client
 
 from ..http_source import HttpSource
 from ..json_api import REQUEST_SECONDS, ApiError, validate_secret_setting, validate_url_setting
@@ -62,7 +61,7 @@ class OpenSearchSource(HttpSource):
             raise SourceMisconfigured(
                 f"IC_OPENSEARCH_INDEX is {at.index!r}; use comma-separated index names, such as logs-*"
             )
-        self._search = OpenSearchClient(url, httpx.AsyncClient(headers=_credentials(at)), at.index, seconds, breaker)
+        self._search = OpenSearchClient(url, create_http_client(headers=_credentials(at)), at.index, seconds, breaker)
         self._logs = OpenSearchLogs(self._search, now)
         super().__init__(self._search, self._logs.close)
 

@@ -19,6 +19,7 @@ from pydantic import BaseModel, Field, JsonValue, ValidationError, model_validat
 from incident_commander.core.source_links import PrometheusLink
 from incident_commander.core.telemetry import FloatArray, Gap, Signal
 from incident_commander.core.utilities.breaker import Breaker
+from incident_commander.core.utilities.http import HttpFailed
 from incident_commander.core.utilities.shortening import shorten_text
 
 from ..json_api import A, ApiError, JsonApi, Parameters, Remedies, format_server_name
@@ -263,8 +264,8 @@ class PrometheusClient(JsonApi):
         query, form = (asked, None) if method == "GET" else (None, asked)
         return await self.ask(kind, method, f"/api/v1/{path}", query=query, form=form)
 
-    def _unanswered(self, request: httpx.Request, error: Exception, begun_at: float) -> ApiError:
-        if self._is_saved and isinstance(error, httpx.ProtocolError | httpx.DecodingError):
+    def _unanswered(self, request: httpx.Request, error: HttpFailed, begun_at: float) -> ApiError:
+        if self._is_saved and isinstance(error.error, httpx.ProtocolError | httpx.DecodingError):
             return ApiError(f"{self.name} did not give a valid HTTP response", self._remedies.reach, down=True)
         return super()._unanswered(request, error, begun_at)
 

@@ -9,8 +9,6 @@ from functools import partial
 from pathlib import Path
 from urllib.parse import urlsplit
 
-import httpx
-
 from incident_commander.core.alert import PRACTICE_RUN_LABEL, Alert
 from incident_commander.core.diagnosis.risk import Capacities, Capacity
 from incident_commander.core.ports import QueryFailed, SourceUnavailable
@@ -27,6 +25,7 @@ from incident_commander.core.telemetry import (
     Window,
 )
 from incident_commander.core.utilities.breaker import Breaker
+from incident_commander.core.utilities.http import create_http_client
 
 from ..http_source import HttpSource
 from ..json_api import REQUEST_SECONDS, ApiError, parse_basic_auth
@@ -103,7 +102,7 @@ class PrometheusSource(HttpSource):
         queries = add_service_name_fallback(load_queries(at.queries)) if cloudwatch else load_queries(at.queries)
         world = ",".join((f"{PRACTICE_RUN_LABEL}={json.dumps(at.run)}", *parse_label_matchers(at.match)))
         signer = SigV4(signing) if signing else None
-        http = httpx.AsyncClient(headers=headers, auth=user or signer)
+        http = create_http_client(headers=headers, auth=user or signer)
         # Mimir and the hosted services have no pages. Their URLs have a path, which few other servers have.
         has_pages = signing is None and not urlsplit(url).path.strip("/")
         self._client = PrometheusClient(url, http, seconds, breaker, cloudwatch, at.is_saved, has_pages)

@@ -7,7 +7,10 @@ from typing import ClassVar
 import httpx
 from pydantic import JsonValue, RootModel, SecretStr
 
-from ..http_answers import HttpResponse, describe_no_response, parse_retry_delay
+from incident_commander.core.utilities.http import HttpFailed, create_http_client
+from incident_commander.core.utilities.retry_after import parse_retry_delay
+
+from ..http_answers import HttpResponse, describe_no_response
 from ..json_api import A, ApiError, Parameters, RateLimitedApi, Remedies
 from .host import RepositoryError
 
@@ -43,7 +46,7 @@ class RestClient(RateLimitedApi):
             url=f"set {self.setting}_URL to the API of {name}",
             smaller="use a local clone in IC_REPOSITORIES, or send the diff with the deploy",
         )
-        super().__init__(name, url, httpx.AsyncClient(headers={**headers, **secret}), remedies, seconds, None)
+        super().__init__(name, url, create_http_client(headers={**headers, **secret}), remedies, seconds, None)
         self._has_token = token is not None
 
     async def _find(self, kind: type[A], path: str, query: Parameters | None = None) -> A | None:
@@ -84,7 +87,7 @@ class RestClient(RateLimitedApi):
         given = "refused the token" if self._has_token else "needs a token"
         return ApiError(f"{self.name} {given} ({status})", f"set {self.setting}_TOKEN to one with {self.needs}")
 
-    def _unanswered(self, request: httpx.Request, error: Exception, begun_at: float) -> ApiError:
+    def _unanswered(self, request: httpx.Request, error: HttpFailed, begun_at: float) -> ApiError:
         reason = describe_no_response(f"{self.name} at {request.url.host}", error, self._seconds)
         return ApiError(reason, self._remedies.reach, down=True)
 

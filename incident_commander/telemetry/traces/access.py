@@ -7,6 +7,7 @@ from urllib.parse import urlsplit
 import httpx
 
 from incident_commander.core.utilities.breaker import Breaker
+from incident_commander.core.utilities.http import create_http_client
 
 from ..json_api import parse_basic_auth
 from ..source import SourceMisconfigured
@@ -64,7 +65,7 @@ def create_traces_client(
     headers = {"Accept": "application/json", **dict(at.headers)}
     if at.token:
         headers["Authorization"] = f"Bearer {at.token}"
-    return TracesClient(product, at.url, httpx.AsyncClient(headers=headers, auth=user), seconds, breaker)
+    return TracesClient(product, at.url, create_http_client(headers=headers, auth=user), seconds, breaker)
 
 
 def _such_as(product: str) -> str:

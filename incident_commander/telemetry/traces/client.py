@@ -3,8 +3,8 @@
 import httpx
 
 from incident_commander.core.utilities.breaker import Breaker
+from incident_commander.core.utilities.http import HttpFailed
 
-from ..http_answers import is_late
 from ..json_api import A, ApiError, JsonApi, Parameters, Remedies, format_server_name, summarise_error_body
 
 
@@ -31,10 +31,10 @@ class TracesClient(JsonApi):
         """Send a GET request, and parse the response as the given model. See `ask`."""
         return await self.ask(kind, "GET", path, query=parameters)
 
-    def _unanswered(self, request: httpx.Request, error: Exception, begun_at: float) -> ApiError:
+    def _unanswered(self, request: httpx.Request, error: HttpFailed, begun_at: float) -> ApiError:
         """Return the error for an unanswered request. A timeout is not an outage if other requests still succeed."""
         failure = super()._unanswered(request, error, begun_at)
-        if is_late(error) and self._answered_at > begun_at:
+        if error.is_timeout and self._answered_at > begun_at:
             return ApiError(failure.reason, "check its load, or how much it searches at once")
         return failure
 

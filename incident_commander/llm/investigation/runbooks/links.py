@@ -14,6 +14,13 @@ import httpx
 
 from incident_commander.core.alert import SEVERITIES, Alert
 from incident_commander.core.settings import BadSettings, Settings
+from incident_commander.core.utilities.http import (
+    AnswerTooLarge,
+    HttpFailed,
+    create_http_client,
+    guard_http_call,
+    read_limited_body,
+)
 
 from ..citations import Section, remove_control_characters
 from .pages import extract_page_lines
@@ -96,21 +103,18 @@ class RunbookSites:
         own = sorted((each for each in self.headers if _is_below(url, each)), key=lambda each: len(each.path))
         headers = httpx.Headers(_REQUEST)
         headers.update([self.headers[each] for each in own[-1:]])
-        http = await asyncio.to_thread(httpx.AsyncClient, timeout=None, follow_redirects=False)  # loads certificates
+        http = await asyncio.to_thread(create_http_client)  # loads certificates
         try:
-            async with asyncio.timeout(READ_SECONDS), http, http.stream("GET", url, headers=headers) as response:
+            async with guard_http_call(READ_SECONDS), http, http.stream("GET", url, headers=headers) as response:
                 kind = response.headers.get("content-type", "").partition(";")[0].strip().lower()
                 _check(response, kind)
-                body = bytearray()
-                async for part in response.aiter_bytes():
-                    body += part
-                    if len(body) > MAX_RUNBOOK_BYTES:
-                        raise _Unread(f"it is larger than {MAX_RUNBOOK_BYTES // 2**20} MiB")
-                return bytes(body), kind, response.charset_encoding or ""
-        except TimeoutError as error:
-            raise _Unread(f"the server did not answer within {READ_SECONDS:g} seconds") from error
-        except (httpx.HTTPError, httpx.InvalidURL) as error:
-            raise _Unread(f"the request failed with {type(error).__name__}") from error
+                return await read_limited_body(response, MAX_RUNBOOK_BYTES), kind, response.charset_encoding or ""
+        except AnswerTooLarge:
+            raise _Unread(f"it is larger than {MAX_RUNBOOK_BYTES // 2**20} MiB") from None
+        except HttpFailed as failure:
+            if failure.is_timeout:
+                raise _Unread(f"the server did not answer within {READ_SECONDS:g} seconds") from failure
+            raise _Unread(f"the request failed with {failure}") from failure
 
 
 def _check(response: httpx.Response, kind: str) -> None:

@@ -1,12 +1,12 @@
 """Runs actions on AWS resources. Contains the resources file loader, the operations and the executor."""
 
-import httpx
 from pydantic import SecretStr
 
 from incident_commander.core.aws.sdk import AwsAccount
 from incident_commander.core.aws.sdk.accounts import AwsClients, WrongAccount
 from incident_commander.core.ports import Clock
 from incident_commander.core.store import Database
+from incident_commander.core.utilities.http import create_http_client
 from incident_commander.fixes.catalogue import Catalogue
 
 from .executor import UNDO, AwsExecutor
@@ -50,6 +50,6 @@ def create_aws_executor(
         clock,
         AwsClients(),
         lambda action: action in resources.live,
-        httpx.AsyncClient(),
+        create_http_client(),
         secrets,
     )

@@ -29,6 +29,7 @@ from incident_commander.core.aws.sdk import (
 )
 from incident_commander.core.base import JsonObject, encode_canonical_json
 from incident_commander.core.fixes.plan import Action, ActionName
+from incident_commander.core.utilities.http import HttpFailed, guard_http_call, read_limited_body
 
 from .operation import ActionResource, Impossible, MutatingCall, Name, Operations, Progress
 
@@ -162,20 +163,24 @@ class RunWebhook:
         if body:
             headers["Content-Type"] = "application/json"
         try:
-            request = self._http.build_request(
-                method, self._resource.url, headers=headers, content=body, timeout=_TIMEOUT_SECONDS
-            )
-            response = await self._http.send(request, stream=True, follow_redirects=False)
-            try:
-                said = await _read_limited_body(response)
-            finally:
-                await response.aclose()
-        except (httpx.ConnectError, httpx.ConnectTimeout, httpx.UnsupportedProtocol, httpx.InvalidURL) as error:
-            raise Unreachable(call, "", f"{where} could not be reached: {error!r}; check the address") from error
-        except httpx.HTTPError as error:
-            raise NoAnswer(
-                call, "", f"{where} gave no answer: {error!r}; it will be asked again with the same key"
-            ) from error
+            async with (
+                guard_http_call(),
+                self._http.stream(
+                    method,
+                    self._resource.url,
+                    headers=headers,
+                    content=body,
+                    timeout=_TIMEOUT_SECONDS,
+                    follow_redirects=False,
+                ) as response,
+            ):
+                said = await read_limited_body(response, _MAX_RESPONSE_BYTES, truncate=True)
+        except HttpFailed as failure:
+            if failure.may_have_arrived:
+                reason = f"{where} gave no answer: {failure.error!r}; it will be asked again with the same key"
+                raise NoAnswer(call, "", reason) from failure
+            reason = f"{where} could not be reached: {failure.error!r}; check the address"
+            raise Unreachable(call, "", reason) from failure
         if not response.is_success:
             raise _build_refusal_error(call, where, response.status_code, said)
         try:
@@ -183,15 +188,6 @@ class RunWebhook:
         except ValidationError as error:
             wrong = error.errors()[0]["msg"]
             raise BadAnswer(call, "", f"{where} answered {_shown(said.decode(errors='replace'))}: {wrong}") from error
-
-
-async def _read_limited_body(response: httpx.Response) -> bytes:
-    said = b""
-    async for chunk in response.aiter_bytes():
-        said += chunk
-        if len(said) > _MAX_RESPONSE_BYTES:
-            break
-    return said[:_MAX_RESPONSE_BYTES]
 
 
 def _build_refusal_error(call: str, where: str, status: int, said: bytes) -> AwsError:
