@@ -393,6 +393,11 @@ class HostState(Value):
     source: str = ""
 
     @property
+    def component(self) -> ServiceName:
+        """The machine's name among the components of an incident."""
+        return ServiceName(self.machine or self.name)
+
+    @property
     def has_diffs(self) -> bool:
         return self.report is not None and any(each.diff or each.restore for each in self.report.file_changes)
 

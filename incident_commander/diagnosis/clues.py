@@ -11,6 +11,8 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Defect, FaultKind
 from incident_commander.core.telemetry import Signal
 
+from .call_graph import CallGraph
+
 DECISIVE, STRONG, SUPPORTING, SLIGHT = 1.0, 0.625, 0.375, 0.2
 """The strengths of a clue.
 
@@ -89,3 +91,48 @@ class Transient:
     def probability(self) -> float:
         """The probability that the problem ends by itself."""
         return 1.0 / (1.0 + math.exp(-self.clue.strength))
+
+
+@dataclass(frozen=True, slots=True)
+class Leads:
+    """The suspected causes of a problem, and the reasons why it may end by itself.
+
+    Attributes:
+        objections: The evidence against causes that the rules of plugins found.
+    """
+
+    leads: tuple[Lead, ...]
+    transients: tuple[Transient, ...]
+    objections: tuple[Lead, ...] = ()
+
+    def all_for(self, service: ServiceName, fault: FaultKind) -> tuple[Lead, ...]:
+        """Return the leads that suggest this kind of fault in this service, strongest first."""
+        matching = (lead for lead in self.leads if lead.service == service and lead.fault == fault)
+        return tuple(sorted(matching, key=lambda lead: -lead.support))
+
+    def strongest_for(self, service: ServiceName, fault: FaultKind) -> Lead | None:
+        """Return the strongest lead that suggests this kind of fault in this service, or None."""
+        return next(iter(self.all_for(service, fault)), None)
+
+    def transient_at(self, service: ServiceName, graph: CallGraph) -> Transient | None:
+        """Return the best reason to expect that a service's problem will end by itself.
+
+        Reasons that were found for the service's callers and dependencies are also considered.
+        """
+        related = [
+            transient
+            for transient in self.transients
+            if service
+            in (transient.service, *graph.dependents(transient.service), *graph.dependencies(transient.service))
+        ]
+        return max(related, key=lambda transient: transient.clue.strength, default=None)
+
+    @property
+    def transient_probability(self) -> float:
+        """The probability that the problem ends by itself."""
+        return max((transient.probability for transient in self.transients), default=0.0)
+
+    @property
+    def concern(self) -> float:
+        """The severity of the most serious suspected cause, in [0, 1]. It can be high before customers are affected."""
+        return max((lead.concern for lead in self.leads), default=0.0)

@@ -5,11 +5,15 @@ Every process loads all platforms, so a platform imports its clients inside its 
 
 from __future__ import annotations
 
-from abc import ABC, abstractmethod
+from abc import abstractmethod
 from collections.abc import Mapping, Sequence, Set
 from typing import TYPE_CHECKING, cast
 
 from incident_commander.core.extensions.entry_points import load_built_in_entry_points
+from incident_commander.diagnosis.platform import DiagnosedPlatform
+from incident_commander.incidents.collecting.platform import CollectedPlatform
+from incident_commander.llm.investigation.platform import InvestigatedPlatform
+from incident_commander.telemetry.platform import RecordedPlatform
 
 if TYPE_CHECKING:
     from incident_commander.core.aws.permission import IamStatement
@@ -26,7 +30,7 @@ if TYPE_CHECKING:
     from .commands import DiagnoseOptions, DoctorOptions, PlatformReport
 
 
-class Platform(ABC):
+class Platform(CollectedPlatform, RecordedPlatform, DiagnosedPlatform, InvestigatedPlatform):
     """A kind of system that Incident Commander can read, diagnose and fix.
 
     A method that reads the platform's file raises PlatformFileError if the file is invalid. The checks return a row

@@ -3,10 +3,14 @@
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
-from typing import Literal, Protocol
+from typing import TYPE_CHECKING, Literal, Protocol, Self
 
-from incident_commander.core.telemetry import Gap, Signal
+from incident_commander.core.ports import AccountPort, HostsPort, MetricsPort
+from incident_commander.core.telemetry import Gap, LogSearch, Signal
 from incident_commander.core.texts.messages import format_shortened_list
+
+if TYPE_CHECKING:
+    from incident_commander.core.store import Database
 
 State = Literal["ok", "degraded", "down", "off"]
 NOT_ASKED = "not asked yet"
@@ -43,6 +47,27 @@ class Source(Protocol):
     async def close(self) -> None:
         """Close the source's connections."""
         ...
+
+
+class RefreshedSource(Source, Protocol):
+    """A source that learns in the background what it can read, so that no incident waits for that."""
+
+    async def refresh(self) -> None: ...
+
+
+class AccountSource(RefreshedSource, AccountPort, MetricsPort, Protocol):
+    """One region of a cloud account. An incident skips the accounts that do not matter to it."""
+
+    @property
+    def account(self) -> str: ...
+
+    def keep_readings_in(self, database: "Database") -> None: ...
+
+
+class FleetSource(RefreshedSource, HostsPort, Protocol):
+    """A fleet of hosts, which can search its log lines before it samples them."""
+
+    def searching(self, search: LogSearch) -> Self: ...
 
 
 class SourceGroup(Protocol):

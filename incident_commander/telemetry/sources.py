@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import AsyncIterator, Callable, Collection, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, fields, replace
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from incident_commander.core.diagnosis.risk import CapacityPort
 from incident_commander.core.ports import (
@@ -25,21 +25,14 @@ from incident_commander.core.ports import (
     TracesPort,
 )
 from incident_commander.core.telemetry import Change, LogSearch, Window
-from incident_commander.platforms.hosts.telemetry.capacities import HostCapacities
-from incident_commander.platforms.hosts.telemetry.source import HostsSource
 
 from .log_files.source import LogFilesSource
 from .merging import MergedChanges, MergedLogs, MergedMetrics, MergedTopology, MergedTraces, PlacedMetrics
-from .named_changes import NamedChanges
 from .prometheus import PrometheusSource
 from .repositories import DeployDiffs
-from .source import Source, SourceState
+from .source import AccountSource, FleetSource, Source, SourceState
 from .topology.renaming import apply_main_names
 from .unconfigured import NoTelemetry, build_live_environment
-
-if TYPE_CHECKING:
-    from incident_commander.platforms.aws.telemetry import AwsSource
-    from incident_commander.platforms.kubernetes.telemetry import KubernetesSource
 
 REFRESH_SECONDS = 240.0
 """The pause between two readings of the AWS inventory. It is shorter than the time for which an inventory is valid."""
@@ -55,6 +48,9 @@ class Sources:
         infrastructure: The sources that are AWS accounts, Kubernetes clusters or hosts.
         aws: The AWS accounts and regions.
         hosts: The Linux hosts, or None if there is no hosts file.
+        adapt_changes: A function that takes a source of changes and the skipped accounts. It returns a source that
+            omits the changes of those accounts, and uses the other accounts' names for the services.
+        scanners: The functions that create a scan for risks if it needs the topology of all sources.
     """
 
     every: tuple[Source, ...] = ()
@@ -66,8 +62,10 @@ class Sources:
     diffs: DeployDiffs | None = None
     infrastructure: tuple[Source, ...] = ()
     clusters: tuple[ClusterPort, ...] = ()
-    aws: tuple["AwsSource", ...] = ()
-    hosts: HostsSource | None = None
+    aws: tuple[AccountSource, ...] = ()
+    hosts: FleetSource | None = None
+    adapt_changes: Callable[[ChangesPort, Collection[str]], ChangesPort] | None = None
+    scanners: tuple[Callable[[TopologyPort], CapacityPort], ...] = ()
 
     def live(self, policy: Policy, clock: Clock | None = None) -> Environment:
         """Return the environment for live incidents, which reads its telemetry from these sources."""
@@ -82,14 +80,15 @@ class Sources:
 
         return replace(whole, with_accounts=with_accounts) if len(self.aws) > 1 else whole
 
-    def _without(self, skipped: Sequence["AwsSource"]) -> "Sources":
+    def _without(self, skipped: Sequence[AccountSource]) -> "Sources":
         lists = {each.name: value for each in fields(self) if isinstance(value := getattr(self, each.name), tuple)}
         kept: dict[str, Any] = {name: tuple(s for s in old if s not in skipped) for name, old in lists.items()}
         metrics = (each.without(skipped) if isinstance(each, PlacedMetrics) else each for each in self.metrics)
         return replace(self, **{**kept, "metrics": tuple(metrics)})
 
     def _environment(self, policy: Policy, clock: Clock | None, skipped: Collection[str] = ()) -> Environment:
-        named = [NamedChanges(each, self.aws, skipped) for each in self.changes] if self.aws else self.changes
+        adapt = self.adapt_changes if self.aws else None
+        named = [adapt(source, skipped) for source in self.changes] if adapt else self.changes
         changes = MergedChanges(named) if named else None
         topology = MergedTopology(self.topology) if self.topology else None
         environment = build_live_environment(
@@ -120,7 +119,7 @@ class Sources:
         """Return the sources that can be scanned for risks."""
         ports = tuple(source for source in self.every if isinstance(source, CapacityPort))
         topology = MergedTopology(self.topology) if self.topology else NoTelemetry()
-        return (*ports, HostCapacities(self.hosts, topology)) if self.hosts else ports
+        return (*ports, *(create_scanner(topology) for create_scanner in self.scanners))
 
     def searching(self, search: LogSearch) -> "Sources":
         """Return these sources with a search that log files and hosts apply before they sample their lines.
@@ -178,42 +177,6 @@ def add_prometheus_source(sources: Sources, prometheus: PrometheusSource) -> Sou
     )
 
 
-def add_aws_sources(sources: Sources, aws: Sequence["AwsSource"]) -> Sources:
-    """Add AWS accounts and regions to the other sources."""
-    if not aws:
-        return sources
-    return replace(
-        sources,
-        every=(*sources.every, *aws),
-        metrics=(*sources.metrics, PlacedMetrics([(each.place, each) for each in aws])),
-        logs=(*sources.logs, *aws),
-        traces=(*sources.traces, *aws),
-        changes=(*(_WhereReported(changes) for changes in sources.changes), *aws),
-        topology=(*sources.topology, *aws),
-        infrastructure=(*sources.infrastructure, *aws),
-        aws=(*sources.aws, *aws),
-    )
-
-
-def add_kubernetes_sources(sources: Sources, clusters: Sequence["KubernetesSource"]) -> Sources:
-    """Add Kubernetes clusters to the other sources."""
-    if not clusters:
-        return sources
-    return replace(
-        add_change_sources(sources, clusters),
-        every=(*sources.every, *clusters),
-        logs=(*sources.logs, *clusters),
-        topology=(*sources.topology, *clusters),
-        infrastructure=(*sources.infrastructure, *clusters),
-        clusters=(*sources.clusters, *clusters),
-    )
-
-
-def add_host_sources(sources: Sources, hosts: HostsSource) -> Sources:
-    """Add Linux hosts to the other sources."""
-    return replace(sources, every=(*sources.every, hosts), infrastructure=(*sources.infrastructure, hosts), hosts=hosts)
-
-
 def add_change_sources(sources: Sources, added: Sequence[ChangesPort]) -> Sources:
     """Append change sources to the existing sources.
 
@@ -222,10 +185,10 @@ def add_change_sources(sources: Sources, added: Sequence[ChangesPort]) -> Source
     if not added:
         return sources
     reported, *others = sources.changes
-    return replace(sources, changes=(_WhereReported(reported), *others, *added))
+    return replace(sources, changes=(OptionalChanges(reported), *others, *added))
 
 
-class _WhereReported:
+class OptionalChanges:
     """Wraps the source of reported changes to return an empty result instead of a gap.
 
     It is used when another source also provides changes.

@@ -8,8 +8,8 @@ import pytest
 from incident_commander.alerts.naming.aws_resources import rename_incident_services
 from incident_commander.alerts.sources.cloudwatch import Origin, read_alarm_messages
 from incident_commander.core.telemetry import AccountNames, Service, Topology
-from incident_commander.incidents.collecting.account_state import find_alert_accounts
 from incident_commander.oncall.matching import SERVICES, Matcher, RouteCriteria
+from incident_commander.platforms.aws.state import find_alert_accounts
 from incident_commander.telemetry.merging import MergedTopology
 from incident_commander.telemetry.topology import latest
 

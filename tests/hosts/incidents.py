@@ -14,8 +14,9 @@ from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.incidents.collecting.observe import collect_telemetry
 from incident_commander.platforms.hosts.actions.executor import HostExecutor
 from incident_commander.platforms.hosts.client.client import Fleet
+from incident_commander.platforms.hosts.sources import add_host_sources
 from incident_commander.platforms.hosts.telemetry.source import HostsSource
-from incident_commander.telemetry.sources import Sources, add_host_sources
+from incident_commander.telemetry.sources import Sources
 from incident_commander.telemetry.unconfigured import WallClock
 
 from ..core.store.databases import opened

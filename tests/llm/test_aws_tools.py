@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field, replace
 from datetime import timedelta
 
-from incident_commander.core.aws.lookups.ports import MAX_AWS_CALLS, LookupFailed, MetricsFound
+from incident_commander.core.aws.lookups.ports import MAX_AWS_CALLS, LookupFailed, LookupLog, MetricsFound
 from incident_commander.core.aws.lookups.results import (
     AwsLookup,
     CloudWatchMetric,
@@ -22,7 +22,7 @@ from incident_commander.llm.endpoints.check import MIN_TOKENS_FOR_AWS_TOOLS
 from incident_commander.llm.investigation.briefing.overview import build_incident_overview
 from incident_commander.llm.investigation.sizing import Sizing
 from incident_commander.llm.prompts import load_system_prompt
-from incident_commander.platforms.aws.tools.lookups import LiveLookups, LookupLog
+from incident_commander.platforms.aws.tools.lookups import LiveLookups
 from incident_commander.platforms.aws.tools.tools import create_aws_tools
 from incident_commander.telemetry.case_folder import CaseAlert, CaseFolder, read_case, write_case
 from incident_commander.telemetry.sources import Sources

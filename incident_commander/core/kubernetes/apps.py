@@ -6,8 +6,8 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import cached_property
 
-from incident_commander.core.base import ServiceName
-from incident_commander.core.kubernetes import (
+from ..base import ServiceName
+from . import (
     KINDS,
     ClusterState,
     Container,
@@ -19,8 +19,8 @@ from incident_commander.core.kubernetes import (
     StoredRevision,
     Workload,
 )
-from incident_commander.core.kubernetes.parts import ManagedMetadata
-from incident_commander.core.kubernetes.workloads import Managed, WorkloadSpec, WorkloadStatus
+from .parts import ManagedMetadata
+from .workloads import Managed, WorkloadSpec, WorkloadStatus
 
 
 @dataclass(eq=False)

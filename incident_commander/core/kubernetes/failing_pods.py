@@ -7,8 +7,7 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from incident_commander.core.kubernetes import Container, ContainerStatus, KubernetesEvent, Object, Pod
-
+from . import Container, ContainerStatus, KubernetesEvent, Object, Pod
 from .apps import App
 
 SETTLED = timedelta(minutes=10)

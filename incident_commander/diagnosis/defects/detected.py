@@ -1,24 +1,20 @@
 """Defines the defect that the checks of Kubernetes clusters and AWS accounts return."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from datetime import datetime
 from functools import cached_property
-from typing import TYPE_CHECKING, Literal
+from typing import Literal
 
 from incident_commander.core.aws.account import Resource
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Cure, Defect, FaultKind
 from incident_commander.core.kubernetes import Object, PodTemplate
+from incident_commander.core.kubernetes.apps import App
+from incident_commander.core.kubernetes.failing_pods import FailingPods
 from incident_commander.core.telemetry import Change
 
 from ..clues import Clue
-
-if TYPE_CHECKING:  # the cluster package imports this module
-    from incident_commander.platforms.kubernetes.defects.apps import App
-    from incident_commander.platforms.kubernetes.defects.failing_pods import FailingPods
 
 # The levels of certainty that a defect has an impact. They are set by hand, and are not probabilities.
 PROVEN = 1.0

@@ -1,8 +1,9 @@
 """The steps that lead from raw telemetry to observations."""
 
+from incident_commander.core.extensions.platforms import list_platforms
 from incident_commander.core.telemetry import Observations
-from incident_commander.platforms.hosts.defects import read_hosts
 
+from ..platform import DiagnosedPlatform
 from .alerts import read_alerts
 from .attribution import attribute_observations
 from .components import Components
@@ -19,7 +20,7 @@ from .systemd_units import read_units
 def collect_observations(
     telemetry: Observations, period: IncidentPeriod, components: Components
 ) -> tuple[Observation, ...]:
-    """Return the observations in all log lines, alerts, series and reports of hosts, strongest first."""
+    """Return the observations in all log lines, alerts, series and states of platforms, strongest first."""
     observations = [
         *read_logs(telemetry, period, components),
         *read_alerts(telemetry, components),
@@ -27,6 +28,8 @@ def collect_observations(
     ]
     observations = keep_strongest_observations(reclassify_content_failures(observations, telemetry))
     observations = attribute_observations(observations, telemetry, components)
-    observations += [*read_units(telemetry, period, components), *read_hosts(telemetry, period)]
+    observations += read_units(telemetry, period, components)
+    for platform in list_platforms(DiagnosedPlatform):
+        observations += platform.find_observations(telemetry, period)
     observations = reconcile_observations(observations, telemetry, period, components)
     return tuple(sorted(observations, key=build_strength_sort_key))

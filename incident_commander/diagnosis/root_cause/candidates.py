@@ -9,12 +9,11 @@ from incident_commander.core.diagnosis.findings import FaultKind
 
 from ..anomalies.deviations import Deviation
 from ..anomalies.outliers import find_service_outliers
-from ..clues import SLIGHT, Clue, Lead
+from ..clues import SLIGHT, Clue, Lead, Leads
 from ..meaning.metric_kinds import infer_metric_meaning
 from .context import Candidate, CauseContext
 from .explaining_away import find_explaining_dependencies, load_sources
 from .incident_reading import USUAL_ALERT_DELAY_SECONDS, IncidentReading
-from .leads import Leads
 from .origin.observed_origin import find_observed_origin
 from .report.affected_services import is_machine
 from .requirements import has_evidence_for

@@ -10,10 +10,9 @@ from incident_commander.core.diagnosis.findings import FaultKind
 from ..anomalies.deviations import Deviation
 from ..changes.releases.judging import JudgedRelease
 from ..changes.review import ChangeReview
-from ..clues import Clue, Lead, Transient
+from ..clues import Clue, Lead, Leads, Transient
 from ..weights import load_prior_weights
 from .incident_reading import IncidentReading
-from .leads import Leads
 from .plugin_rules import get_rule_weight
 from .traces.request_changes import RequestChanges
 from .walk import Walk

@@ -9,15 +9,10 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import cached_property
 
-from incident_commander.core.aws.account import AccountSnapshot
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.extensions.platforms import list_platforms
 from incident_commander.core.telemetry import AlertSignal, MetricSeries, Observations, convert_epoch_to_utc
-from incident_commander.platforms.aws.defects import defects as of_accounts
-from incident_commander.platforms.aws.defects.view import InspectedAccount
-from incident_commander.platforms.kubernetes.defects.defects import find_cluster_causes
-from incident_commander.platforms.kubernetes.defects.events import remove_kubernetes_events
-from incident_commander.platforms.kubernetes.defects.view import InspectedCluster
 
 from ..anomalies.deviations import Deviation, find_significant_deviations
 from ..anomalies.shifts import MedianShift, find_shifts_at_onset, is_background
@@ -26,10 +21,12 @@ from ..changes.releases.judging import JudgedRelease, judge_releases
 from ..clues import STRONG
 from ..defects.detected import DetectedDefect
 from ..first_symptoms import FirstSymptoms, find_alert_spans, find_error_spans
+from ..logs.cluster_events import remove_kubernetes_events
 from ..logs.patterns import TemplatePattern, find_rising_patterns
 from ..meaning.metric_kinds import NO_TROUBLE, infer_metric_meaning
 from ..observations import Components, IncidentPeriod, Observation, collect_observations
 from ..observations.symptoms import find_symptoms
+from ..platform import DiagnosedPlatform
 from .alerts import ReadAlert, find_service_in_alert_metrics, read_alert
 from .report.affected_services import is_machine
 from .resources import SIMULTANEOUS_SECONDS, get_resource_fault, is_sudden_rise, is_symptom, measure_own_exhaustion
@@ -289,6 +286,16 @@ class IncidentReading:
         return dict.fromkeys(self.symptom_alerts, 1.0) | {each.series.service: each.score for each in symptoms}
 
     @cached_property
+    def impaired(self) -> frozenset[ServiceName]:
+        """The services that have an alert, a symptom, or a resource that is close to its limit."""
+        saturated = (
+            deviation.series.service
+            for deviation in self.abnormal
+            if measure_own_exhaustion(deviation) >= _SATURATED_STRENGTH
+        )
+        return self.alerted.union(self.symptomatic, saturated)
+
+    @cached_property
     def shifts(self) -> tuple[MedianShift, ...]:
         """The discovered series that shifted at the onset, the clearest first."""
         return find_shifts_at_onset(self.telemetry.discovered, self.since + SIMULTANEOUS_SECONDS)
@@ -342,31 +349,12 @@ class IncidentReading:
 
     @cached_property
     def defects(self) -> tuple[DetectedDefect, ...]:
-        """The current defects in all clusters and AWS accounts, whether or not they explain the alerts."""
+        """The current defects on all platforms, whether or not they explain the alerts."""
         defects: list[DetectedDefect] = []
-        for state in self.telemetry.clusters:
-            cluster = InspectedCluster(
-                state, self.telemetry.logs, self.graph.callees, self.alerted, self.first_symptoms
-            )
-            defects += find_cluster_causes(cluster)
-        for account in self.telemetry.accounts:
-            defects += of_accounts.find_account_causes(self._account(account))
+        # A platform is listed after those that it can run on. The defects that are closest to the services come first.
+        for platform in reversed(list_platforms(DiagnosedPlatform)):
+            defects += platform.find_defects(self)
         return tuple(defects)
-
-    def _account(self, state: AccountSnapshot) -> InspectedAccount:
-        saturated = (
-            each.series.service for each in self.abnormal if measure_own_exhaustion(each) >= _SATURATED_STRENGTH
-        )
-        return InspectedAccount(
-            state,
-            self.telemetry.logs,
-            self.telemetry.changes,
-            self.graph.callees,
-            self.alerted,
-            self.period.onset,
-            self.alerted.union(self.symptomatic, saturated),
-            self.first_symptoms,
-        )
 
 
 _latest_readings: deque[tuple[Observations, IncidentReading]] = deque(maxlen=2)

@@ -1,63 +1,16 @@
 """Runs the rules that suggest causes, and collects their suggestions, which are called leads."""
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
-from incident_commander.core.base import ServiceName
-from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.extensions.choice import PluginChoice
 from incident_commander.core.telemetry import Observations
 
-from ..call_graph import CallGraph
 from ..changes.failed_rollouts import apply_failed_rollouts
-from ..clues import Lead, Transient
+from ..clues import Lead, Leads, Transient
 from .incident_reading import IncidentReading, build_incident_reading
 from .plugin_rules import collect_plugin_leads
 from .registry import FOR_ALL_AGENTS, LEAD_RULES, load_rules
 from .requirements import has_evidence_for
-
-
-@dataclass(frozen=True, slots=True)
-class Leads:
-    """The suspected causes of a problem, and the reasons why it may end by itself.
-
-    Attributes:
-        objections: The evidence against causes that the rules of plugins found.
-    """
-
-    leads: tuple[Lead, ...]
-    transients: tuple[Transient, ...]
-    objections: tuple[Lead, ...] = ()
-
-    def all_for(self, service: ServiceName, fault: FaultKind) -> tuple[Lead, ...]:
-        """Return the leads that suggest this kind of fault in this service, strongest first."""
-        matching = (lead for lead in self.leads if lead.service == service and lead.fault == fault)
-        return tuple(sorted(matching, key=lambda lead: -lead.support))
-
-    def strongest_for(self, service: ServiceName, fault: FaultKind) -> Lead | None:
-        """Return the strongest lead that suggests this kind of fault in this service, or None."""
-        return next(iter(self.all_for(service, fault)), None)
-
-    def transient_at(self, service: ServiceName, graph: CallGraph) -> Transient | None:
-        """Return the best reason to expect that a service's problem will end by itself.
-
-        Reasons that were found for the service's callers and dependencies are also considered.
-        """
-        related = [
-            each
-            for each in self.transients
-            if service in (each.service, *graph.dependents(each.service), *graph.dependencies(each.service))
-        ]
-        return max(related, key=lambda each: each.clue.strength, default=None)
-
-    @property
-    def transient_probability(self) -> float:
-        """The probability that the problem ends by itself."""
-        return max((each.probability for each in self.transients), default=0.0)
-
-    @property
-    def concern(self) -> float:
-        """The severity of the most serious suspected cause, in [0, 1]. It can be high before customers are affected."""
-        return max((lead.concern for lead in self.leads), default=0.0)
 
 
 def suggest_leads(reading: IncidentReading, plugins: PluginChoice | None = None) -> Leads:

@@ -12,10 +12,10 @@ from incident_commander.core.fixes.policy import Notice
 from incident_commander.core.telemetry import Observations, Topology
 from incident_commander.core.texts.wording import join_with_and
 from incident_commander.diagnosis.anomalies.deviations import Deviation, clean_series, find_significant_deviations
+from incident_commander.diagnosis.clues import Leads
 from incident_commander.diagnosis.forecast.limits import forecast_time_to_limit
 from incident_commander.diagnosis.meaning.metric_kinds import infer_metric_meaning
 from incident_commander.diagnosis.root_cause.incident_reading import build_incident_reading
-from incident_commander.diagnosis.root_cause.leads import Leads
 from incident_commander.diagnosis.root_cause.resources import is_symptom
 from incident_commander.incidents.postmortem import write_postmortem
 from incident_commander.incidents.updates import Moment, draft_update

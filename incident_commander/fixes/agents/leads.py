@@ -4,9 +4,9 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.telemetry import Observations
 from incident_commander.diagnosis.anomalies.deviations import Deviation, find_significant_deviations
-from incident_commander.diagnosis.clues import Clue, Lead
+from incident_commander.diagnosis.clues import Clue, Lead, Leads
 from incident_commander.diagnosis.root_cause.incident_reading import build_incident_reading
-from incident_commander.diagnosis.root_cause.leads import Leads, find_shared_leads
+from incident_commander.diagnosis.root_cause.leads import find_shared_leads
 from incident_commander.diagnosis.root_cause.resources import compute_traffic_factor, is_sudden_rise
 from incident_commander.diagnosis.words import describe_deviation
 

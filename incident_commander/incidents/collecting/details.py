@@ -7,11 +7,13 @@ from dataclasses import replace
 from datetime import timedelta
 
 from incident_commander.core.base import ServiceName
+from incident_commander.core.extensions.platforms import list_platforms
 from incident_commander.core.ports import DetailsPort, SourceUnavailable
-from incident_commander.core.telemetry import Details, Gap, Observations, Suspect, Window
+from incident_commander.core.telemetry import Details, Gap, MetricSeries, Observations, Suspect, Window
 from incident_commander.diagnosis.changes.releases.cohorts import find_unreported_releases
 from incident_commander.diagnosis.root_cause.detail_targets import select_leading_suspects
-from incident_commander.platforms.hosts.telemetry.series import build_host_details
+
+from .platform import CollectedPlatform
 
 AROUND_ONSET = timedelta(minutes=30)
 """The period before and after the start of an incident for which detailed telemetry is read.
@@ -35,14 +37,12 @@ async def add_suspect_details(observations: Observations, sources: Sequence[Deta
     if not (suspects := await asyncio.to_thread(_suspects, observations)):
         return observations
     window = _around_onset(observations)
-    found = await read_details(sources, suspects, window)
-    known = (*observations.metrics, *found.discovered)
-    found = Details.of(
-        [found, await asyncio.to_thread(build_host_details, observations.hosts, suspects, window, known)]
-    )
-    gaps = (*observations.gaps, *found.gaps)
+    read = await read_details(sources, suspects, window)
+    known = (*observations.metrics, *read.discovered)
+    details = Details.of([read, await asyncio.to_thread(build_platform_details, observations, suspects, window, known)])
+    gaps = (*observations.gaps, *details.gaps)
     seen = replace(
-        observations, instances=found.instances, discovered=found.discovered, constant=found.constant, gaps=gaps
+        observations, instances=details.instances, discovered=details.discovered, constant=details.constant, gaps=gaps
     )
     unreported = tuple(find_unreported_releases(seen))
     return (
@@ -50,6 +50,14 @@ async def add_suspect_details(observations: Observations, sources: Sequence[Deta
         if unreported
         else seen
     )
+
+
+def build_platform_details(
+    seen: Observations, suspects: Sequence[Suspect], window: Window, known: Sequence[MetricSeries]
+) -> Details:
+    """Return the suspects' series that the platforms' states contain, except for what the `known` series measure."""
+    platforms = list_platforms(CollectedPlatform)
+    return Details.of([platform.build_details(seen, suspects, window, known) for platform in platforms])
 
 
 async def add_constant_series(observations: Observations, sources: Sequence[DetailsPort]) -> Observations:

@@ -12,6 +12,7 @@ from incident_commander.alerts.naming.stages import filter_changes_by_stage
 from incident_commander.core.alert import Alert
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Impact
+from incident_commander.core.extensions.platforms import list_platforms
 from incident_commander.core.hosts import HostState
 from incident_commander.core.incident import Incident
 from incident_commander.core.ports import Environment, read_or
@@ -19,15 +20,13 @@ from incident_commander.core.provenance import Provenance
 from incident_commander.core.reason_codes import read_coded_reason
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.telemetry import AlertSignal, Gap, Observations, Signal, Topology, Window
-from incident_commander.platforms.aws.defects.named_resources import add_named_resources
 from incident_commander.telemetry.topology.logged_calls import add_logged_calls
 from incident_commander.telemetry.unconfigured import NoTelemetry
 
-from .account_state import add_change_content, list_services_to_read, select_alert_accounts
 from .alert_signals import list_alerts_firing_at, read_alert_signals
 from .details import add_suspect_details
 from .former_names import add_inherited_telemetry
-from .host_state import add_host_state
+from .platform import Collect, CollectedPlatform, CollectedTelemetry
 from .quiet_days import add_quiet_days
 
 LOOKBACK = timedelta(minutes=60)
@@ -97,11 +96,35 @@ async def collect_telemetry(
         The observations and the current customer impact. Sources that could not be read are listed in the `gaps`
         field of the observations.
     """
-    environment = await select_alert_accounts(environment, alerts)
+    environment = await select_alert_sources(environment, alerts)
+    collect: Collect = partial(_read_signals, environment, began_at, now, alerts)
+    for platform in list_platforms(CollectedPlatform):
+        collect = partial(platform.add_state, environment, collect)
+    collected = await collect()
+    seen = collected.seen
+    if (topology := seen.topology).is_partial:
+        topology = await asyncio.to_thread(add_logged_calls, topology, seen.logs)
+    sorted_gaps = tuple(sorted(dict.fromkeys(seen.gaps), key=lambda gap: gap.signal))
+    seen = replace(seen, topology=topology, gaps=sorted_gaps, sources=_sources_in(seen))
+    seen = await add_suspect_details(add_inherited_telemetry(seen, collected.alerts), environment.details)
+    return await add_quiet_days(seen, environment, collected.firing), collected.impact
+
+
+async def select_alert_sources(environment: Environment, alerts: Sequence[Alert]) -> Environment:
+    """Return the environment without the sources that do not matter to the alerts."""
+    for platform in list_platforms(CollectedPlatform):
+        environment = await platform.select_sources(environment, alerts)
+    return environment
+
+
+async def _read_signals(
+    environment: Environment, began_at: datetime, now: datetime, alerts: Sequence[Alert]
+) -> CollectedTelemetry:
+    """Read everything except the states of the platforms."""
     window = Window(start=began_at - LOOKBACK, end=min(now, began_at + MAX_WAVE_DURATION))
     gaps: list[Gap] = []
     recent = Window(start=max(window.start, now - timedelta(minutes=5)), end=now)
-    telemetry = asyncio.gather(
+    metrics, logs, traces, changes, topology, impact = await asyncio.gather(
         read_or(gaps, partial(environment.metrics.metrics, window), ()),
         read_or(gaps, partial(environment.logs.logs, window), ()),
         read_or(gaps, partial(environment.traces.traces, window), ()),
@@ -109,29 +132,13 @@ async def collect_telemetry(
         read_or(gaps, environment.topology.topology, Topology()),
         read_or(gaps, partial(environment.impact.impact, recent), None),
     )
-    (metrics, logs, traces, changes, topology, impact), states = await asyncio.gather(
-        telemetry, asyncio.gather(*(read_or(gaps, each.cluster, ()) for each in environment.clusters))
-    )
     alerts, changes = apply_resource_names(alerts, topology), filter_changes_by_stage(alerts, changes)
-    clusters = tuple(state for found in states for state in found)
     signals: Sequence[AlertSignal] = await read_or(
         gaps, partial(read_alert_signals, environment.rules, list_alerts_firing_at(alerts, now), window, metrics), ()
     )
     if topology.accounts:
         topology, signals = apply_watched_services(topology, alerts, signals)
         alerts = apply_resource_names(alerts, topology)
-    services = (
-        list_services_to_read(list_alerts_firing_at(alerts, now) or alerts, topology) if environment.accounts else []
-    )
-    in_accounts = await asyncio.gather(
-        *(read_or(gaps, partial(each.resources, services, window), ()) for each in environment.accounts if services)
-    )
-    accounts = tuple(
-        add_named_resources(state, changes, signals, logs, services, began_at.timestamp())
-        for found in in_accounts
-        for state in found
-    )
-    changes = add_change_content(changes, accounts, window)
     kind = "simulated" if environment.clock.kind == "simulated" else "live"
     observations = Observations(
         window=window,
@@ -141,19 +148,11 @@ async def collect_telemetry(
         traces=traces,
         changes=changes,
         topology=topology,
-        clusters=clusters,
-        accounts=accounts,
         alerts=tuple(signals),
         gaps=tuple(gaps),
         provenance=Provenance(kind=kind, source="practice company" if kind == "simulated" else "local"),
     )
-    observations = await add_host_state(observations, environment.hosts, list_alerts_firing_at(alerts, now) or alerts)
-    if (topology := observations.topology).is_partial:
-        topology = await asyncio.to_thread(add_logged_calls, topology, observations.logs)
-    sorted_gaps = tuple(sorted(dict.fromkeys(observations.gaps), key=lambda gap: gap.signal))
-    observations = replace(observations, topology=topology, gaps=sorted_gaps, sources=_sources_in(observations))
-    observations = await add_suspect_details(add_inherited_telemetry(observations, alerts), environment.details)
-    return await add_quiet_days(observations, environment, list_alerts_firing_at(alerts, now)), impact
+    return CollectedTelemetry(observations, impact, alerts, list_alerts_firing_at(alerts, now))
 
 
 def _sources_in(seen: Observations) -> tuple[tuple[Signal, ServiceName, str], ...]:
@@ -187,7 +186,7 @@ class _Read(Protocol):
 
 def _sources(signal: Signal, read: Sequence[_Read]) -> tuple[tuple[Signal, ServiceName, str], ...]:
     """Return the distinct combinations of service and source that supplied a signal, in order of appearance."""
-    known = dict.fromkeys((each.service or ServiceName(""), each.source) for each in read if each.source)
+    known = dict.fromkeys((item.service or ServiceName(""), item.source) for item in read if item.source)
     return tuple((signal, service, source) for service, source in known)
 
 

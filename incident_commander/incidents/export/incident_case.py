@@ -13,16 +13,14 @@ from incident_commander.core.diagnosis.labels import CauseLabel
 from incident_commander.core.ports import Environment, SourceUnavailable
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit
-from incident_commander.core.telemetry import AlertSignal, Gap, Observations, convert_epoch_to_utc
+from incident_commander.core.telemetry import AlertSignal, Gap, Observations, Window, convert_epoch_to_utc
 from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
-from incident_commander.platforms.kubernetes.defects import find_cluster_defects
 from incident_commander.telemetry.case_folder import CaseAlert, CaseFolder
 from incident_commander.telemetry.case_folder.labelled import GroundTruth
 from incident_commander.telemetry.unconfigured import NoTelemetry
 
-from ..collecting.account_state import select_alert_accounts
 from ..collecting.details import add_constant_series
-from ..collecting.observe import collect_telemetry, find_wave_start, has_telemetry
+from ..collecting.observe import LOOKBACK, collect_telemetry, find_wave_start, has_telemetry, select_alert_sources
 from ..learning.labels import LABEL_EVENTS, find_current_labels
 from ..learning.memory import read_memory_corrections
 from .case_secrets import hide_case_secrets
@@ -82,7 +80,7 @@ async def collect_incident_case(
     read = observations.metrics, observations.logs, observations.traces, observations.clusters, reports
     if not (any(read) or _signals(observations)):
         raise NotExportable(_why_nothing(environment, observations))
-    observations = await add_constant_series(observations, (await select_alert_accounts(environment, alerts)).details)
+    observations = await add_constant_series(observations, (await select_alert_sources(environment, alerts)).details)
     observations = replace(observations, aws_lookups=select_nearest_lookups(at, lookups))
     return hide_case_secrets(CaseFolder(_case_alert(observations.alerts[0], alerts), observations, impact, at))
 
@@ -98,10 +96,7 @@ async def _has_changed(record: IncidentRecord, environment: Environment, at: dat
         states = [state for port in environment.clusters for state in await port.cluster()]
     except SourceUnavailable:
         return False  # the reading that follows reports it as a gap
-    found = (
-        each for state in states for latent in (False, True) for each in find_cluster_defects(state, latent=latent)
-    )
-    return all((each.object, each.check) != (defect.object, defect.check) for each in found)
+    return _is_gone(defect, Observations(Window(start=at - LOOKBACK, end=at), at, clusters=tuple(states)))
 
 
 def _defect_then(record: IncidentRecord, at: datetime) -> Defect | None:
@@ -112,10 +107,12 @@ def _defect_then(record: IncidentRecord, at: datetime) -> Defect | None:
 
 def _is_fixed(defect: Defect | None, observations: Observations) -> bool:
     """Return whether a defect in an AWS account has disappeared from its current state."""
-    if defect is None or not defect.account:
-        return False
-    found = (each.stored for each in IncidentReading(observations).defects)
-    return all((each.object, each.check) != (defect.object, defect.check) for each in found)
+    return defect is not None and bool(defect.account) and _is_gone(defect, observations)
+
+
+def _is_gone(defect: Defect, observations: Observations) -> bool:
+    current = IncidentReading(observations).defects
+    return all((other.subject, other.check) != (defect.object, defect.check) for other in current)
 
 
 def describe_missing_case_data(case: CaseFolder) -> list[str]:

@@ -8,6 +8,7 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
+from incident_commander.core.aws.lookups.ports import LookupLog
 from incident_commander.core.base import ServiceName
 from incident_commander.core.incident import Incident
 from incident_commander.core.llm.questions import Inquiry, ModelReply
@@ -17,7 +18,6 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.fixes.agents.case import Case
 from incident_commander.llm.investigation.answering import Answerer
 from incident_commander.llm.investigation.conversation import Allowance
-from incident_commander.platforms.aws.tools.lookups import LookupLog
 from incident_commander.telemetry.sources import Sources, open_live_environment
 
 from .aws_lookups import store_aws_lookup

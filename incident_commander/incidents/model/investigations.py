@@ -73,9 +73,9 @@ class ModelInvestigations:
 
         If something has happened since the model's last conclusion, or `news` says so, its conversation is continued.
         """
+        from incident_commander.core.aws.lookups.ports import LookupLog
         from incident_commander.llm.investigation.investigator import mark_shared_causes
         from incident_commander.llm.investigation.transcript import build_answered_question
-        from incident_commander.platforms.aws.tools.lookups import LookupLog
 
         from .tools import build_case_overview, build_incident_tools
 

@@ -26,7 +26,7 @@ from incident_commander.core.telemetry import (
 from incident_commander.core.texts.stored_reasons import lacks_source
 from incident_commander.fixes.agents.case import Case
 from incident_commander.llm.investigation.source_queries import MAX_QUERIED_ITEMS
-from incident_commander.platforms.hosts.telemetry.same_lines import remove_known_records
+from incident_commander.telemetry.same_lines import remove_known_records
 from incident_commander.telemetry.unconfigured import NoTelemetry
 
 from ..collecting.details import build_suspect, read_details

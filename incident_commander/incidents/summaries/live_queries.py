@@ -17,11 +17,10 @@ from incident_commander.fixes.agents.case import Case
 from incident_commander.llm.investigation.briefing.coverage import list_true_gaps
 from incident_commander.llm.investigation.source_queries import MAX_QUERIES, MAX_QUERY_SECONDS, compute_earlier_window
 from incident_commander.llm.masking import Masks
-from incident_commander.platforms.hosts.telemetry.series import build_host_details
 from incident_commander.telemetry.sources import Sources, open_live_environment
 from incident_commander.telemetry.unconfigured import remove_telemetry
 
-from ..collecting.details import build_suspect
+from ..collecting.details import build_platform_details, build_suspect
 from ..collecting.observe import LOOKBACK
 from ..model.wider_telemetry import WiderTelemetry, select_newest_matches
 from ..stage_context import load_record
@@ -138,12 +137,12 @@ def _service_named(name: str, known: Collection[ServiceName], seen: Observations
 
 
 def _of_service(case: Case, service: ServiceName, query: LiveQuery) -> Case:
-    """Return a case with only the lines of one service, and with the series that its hosts report."""
+    """Return a case with only the lines of one service, and with the series that its platform reports."""
     seen = case.observations
     gaps = list(seen.gaps)
     lines = select_newest_matches([each for each in seen.logs if each.service == service], gaps, query.matches_line)
-    on_hosts = build_host_details(seen.hosts, [build_suspect(service, seen)], seen.window, seen.metrics)
-    own = replace(seen, logs=tuple(lines), discovered=on_hosts.discovered, constant=on_hosts.constant, gaps=tuple(gaps))
+    details = build_platform_details(seen, [build_suspect(service, seen)], seen.window, seen.metrics)
+    own = replace(seen, logs=tuple(lines), discovered=details.discovered, constant=details.constant, gaps=tuple(gaps))
     return replace(case, observations=own)
 
 

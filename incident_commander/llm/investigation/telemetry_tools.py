@@ -4,16 +4,14 @@ import asyncio
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from datetime import datetime, timedelta
-from functools import partial
+from datetime import datetime
 from itertools import count
-from typing import ClassVar, TypeVar
+from typing import TypeVar
 
 import numpy as np
-from pydantic import BaseModel, Field
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.hosts import HostState
+from incident_commander.core.extensions.platforms import list_platforms
 from incident_commander.core.telemetry import (
     Change,
     LogRecord,
@@ -22,8 +20,6 @@ from incident_commander.core.telemetry import (
     Signal,
     convert_epoch_to_utc,
 )
-from incident_commander.platforms.hosts.tools.collecting import collect_host_facts, describe_host_coverage
-from incident_commander.platforms.hosts.tools.facts import HostFact, get_machine_name
 
 from .briefing.coverage import SAMPLED_LOGS, SAMPLED_TRACES, describe_data_window, list_true_gaps
 from .briefing.diffs import SHORT_DIFF_LINES, shorten_diff
@@ -38,85 +34,23 @@ from .briefing.metric_lines import (
     format_series_value,
     get_series_family,
 )
-from .briefing.object_lines import describe_aws_resources, describe_cluster_objects
 from .briefing.operations import compare_traced_operations
 from .citations import MAX_SECTION_LINES, Note, Section
-from .matching import matches_masked_text
-from .source_queries import LiveSources, Minutes, QueryBudget, compute_earlier_window
+from .platform import InvestigatedPlatform
+from .readers import Reader, Readers, ReaderScope, SourceReader
+from .source_queries import LiveSources, QueryBudget, compute_earlier_window
 from .tools import Tool, ToolError
 
 T = TypeVar("T")
 
 _POINTS, _MAX_PLOTTED_METRICS = 18, 6
 _MAX_GAPS = 2
-_MAX_UNDATED_RANGE = timedelta(hours=12)
-"""In a longer range, a time is written with its day."""
 
 
-@dataclass(frozen=True, slots=True)
-class _Scope:
-    """The telemetry that the tools read. If `within` is given, they read only those services."""
-
-    seen: Observations
-    onset: datetime
-    within: Collection[ServiceName] | None
-
-    def allows(self, service: str | None) -> bool:
-        return self.within is None or service in self.within
-
-    def component_named(self, name: str) -> ServiceName | None:
-        """Return the known and allowed component with a name or an alias. No other text is sent to a source."""
-        seen = self.seen
-        parts = (seen.metrics, seen.discovered, seen.logs, seen.traces, seen.alerts)
-        names = {each.service for part in parts for each in part if each.service}
-        names.update(ServiceName(each.name) for each in seen.topology.machines)
-        known = seen.topology.main_names() | {each.lower(): each for each in sorted(names)}
-        found = known.get(name.lower())
-        return found if self.allows(found) else None
-
-    @property
-    def clock(self) -> str:
-        """The format of a time within the window."""
-        window = self.seen.window
-        return "%m-%d %H:%M:%S" if window.end - window.start > _MAX_UNDATED_RANGE else "%H:%M:%S"
-
-
-class Reader(BaseModel):
-    """The arguments of a tool. A subclass's docstring describes the tool to the model."""
-
-    name: ClassVar[str]
-    title: ClassVar[str]
-    signal: ClassVar[Signal]
-    component: str = Field(default="", max_length=200, description="omit it to read all components")
-    containing: str = Field(default="", max_length=200, description="'a b|c' matches what has both a and b, or has c")
-
-    def lines(self, scope: _Scope) -> Iterable[str]:
-        """Return the result, most important first. Each line begins with its component, unless it is a `Note`."""
-        raise NotImplementedError
-
-    @property
-    def words(self) -> list[str]:
-        """The words that are searched for, in lower case."""
-        return self.containing.casefold().replace("|", " ").split()
-
-    def _has(self, scope: _Scope, service: str | None, names: Iterable[str] = ()) -> bool:
-        return scope.allows(service) and self.component.lower() in map(str.lower, ("", service or "", *names))
-
-    def _matches(self, text: str) -> bool:
-        """Search a text. A masked value matches only as a whole, so that nobody can guess it letter by letter."""
-        return matches_masked_text(self.containing, text, allows_whole_values=True)
-
-
-class _SourceReader(Reader):
-    """The arguments of a tool that can also query its source."""
-
-    minutes: Minutes = 0
-
-
-class _SeriesReader(_SourceReader):
+class _SeriesReader(SourceReader):
     signal = "metrics"
 
-    def _series(self, scope: _Scope) -> list[MetricSeries]:
+    def _series(self, scope: ReaderScope) -> list[MetricSeries]:
         seen = scope.seen
         of_alerts = (each.series for each in seen.alerts if each.series)
         every = (*of_alerts, *seen.metrics, *seen.discovered, *seen.instances, *seen.constant)
@@ -126,7 +60,7 @@ class _SeriesReader(_SourceReader):
             sorted(wanted, key=lambda each: -compute_series_importance(each, scope.onset)), get_series_family, 3
         )
 
-    def _uncollected(self, scope: _Scope) -> Iterator[Note]:
+    def _uncollected(self, scope: ReaderScope) -> Iterator[Note]:
         """Say which metrics are missing although the source may have them."""
         if not self.component:
             yield Note("For some components, only the standard metrics were collected, so others may exist.")
@@ -143,7 +77,7 @@ class _Metrics(_SeriesReader):
 
     name, title = "list_metrics", "metrics"
 
-    def lines(self, scope: _Scope) -> Iterator[str]:
+    def lines(self, scope: ReaderScope) -> Iterator[str]:
         yield from self._uncollected(scope)
         quiet = {(each.service, each.metric): each for each in scope.seen.quiet_days if each.values.size}
         for each in self._series(scope):
@@ -161,7 +95,7 @@ class _Course(_SeriesReader):
 
     name, title = "read_metric", "metrics over time"
 
-    def lines(self, scope: _Scope) -> Iterator[str]:
+    def lines(self, scope: ReaderScope) -> Iterator[str]:
         if not (found := self._series(scope)):
             yield from self._uncollected(scope)
             return
@@ -182,12 +116,12 @@ class _Course(_SeriesReader):
             yield f"{each.service}: {'; '.join(points)}"
 
 
-class _Logs(_SourceReader):
+class _Logs(SourceReader):
     """Search the logs. Similar lines are counted together, and new errors come first."""
 
     name, title, signal = "search_logs", "log lines", "logs"
 
-    def lines(self, scope: _Scope) -> Iterator[str]:
+    def lines(self, scope: ReaderScope) -> Iterator[str]:
         def is_wanted(line: LogRecord) -> bool:
             fields = map("=".join, line.attributes)
             return self._has(scope, line.service) and self._matches(" ".join((line.level, line.message, *fields)))
@@ -202,23 +136,23 @@ class _Logs(_SourceReader):
             yield from format_log_differences(group, find_log_differences(group))
 
 
-class _Traces(_SourceReader):
+class _Traces(SourceReader):
     """Compare the failures and durations of traced operations before and since the onset."""
 
     name, title, signal = "read_traces", "traces", "traces"
 
-    def lines(self, scope: _Scope) -> Iterator[str]:
+    def lines(self, scope: ReaderScope) -> Iterator[str]:
         yield Note(SAMPLED_TRACES)
         spans = (each for each in scope.seen.traces if self._has(scope, each.service))
         yield from filter(self._matches, (each.sentence for each in compare_traced_operations(spans, scope.onset)))
 
 
-class _Changes(_SourceReader):
+class _Changes(SourceReader):
     """Read the matching deployments, commits and configuration changes, with their diffs."""
 
     name, title, signal = "read_changes", "changes", "changes"
 
-    def lines(self, scope: _Scope) -> Iterator[str]:
+    def lines(self, scope: ReaderScope) -> Iterator[str]:
         for each in sorted(scope.seen.changes, key=lambda each: abs(each.at - scope.onset)):
             is_own = self._has(scope, each.service) or (each.service is None and scope.within is None)
             title = f"{each.reference} {each.summary}"
@@ -229,60 +163,16 @@ class _Changes(_SourceReader):
                 )
 
 
-class _Objects(Reader):
-    """Read Kubernetes objects of any kind, also custom resources. `containing` selects their fields."""
-
-    name, title, signal = "read_cluster_objects", "cluster objects", "cluster"
-    kind: str = Field(default="", max_length=80, description="such as Pod or Event; omit it to list the kinds")
-
-    def lines(self, scope: _Scope) -> Iterator[str]:
-        for state in scope.seen.clusters:
-            yield from describe_cluster_objects(state, self.kind, partial(self._has, scope), self._matches)
-
-
-class _Resources(_SourceReader):
-    """Read the settings, earlier settings, state, events, policies and network rules of AWS resources."""
-
-    name, title, signal = "read_aws_resources", "AWS resources", "account"
-
-    def lines(self, scope: _Scope) -> Iterator[str]:
-        for state in scope.seen.accounts:
-            yield from filter(self._matches, describe_aws_resources(state, partial(self._has, scope), scope.allows))
-
-
-class _Hosts(Reader):
-    """Read a service's processes, resources, ports, connections and changed files, or a whole Linux host by name."""
-
-    name, title, signal = "read_host", "host reports", "host"
-
-    def lines(self, scope: _Scope) -> Iterator[str]:
-        of_hosts = [(host, self._facts(host, scope)) for host in scope.seen.hosts]
-        read = [host for host, facts in of_hosts if facts and scope.allows(get_machine_name(host))]
-        yield from map(Note, describe_host_coverage(read, scope.seen.window.start))
-        yield from (Note(f"{host.name}: {text}") for host in read if host.report for text in host.report.problems)
-        for fact in sorted((fact for _, facts in of_hosts for fact in facts), key=lambda each: each.is_minor):
-            if self._matches(f"{fact.topic} {fact.text} {fact.diff}"):
-                words = () if self._matches(fact.text) else self.words
-                yield from fact.lines(MAX_SECTION_LINES if self.containing else SHORT_DIFF_LINES, words)
-
-    def _facts(self, host: HostState, scope: _Scope) -> list[HostFact]:
-        """Return the facts about the component. Only a reader who may see the machine can ask for it by name."""
-        names = (host.name, get_machine_name(host), *host.aliases) if scope.allows(get_machine_name(host)) else ()
-        facts = collect_host_facts(host, scope.onset)
-        return [each for each in facts if self._has(scope, each.component, (each.service, *names))]
-
-
-READERS: dict[type[Reader], Callable[[Observations], object]] = {
-    _Logs: lambda seen: seen.logs,
-    _Metrics: lambda seen: seen.metrics or seen.discovered,
-    _Changes: lambda seen: seen.changes,
-    _Hosts: lambda seen: seen.hosts,
-    _Objects: lambda seen: seen.clusters,
-    _Resources: lambda seen: seen.accounts,
-    _Course: lambda seen: seen.metrics or seen.discovered,
-    _Traces: lambda seen: seen.traces,
-}
-"""The tools, each with the telemetry that it needs. A model with a small context gets only the first ones."""
+def list_readers() -> Readers:
+    """Return all tools, the most useful first. A model with a small context gets only the first ones."""
+    readers: dict[type[Reader], Callable[[Observations], object]] = {
+        _Logs: lambda seen: seen.logs,
+        _Metrics: lambda seen: seen.metrics or seen.discovered,
+        _Changes: lambda seen: seen.changes,
+    }
+    for platform in reversed(list_platforms(InvestigatedPlatform)):  # those closest to the services come first
+        readers.update(platform.list_readers())
+    return {**readers, _Course: lambda seen: seen.metrics or seen.discovered, _Traces: lambda seen: seen.traces}
 
 
 def build_telemetry_tools(
@@ -298,28 +188,29 @@ def build_telemetry_tools(
         within: The only services that the tools may read.
         sources: The sources of a live incident, which the tools query within `budget`. None for a recorded case.
     """
-    toolbox = _Toolbox(_Scope(seen, onset, within), sources, budget or QueryBudget())
-    offered = (form for form, data in READERS.items() if data(seen) or toolbox.can_query(form))
-    return tuple(map(toolbox.tool, sorted(offered, key=lambda form: not READERS[form](seen))))
+    toolbox = _Toolbox(ReaderScope(seen, onset, within), sources, budget or QueryBudget())
+    readers = list_readers()
+    offered = (form for form, data in readers.items() if data(seen) or toolbox.can_query(form))
+    return tuple(map(toolbox.tool, sorted(offered, key=lambda form: not readers[form](seen))))
 
 
 @dataclass(frozen=True, slots=True)
 class _Toolbox:
     """Runs the readers on the collected telemetry, or on the result of a query."""
 
-    collected: _Scope
+    collected: ReaderScope
     sources: LiveSources | None
     budget: QueryBudget
 
     def can_query(self, form: type[Reader]) -> bool:
-        return issubclass(form, _SourceReader) and self.sources is not None and form.signal in self.sources.signals
+        return issubclass(form, SourceReader) and self.sources is not None and form.signal in self.sources.signals
 
     def tool(self, form: type[Reader]) -> Tool:
         tool = Tool.of(form.name, form, self._run)
         return tool if self.can_query(form) else tool.without("minutes")
 
     async def _run(self, given: Reader) -> Section:
-        scope, minutes = self.collected, given.minutes if isinstance(given, _SourceReader) else 0
+        scope, minutes = self.collected, given.minutes if isinstance(given, SourceReader) else 0
         component = await asyncio.to_thread(scope.component_named, given.component) if given.component else None
         if self.sources is None or not self.can_query(type(given)):
             extent = (
@@ -342,7 +233,7 @@ class _Toolbox:
 
 
 def _result(
-    given: Reader, scope: _Scope, component: ServiceName | None, extent: str, *, is_extent_due: bool
+    given: Reader, scope: ReaderScope, component: ServiceName | None, extent: str, *, is_extent_due: bool
 ) -> Section:
     """Run a reader, and add notes on what its result lacks.
 
@@ -366,13 +257,13 @@ def _result(
     return Section(given.title, lines, True, prefix=prefix, notes=[*first, *notes, *gaps], focus=given.words)
 
 
-def _read(given: Reader, scope: _Scope) -> tuple[list[str], list[str]]:
+def _read(given: Reader, scope: ReaderScope) -> tuple[list[str], list[str]]:
     """Return the lines and the notes of a reader."""
     found = [*given.lines(scope)]
     return [each for each in found if not isinstance(each, Note)], [each for each in found if isinstance(each, Note)]
 
 
-def _gap_notes(signal: Signal, scope: _Scope) -> list[str]:
+def _gap_notes(signal: Signal, scope: ReaderScope) -> list[str]:
     gaps = list_true_gaps(scope.seen, signal, *(("details",) if signal == "metrics" else ()))
     if scope.within is not None:  # A reason can name any service.
         return ["Not everything could be read from the source."] * bool(gaps)

@@ -3,9 +3,10 @@
 from incident_commander.core.aws.sdk import Aws, Handlers
 from incident_commander.core.settings import Settings
 from incident_commander.telemetry.connected import get_file_topology
-from incident_commander.telemetry.sources import Sources, add_aws_sources
+from incident_commander.telemetry.sources import Sources
 
 from .actions import ResourcesFile, load_resources
+from .sources import add_aws_sources
 from .telemetry import AwsAt, AwsSource, create_aws_sources
 
 

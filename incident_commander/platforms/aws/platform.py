@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence, Set
+from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import replace
+from datetime import datetime
 from typing import TYPE_CHECKING, cast
 
 from ..platform import Platform
 
 if TYPE_CHECKING:
+    from pydantic import BaseModel
+
+    from incident_commander.core.alert import Alert
     from incident_commander.core.aws.permission import IamStatement
     from incident_commander.core.aws.sdk import AwsAccount
     from incident_commander.core.base import ServiceName
@@ -16,8 +20,16 @@ if TYPE_CHECKING:
     from incident_commander.core.ports import Clock, Environment
     from incident_commander.core.settings import Settings
     from incident_commander.core.store import Database
+    from incident_commander.core.telemetry import Observations
+    from incident_commander.diagnosis.defects.detected import DetectedDefect
+    from incident_commander.diagnosis.observations import IncidentPeriod, Observation
+    from incident_commander.diagnosis.platform import DiagnosedIncident
     from incident_commander.fixes.catalogue import Catalogue
     from incident_commander.fixes.journal import JournalExecutor
+    from incident_commander.incidents.collecting.platform import Collect, CollectedTelemetry
+    from incident_commander.llm.investigation.platform import LiveAccess
+    from incident_commander.llm.investigation.readers import Readers
+    from incident_commander.llm.investigation.tools import Tool
     from incident_commander.telemetry.sources import Sources
 
     from ..commands import DiagnoseOptions, DoctorOptions, PlatformReport
@@ -26,6 +38,61 @@ if TYPE_CHECKING:
 
 class AwsPlatform(Platform):
     """The platform of AWS accounts."""
+
+    async def select_sources(self, environment: Environment, alerts: Sequence[Alert]) -> Environment:
+        from .state import select_alert_accounts
+
+        return await select_alert_accounts(environment, alerts)
+
+    async def add_state(self, environment: Environment, collect: Collect) -> CollectedTelemetry:
+        from .state import add_account_state
+
+        collected = await collect()
+        seen = await add_account_state(collected.seen, environment.accounts, collected.firing or collected.alerts)
+        return replace(collected, seen=seen)
+
+    def list_check_names(self) -> Iterable[str]:
+        from .defects.checks import CHECKS
+
+        return (check.__name__ for check in CHECKS)
+
+    def find_defects(self, incident: DiagnosedIncident) -> Iterator[DetectedDefect]:
+        from .defects.defects import find_account_causes
+        from .defects.view import InspectedAccount
+
+        seen = incident.telemetry
+        for state in seen.accounts:
+            account = InspectedAccount(
+                state,
+                seen.logs,
+                seen.changes,
+                incident.graph.callees,
+                incident.alerted,
+                incident.period.onset,
+                incident.impaired,
+                incident.first_symptoms,
+            )
+            yield from find_account_causes(account)
+
+    def find_observations(self, telemetry: Observations, period: IncidentPeriod) -> Iterable[Observation]:
+        return ()
+
+    def list_readers(self) -> Readers:
+        from .tools.readers import AwsResourceReader
+
+        return {AwsResourceReader: lambda seen: seen.accounts}
+
+    def list_lookup_forms(self) -> Mapping[str, type[BaseModel]]:
+        from .tools.tools import AwsCall, CloudWatchQuery
+
+        return {AwsCall.name: AwsCall, CloudWatchQuery.name: CloudWatchQuery}
+
+    def create_lookup_tools(self, seen: Observations, onset: datetime, live: LiveAccess | None) -> Sequence[Tool]:
+        from .tools.lookups import select_lookups
+        from .tools.tools import create_aws_tools
+
+        lookups = select_lookups(seen, live)
+        return create_aws_tools(lookups, seen.window, onset) if lookups else ()
 
     is_listed_first = True
 

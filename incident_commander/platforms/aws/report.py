@@ -21,7 +21,7 @@ from incident_commander.core.ports import SourceUnavailable, read_or
 from incident_commander.core.privacy.redaction import redact_secrets
 from incident_commander.core.telemetry import AlertSignal, Gap, Topology, Window
 from incident_commander.diagnosis.defects.detected import PROBABLE, DetectedDefect
-from incident_commander.incidents.collecting.firing_alarms import (
+from incident_commander.platforms.aws.defects.firing_alarms import (
     Symptom,
     compute_symptom_window,
     explains_symptom,

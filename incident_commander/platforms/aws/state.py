@@ -1,8 +1,12 @@
-"""Chooses the AWS accounts and resources that an incident reads, and gives each change its content and its services."""
+"""Reads the AWS accounts and resources that matter to an incident, and gives each change its content and services."""
 
+import asyncio
 import re
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from datetime import datetime
+from functools import partial
+from itertools import chain
 
 from incident_commander.alerts.naming.aws_resources import apply_resource_names
 from incident_commander.alerts.naming.identity import identify_from_labels
@@ -10,9 +14,11 @@ from incident_commander.core.alert import Alert
 from incident_commander.core.aws.account import AccountSnapshot, ApiCall, Edit, Resource
 from incident_commander.core.aws.api_calls import HEALTH, summarise_api_call
 from incident_commander.core.base import ServiceName
-from incident_commander.core.ports import Environment, KnownTopologyPort, SourceUnavailable
-from incident_commander.core.telemetry import Change, Topology, Window
+from incident_commander.core.ports import AccountPort, Environment, KnownTopologyPort, SourceUnavailable, read_or
+from incident_commander.core.telemetry import Change, Observations, Topology, Window
 from incident_commander.diagnosis.call_graph import find_reachable_services
+
+from .defects.named_resources import add_named_resources
 
 _SAME_SECONDS = 120.0
 """A revision and an API call count as one change if they are at most this far apart."""
@@ -21,6 +27,20 @@ _MAX_UNSORTED_EDITS = 10
 """A request with more values repeats a whole configuration. Only its first few are shown, so they are sorted."""
 _SCALED = re.compile(r"desiredCount|DesiredCapacity|CapacityUnits")
 """Matches the settings that autoscaling changes all the time. They count as a change only if somebody made a call."""
+
+
+async def add_account_state(seen: Observations, ports: Sequence[AccountPort], alerts: Sequence[Alert]) -> Observations:
+    """Return the observations with the resources that matter to the alerts, and with the content of their changes."""
+    if not ports or not (services := list_services_to_read(alerts, seen.topology)):
+        return seen
+    gaps, onset = list(seen.gaps), seen.onset_hint.timestamp()
+    reads = (read_or(gaps, partial(port.resources, services, seen.window), ()) for port in ports)
+    accounts = tuple(
+        add_named_resources(state, seen.changes, seen.alerts, seen.logs, services, onset)
+        for state in chain.from_iterable(await asyncio.gather(*reads))
+    )
+    changes = add_change_content(seen.changes, accounts, seen.window)
+    return replace(seen, accounts=accounts, changes=changes, gaps=tuple(gaps))
 
 
 async def select_alert_accounts(environment: Environment, alerts: Sequence[Alert]) -> Environment:

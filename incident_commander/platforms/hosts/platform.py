@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence, Set
+from collections.abc import Iterable, Sequence, Set
 from dataclasses import replace
+from datetime import datetime
 from typing import TYPE_CHECKING
 
 from ..platform import Platform
@@ -15,8 +16,15 @@ if TYPE_CHECKING:
     from incident_commander.core.ports import Clock, Environment
     from incident_commander.core.settings import Settings
     from incident_commander.core.store import Database
+    from incident_commander.core.telemetry import Details, MetricSeries, Observations, Suspect, Window
+    from incident_commander.diagnosis.defects.detected import DetectedDefect
+    from incident_commander.diagnosis.observations import IncidentPeriod, Observation
+    from incident_commander.diagnosis.platform import DiagnosedIncident
     from incident_commander.fixes.catalogue import Catalogue
     from incident_commander.fixes.journal import JournalExecutor
+    from incident_commander.incidents.collecting.platform import Collect, CollectedTelemetry
+    from incident_commander.llm.investigation.briefing.platform_states import StateBriefing
+    from incident_commander.llm.investigation.readers import Readers
     from incident_commander.telemetry.sources import Sources
 
     from .client.client import Fleet
@@ -26,11 +34,45 @@ if TYPE_CHECKING:
 class HostsPlatform(Platform):
     """The platform of Linux hosts."""
 
+    async def add_state(self, environment: Environment, collect: Collect) -> CollectedTelemetry:
+        from .state import add_host_state
+
+        collected = await collect()
+        seen = await add_host_state(collected.seen, environment.hosts, collected.firing or collected.alerts)
+        return replace(collected, seen=seen)
+
+    def build_details(
+        self, seen: Observations, suspects: Sequence[Suspect], window: Window, known: Sequence[MetricSeries]
+    ) -> Details:
+        from .telemetry.series import build_host_details
+
+        return build_host_details(seen.hosts, suspects, window, known)
+
+    def list_check_names(self) -> Iterable[str]:
+        return ()
+
+    def find_defects(self, incident: DiagnosedIncident) -> Iterable[DetectedDefect]:
+        return ()  # A host's report does not prove a cause, so its defects are weighed as observations.
+
+    def find_observations(self, telemetry: Observations, period: IncidentPeriod) -> Iterable[Observation]:
+        from .defects import read_hosts
+
+        return read_hosts(telemetry, period)
+
+    def list_readers(self) -> Readers:
+        from .tools.readers import HostReportReader
+
+        return {HostReportReader: lambda seen: seen.hosts}
+
+    def describe_state(self, seen: Observations, onset: datetime) -> StateBriefing:
+        from .tools.sections import describe_hosts
+
+        return describe_hosts(seen, onset)
+
     def add_sources(self, sources: Sources, settings: Settings) -> Sources:
         if (fleet := _load_fleet(settings)) is None:
             return sources
-        from incident_commander.telemetry.sources import add_host_sources
-
+        from .sources import add_host_sources
         from .telemetry.source import HostsSource
 
         return add_host_sources(sources, HostsSource(fleet))

@@ -9,9 +9,10 @@ from incident_commander.core.alert import Alert
 from incident_commander.core.base import ServiceName
 from incident_commander.core.ports import HostsPort, read_or
 from incident_commander.core.telemetry import Gap, Observations, Signal
-from incident_commander.platforms.hosts.telemetry.changes import list_host_changes
-from incident_commander.platforms.hosts.telemetry.choosing import choose_relevant_services
-from incident_commander.platforms.hosts.telemetry.same_lines import remove_known_records
+from incident_commander.telemetry.same_lines import remove_known_records
+
+from .telemetry.changes import list_host_changes
+from .telemetry.choosing import choose_relevant_services
 
 
 async def add_host_state(seen: Observations, port: HostsPort | None, alerts: Sequence[Alert]) -> Observations:

@@ -2,8 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence, Set
+import asyncio
+from collections.abc import Iterable, Iterator, Sequence, Set
+from dataclasses import replace
+from itertools import chain
+from pathlib import Path
 from typing import TYPE_CHECKING
+
+from incident_commander.core.ports import read_or
 
 from ..platform import Platform
 
@@ -11,11 +17,17 @@ if TYPE_CHECKING:
     from incident_commander.core.aws.permission import IamStatement
     from incident_commander.core.aws.sdk import AwsAccount
     from incident_commander.core.health import HealthRow
-    from incident_commander.core.ports import Clock
+    from incident_commander.core.ports import Clock, Environment
     from incident_commander.core.settings import Settings
     from incident_commander.core.store import Database
+    from incident_commander.core.telemetry import Gap, Observations
+    from incident_commander.diagnosis.defects.detected import DetectedDefect
+    from incident_commander.diagnosis.observations import IncidentPeriod, Observation
+    from incident_commander.diagnosis.platform import DiagnosedIncident
     from incident_commander.fixes.catalogue import Catalogue
     from incident_commander.fixes.journal import JournalExecutor
+    from incident_commander.incidents.collecting.platform import Collect, CollectedTelemetry
+    from incident_commander.llm.investigation.readers import Readers
     from incident_commander.telemetry.sources import Sources
 
     from ..commands import DiagnoseOptions, DoctorOptions, PlatformReport
@@ -25,12 +37,47 @@ if TYPE_CHECKING:
 class KubernetesPlatform(Platform):
     """The platform of Kubernetes clusters."""
 
+    async def add_state(self, environment: Environment, collect: Collect) -> CollectedTelemetry:
+        gaps: list[Gap] = []
+        reads = asyncio.gather(*(read_or(gaps, port.cluster, ()) for port in environment.clusters))
+        collected, states = await asyncio.gather(collect(), reads)
+        seen = replace(collected.seen, clusters=tuple(chain(*states)), gaps=(*collected.seen.gaps, *gaps))
+        return replace(collected, seen=seen)
+
+    def add_dump(self, seen: Observations, files: Sequence[Path], folder: Path) -> Observations:
+        from .telemetry.dumps import add_cluster_dump
+
+        return add_cluster_dump(seen, files, folder)
+
+    def list_check_names(self) -> Iterable[str]:
+        from .defects.checks import CHECKS
+
+        return (check.__name__ for check in CHECKS)
+
+    def find_defects(self, incident: DiagnosedIncident) -> Iterator[DetectedDefect]:
+        from .defects.defects import find_cluster_causes
+        from .defects.view import InspectedCluster
+
+        seen = incident.telemetry
+        for state in seen.clusters:
+            cluster = InspectedCluster(
+                state, seen.logs, incident.graph.callees, incident.alerted, incident.first_symptoms
+            )
+            yield from find_cluster_causes(cluster)
+
+    def find_observations(self, telemetry: Observations, period: IncidentPeriod) -> Iterable[Observation]:
+        return ()
+
+    def list_readers(self) -> Readers:
+        from .tools.readers import ClusterObjectReader
+
+        return {ClusterObjectReader: lambda seen: seen.clusters}
+
     def add_sources(self, sources: Sources, settings: Settings) -> Sources:
         if not (clusters := _load_clusters(settings)):
             return sources
-        from incident_commander.telemetry.sources import add_kubernetes_sources
-
         from .client.client import Kube
+        from .sources import add_kubernetes_sources
         from .telemetry import KubernetesSource
 
         return add_kubernetes_sources(sources, [KubernetesSource(Kube(*named)) for named in clusters.items()])

@@ -13,12 +13,12 @@ from incident_commander.core.kubernetes import KINDS, ClusterState, Workload
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import Gap, LogRecord, Window, get_result_gaps
 from incident_commander.core.texts.wording import format_count
-from incident_commander.telemetry.case_folder.cluster import read_clusters
 
 from .client.client import Kube
 from .client.clusters_file import ClusterSettings
 from .defects import find_cluster_defects
 from .telemetry import KubernetesSource
+from .telemetry.dumps import read_clusters
 
 _LOGS = timedelta(hours=1)
 """How far back in time the logs of a live cluster are read."""

@@ -9,6 +9,7 @@ from typing import TypeVar
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Impact
+from incident_commander.core.extensions.platforms import list_platforms
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.telemetry import (
     Gap,
@@ -23,6 +24,7 @@ from incident_commander.core.telemetry import (
 )
 from incident_commander.core.texts.missing_data import UNKNOWN_FILE_NAME
 
+from ..platform import RecordedPlatform
 from .alert import FILE as ALERT
 from .alert import CaseAlert, read_alert
 from .aws_lookups import read_lookups
@@ -125,10 +127,8 @@ def read_case(folder: Path) -> CaseFolder:
         discovered=tuple(each.series() for each in more if each.group == "discovered"),
         constant=tuple(each.series() for each in more if each.group == "constant"),
     )
-    if dump:
-        from .cluster import add_cluster_dump  # it imports the live source, which imports this package
-
-        observations = add_cluster_dump(observations, dump, folder)
+    for platform in list_platforms(RecordedPlatform) if dump else ():
+        observations = platform.add_dump(observations, dump, folder)
     if reading is None:
         return CaseFolder(alert, observations)
     return CaseFolder(alert, _as_exported(observations, reading), reading.impact, reading.diagnosed_at)

@@ -69,7 +69,7 @@ def quoting_everything(sent):
 
 async def plant_marks(folder, monkeypatch):
     """Investigate an incident, pin its log lines, write its postmortem, remember it, and store a quoting risk."""
-    monkeypatch.setattr("incident_commander.incidents.collecting.observe.add_host_state", with_an_edited_host)
+    monkeypatch.setattr("incident_commander.platforms.hosts.state.add_host_state", with_an_edited_host)
     (hosts_file := folder / "hosts.toml").write_text("live = []")
     with model_server(quoting_everything) as model:
         async with serving_with(model, TwoTeams(), folder, operator_token=TOKEN, hosts_file=hosts_file) as commander:

@@ -20,7 +20,7 @@ from incident_commander.core.telemetry import (
 from incident_commander.fixes.agents.diagnosis import diagnose_from_telemetry
 from incident_commander.fixes.agents.resolution import propose_plans
 from incident_commander.fixes.catalogue import load_catalogue
-from incident_commander.incidents.collecting.account_state import add_change_content
+from incident_commander.platforms.aws.state import add_change_content
 from incident_commander.platforms.aws.telemetry.history import add_change_history
 from incident_commander.platforms.aws.telemetry.managers import StackResource, find_resource_managers
 from tests.platforms.kubernetes.defects.shop import NOW

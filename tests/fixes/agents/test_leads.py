@@ -1,5 +1,4 @@
-from incident_commander.diagnosis.clues import DECISIVE, SLIGHT, Clue, Lead
-from incident_commander.diagnosis.root_cause.leads import Leads
+from incident_commander.diagnosis.clues import DECISIVE, SLIGHT, Clue, Lead, Leads
 from incident_commander.fixes.agents.leads import compute_strength_by_service
 
 from .shop import CHECKOUT

@@ -38,7 +38,7 @@ async def with_an_edited_host(seen, port, alerts):
 
 
 async def test_only_people_who_are_signed_in_see_what_a_model_quotes_from_a_diff(tmp_path, monkeypatch):
-    monkeypatch.setattr("incident_commander.incidents.collecting.observe.add_host_state", with_an_edited_host)
+    monkeypatch.setattr("incident_commander.platforms.hosts.state.add_host_state", with_an_edited_host)
     (hosts_file := tmp_path / "hosts.toml").write_text("live = []")
     with model_server(quoting_the_diff) as model:
         async with serving_with(model, Mill(), tmp_path, operator_token=TOKEN, hosts_file=hosts_file) as serving:

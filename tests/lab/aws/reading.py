@@ -9,8 +9,9 @@ from incident_commander.core.base import get_utc_now
 from incident_commander.fixes.agents.diagnosis import diagnose_from_telemetry
 from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.incidents.collecting.observe import collect_telemetry
+from incident_commander.platforms.aws.sources import add_aws_sources
 from incident_commander.platforms.aws.telemetry import AwsAt, create_aws_sources
-from incident_commander.telemetry.sources import Sources, add_aws_sources
+from incident_commander.telemetry.sources import Sources
 
 
 def credentials_of(account):

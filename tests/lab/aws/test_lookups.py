@@ -11,7 +11,7 @@ from urllib.parse import parse_qs
 
 import pytest
 
-from incident_commander.core.aws.lookups.ports import MAX_AWS_CALLS
+from incident_commander.core.aws.lookups.ports import MAX_AWS_CALLS, LookupLog
 from incident_commander.core.aws.sdk import Aws, AwsAccount
 from incident_commander.core.base import get_utc_now
 from incident_commander.core.telemetry import Window
@@ -19,7 +19,7 @@ from incident_commander.llm.chat import ToolUse
 from incident_commander.platforms.aws.telemetry.lookups.account import AccountLookups
 from incident_commander.platforms.aws.telemetry.lookups.permissions import list_lookup_iam_actions
 from incident_commander.platforms.aws.telemetry.place import AccountRegion
-from incident_commander.platforms.aws.tools.lookups import LiveLookups, LookupLog
+from incident_commander.platforms.aws.tools.lookups import LiveLookups
 from incident_commander.platforms.aws.tools.tools import create_aws_tools
 from tests.llm.model_server import model_server
 from tests.llm.scripted import answer, choosing

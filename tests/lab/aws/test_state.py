@@ -9,7 +9,7 @@ from typer.testing import CliRunner
 
 from incident_commander.core.base import get_utc_now
 from incident_commander.core.telemetry import Window
-from incident_commander.incidents.collecting.account_state import add_change_content
+from incident_commander.platforms.aws.state import add_change_content
 from incident_commander.platforms.aws.telemetry.permissions import READING, READING_APIS
 from incident_commander.platforms.aws.telemetry.place import derive_iam_action
 from incident_commander.server.cli import build_command_line

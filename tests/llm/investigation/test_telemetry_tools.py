@@ -20,7 +20,7 @@ from incident_commander.core.kubernetes import KINDS
 from incident_commander.core.telemetry import Change, LogRecord, Span
 from incident_commander.llm.chat import ToolUse
 from incident_commander.llm.investigation.conversation import MAX_TOOL_RESULT_BYTES
-from incident_commander.llm.investigation.telemetry_tools import READERS, build_telemetry_tools
+from incident_commander.llm.investigation.telemetry_tools import build_telemetry_tools, list_readers
 from incident_commander.llm.investigation.tools import ToolError
 from tests.fixes.agents.shop import BROKE, CHECKOUT, DATABASE, GATEWAY, NOW, deploy, errors
 from tests.platforms.kubernetes.defects.shop import Shop as ClusterShop
@@ -28,7 +28,7 @@ from tests.platforms.kubernetes.defects.shop import Shop as ClusterShop
 from ..incident import OVERVIEW, SEEN, investigated
 from ..scripted import undecided
 
-TOOLS = [each.name for each in READERS]
+TOOLS = [each.name for each in list_readers()]
 SHARED = Resource(
     kind="security_group",
     noun="security group",

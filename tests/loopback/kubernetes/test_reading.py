@@ -25,10 +25,11 @@ from incident_commander.platforms.kubernetes.client.clusters_file import Cluster
 from incident_commander.platforms.kubernetes.client.mirror import ObjectMirror
 from incident_commander.platforms.kubernetes.client.rights import READ
 from incident_commander.platforms.kubernetes.defects import find_cluster_defects
+from incident_commander.platforms.kubernetes.sources import add_kubernetes_sources
 from incident_commander.platforms.kubernetes.telemetry import KubernetesSource
 from incident_commander.server.cli import build_command_line
 from incident_commander.telemetry.merging import MergedChanges
-from incident_commander.telemetry.sources import Sources, add_kubernetes_sources
+from incident_commander.telemetry.sources import Sources
 from incident_commander.telemetry.unconfigured import NoTelemetry
 
 from .cluster import SECONDS

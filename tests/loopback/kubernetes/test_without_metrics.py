@@ -17,9 +17,10 @@ from incident_commander.incidents.backtest.past import Past, PastClock, Patience
 from incident_commander.incidents.export.incident_case import NotExportable, collect_incident_case
 from incident_commander.incidents.postmortem import write_postmortem
 from incident_commander.incidents.stage_context import load_record
+from incident_commander.platforms.kubernetes.sources import add_kubernetes_sources
 from incident_commander.server.cli import build_command_line
 from incident_commander.server.composition import Commander
-from incident_commander.telemetry.sources import Sources, add_kubernetes_sources
+from incident_commander.telemetry.sources import Sources
 from incident_commander.telemetry.unconfigured import NoTelemetry, WallClock
 from tests import http_client
 from tests.incidents.serving import first, handed_over

@@ -1,12 +1,13 @@
 """Defines the port through which a model's tools read an AWS account."""
 
-from dataclasses import dataclass
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass, field
 from typing import Protocol, runtime_checkable
 
 from incident_commander.core.base import JsonObject
 from incident_commander.core.telemetry import Window
 
-from .results import CloudWatchMetric, LookupFindings
+from .results import AwsLookup, CloudWatchMetric, LookupFindings
 
 MAX_AWS_CALLS = 30
 """The calls to AWS in one investigation or answer. The built-in checks use up to 120 of a diagnosis's 150 calls."""
@@ -31,6 +32,25 @@ class CallBudget:
         if calls > self.left:
             raise LookupRefused(f"The limit of {MAX_AWS_CALLS} calls to AWS is reached. Use what you have read.")
         self.left -= calls
+
+
+@dataclass(slots=True)
+class LookupLog:
+    """The lookups of one investigation or answer, and the calls that it has left.
+
+    Attributes:
+        keep: A function that stores a result with the incident.
+    """
+
+    keep: Callable[[AwsLookup], Awaitable[None]] | None = None
+    budget: CallBudget = field(default_factory=CallBudget)
+    made: list[AwsLookup] = field(default_factory=list)
+
+    async def add(self, lookup: AwsLookup) -> None:
+        """Record a result."""
+        self.made.append(lookup)
+        if self.keep is not None:
+            await self.keep(lookup)
 
 
 @dataclass(frozen=True, slots=True)

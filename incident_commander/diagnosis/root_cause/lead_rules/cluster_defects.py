@@ -7,12 +7,12 @@ import re
 from collections.abc import Iterator
 from datetime import timedelta
 
+from incident_commander.core.extensions.platforms import list_platforms
 from incident_commander.core.telemetry import Signal
 from incident_commander.core.texts.wording import format_count, join_with_and
 from incident_commander.diagnosis.clues import Clue, Lead
 from incident_commander.diagnosis.defects.detected import PROBABLE, PROVEN, DetectedDefect
-from incident_commander.platforms.aws.defects.checks import CHECKS as ACCOUNT_CHECKS
-from incident_commander.platforms.kubernetes.defects.checks import CHECKS as CLUSTER_CHECKS
+from incident_commander.diagnosis.platform import DiagnosedPlatform
 
 from ..incident_reading import IncidentReading
 from ..registry import FOR_ALL_AGENTS, LEAD_RULES, LeadRule
@@ -59,9 +59,10 @@ def _rule_of(check: str) -> LeadRule:
     return rule
 
 
-for _check in (*CLUSTER_CHECKS, *ACCOUNT_CHECKS):
-    LEAD_RULES[_check.__name__] = _rule_of(_check.__name__)
-    FOR_ALL_AGENTS.add(_check.__name__)
+for _platform in list_platforms(DiagnosedPlatform):
+    for _check in _platform.list_check_names():
+        LEAD_RULES[_check] = _rule_of(_check)
+        FOR_ALL_AGENTS.add(_check)
 
 
 def _is_clearly_explained(reading: IncidentReading) -> bool:

@@ -8,7 +8,6 @@ from incident_commander.core.diagnosis.findings import ChangedMetric, Defect, Di
 from incident_commander.core.texts.titles import MIN_LEAD_PROBABILITY, format_diagnosis_title
 from incident_commander.diagnosis.logs.database_findings import add_database_findings
 from incident_commander.diagnosis.weights import has_topic_phrase
-from incident_commander.platforms.aws.defects.late_records import find_awaited_records
 
 from ..confidence import Confidence
 from ..context import CauseContext
@@ -16,6 +15,7 @@ from ..host_defects import add_host_defect
 from ..incident_reading import IncidentReading
 from ..ranking import Ranking
 from .headline import DiagnosisStatement, add_release_to_title, build_hypothesis_statement, quote_first_alert
+from .late_records import find_awaited_records
 from .next_step import describe_next_steps
 
 _MAX_HYPOTHESES = 5

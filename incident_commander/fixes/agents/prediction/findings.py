@@ -9,10 +9,10 @@ from incident_commander.core.diagnosis.findings import Evidence, Prediction
 from incident_commander.core.telemetry import Observations
 from incident_commander.diagnosis.anomalies.deviations import Deviation, find_significant_deviations
 from incident_commander.diagnosis.call_graph import build_call_graph
+from incident_commander.diagnosis.clues import Leads
 from incident_commander.diagnosis.meaning.metric_kinds import infer_metric_meaning
 from incident_commander.diagnosis.root_cause.lead_rules.load_surges import are_repeated
 from incident_commander.diagnosis.root_cause.lead_rules.releases import find_blamed_release
-from incident_commander.diagnosis.root_cause.leads import Leads
 from incident_commander.diagnosis.root_cause.resources import (
     GROWN,
     compute_traffic_factor,

@@ -10,9 +10,8 @@ from incident_commander.core.telemetry import Change, convert_epoch_to_utc
 from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
 from incident_commander.llm.investigation.briefing.changed_metrics import find_last_start_time
 from incident_commander.llm.investigation.briefing.metric_lines import LEAD_SECONDS
-from incident_commander.llm.investigation.briefing.overview import is_routine
+from incident_commander.llm.investigation.briefing.overview import describe_platform_states, is_routine
 from incident_commander.llm.masking import Masks
-from incident_commander.platforms.hosts.tools.sections import select_notable_host_facts
 
 from .links import get_change_link
 from .texts import mask_summary_text
@@ -55,7 +54,7 @@ def _change_item(change: Change, onset: datetime, masks: Masks) -> EventItem:
 
 
 def _on_hosts(reading: IncidentReading, onset: datetime, masks: Masks) -> Iterator[EventItem]:
-    for fact in select_notable_host_facts(reading.telemetry, onset):
+    for fact in describe_platform_states(reading.telemetry, onset).host_facts:
         if fact.at is not None:
             text = mask_summary_text(fact.undated or fact.text, masks)
             yield EventItem(

@@ -9,8 +9,8 @@ from incident_commander.core.telemetry import convert_epoch_to_utc
 from incident_commander.core.texts.wording import add_full_stop, format_clause_as_sentence
 from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
 from incident_commander.llm.investigation.briefing.operations import compare_traced_operations
+from incident_commander.llm.investigation.briefing.overview import describe_platform_states
 from incident_commander.llm.masking import Masks
-from incident_commander.platforms.hosts.tools.sections import select_notable_host_facts
 
 from .links import build_operation_link
 from .texts import mask_summary_text
@@ -49,7 +49,7 @@ def _convert_observations(reading: IncidentReading, masks: Masks) -> Iterator[Fa
 
 
 def _on_hosts(reading: IncidentReading, onset: datetime, masks: Masks) -> Iterator[FactItem]:
-    for fact in select_notable_host_facts(reading.telemetry, onset):
+    for fact in describe_platform_states(reading.telemetry, onset).host_facts:
         if fact.at is None:
             text = mask_summary_text(add_full_stop(_TIME_OF_DAY.sub(r"\g<0> UTC", fact.text)), masks)
             subject = _DETAILS.sub("", text)

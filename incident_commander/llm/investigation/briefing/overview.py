@@ -7,6 +7,7 @@ from datetime import datetime
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Defect
+from incident_commander.core.extensions.platforms import list_platforms
 from incident_commander.core.telemetry import Change, Observations
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.diagnosis.call_graph import CallGraph
@@ -14,10 +15,9 @@ from incident_commander.diagnosis.changes.in_effect import find_changes_in_effec
 from incident_commander.diagnosis.root_cause.alerts import ReadAlert
 from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
 from incident_commander.diagnosis.root_cause.traces.request_changes import find_request_changes
-from incident_commander.platforms.hosts.tools.facts import get_machine_name
-from incident_commander.platforms.hosts.tools.sections import build_host_sections, select_notable_host_facts
 
 from ..citations import Section
+from ..platform import InvestigatedPlatform
 from ..telemetry_tools import describe_change_with_diff, interleave_groups
 from .changed_metrics import list_metric_changes
 from .coverage import SAMPLED_LOGS, SAMPLED_TRACES, describe_data_starts, describe_data_window, list_true_gaps
@@ -26,6 +26,7 @@ from .log_values import find_log_differences, format_log_differences
 from .metric_lines import describe_series_levels
 from .onset import describe_earlier_episodes, estimate_incident_onset
 from .operations import compare_traced_operations
+from .platform_states import HostFact, StateBriefing
 
 _FAIR_SHARE = 5
 """The number of entries that one component gets in a section before all the others have had their turn."""
@@ -75,8 +76,8 @@ def build_incident_overview(observations: Observations, alerting: Mapping[Servic
     earlier = [*describe_earlier_episodes(reading, groups, onset)]
     defects = [(each.service, _defect(each.stored)) for each in reading.defects]
     names = {*reading.names, *reading.components.machines, *_owners((*metrics, *minor, *traces, *defects))}
-    on_hosts = select_notable_host_facts(seen, onset)
-    hosted = {get_machine_name(host): {service for _, service in host.services} for host in seen.hosts}
+    briefing = describe_platform_states(seen, onset)
+    hosted = {host.component: {service for _, service in host.services} for host in seen.hosts}
     names.update(hosted, *hosted.values())
     silent = {each.service for each in groups if each.has_stopped} - {each.service for each in groups if each.since}
     sampled = {each.service for each in groups if each.is_sampled}
@@ -88,7 +89,7 @@ def build_incident_overview(observations: Observations, alerting: Mapping[Servic
         "log lines stopped in the sample": silent & sampled,
         "worse traces": _owners(traces),
         "defects": {name for cause in reading.defects for name in (cause.service, *cause.affected)},
-        "listed under hosts": {each.component for each in on_hosts if not each.is_minor},
+        "listed under hosts": {fact.component for fact in briefing.host_facts if not fact.is_minor},
         "changed log lines": _owners(routine) - silent,
         "listed under changes": {each.service for each in seen.changes if each.service and not is_routine(each)},
         "slight or older changes in metrics": _owners(minor) - _owners(metrics),
@@ -103,7 +104,7 @@ def build_incident_overview(observations: Observations, alerting: Mapping[Servic
         _section("other log lines that began, stopped or changed", routine, PREFIX),
         replace(_section("traces", traces), notes=[SAMPLED_TRACES] * bool(traces)),
         _section("defects in clusters and AWS accounts", defects),
-        *build_host_sections(on_hosts, seen),
+        *briefing.sections,
         Section("changes", [*_changes(reading, onset)], is_by_service=True),
         Section("status pages of providers", providers),
         _minor_section("slight or older changes in metrics", minor),
@@ -114,6 +115,17 @@ def build_incident_overview(observations: Observations, alerting: Mapping[Servic
     known = seen.topology.main_names() | {name.lower(): name for name in names}
     graph = reading.graph if reading.components.are_calls_known(*reading.names) else None
     return Overview(sections, onset, known, graph, hosted)
+
+
+def describe_platform_states(seen: Observations, onset: datetime) -> StateBriefing:
+    """Return what is notable in the states of all platforms, apart from their defects."""
+    sections: list[Section] = []
+    host_facts: list[HostFact] = []
+    for platform in list_platforms(InvestigatedPlatform):
+        if briefing := platform.describe_state(seen, onset):
+            sections += briefing.sections
+            host_facts += briefing.host_facts
+    return StateBriefing(sections, host_facts)
 
 
 def _owners(entries: Iterable[Entry]) -> set[ServiceName]:
@@ -200,10 +212,7 @@ def group_components_by_signal(reading: IncidentReading) -> dict[str, set[Servic
         "logs": {each.service for each in seen.logs} | {each.service for each in seen.log_summaries},
         "traces": set(reading.traced),
         "host's report": {
-            name
-            for host in seen.hosts
-            if host.report
-            for name in (get_machine_name(host), *dict(host.services).values())
+            name for host in seen.hosts if host.report for name in (host.component, *dict(host.services).values())
         },
     }
 

@@ -8,17 +8,13 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import AlertSignal, Window, convert_epoch_to_utc
 from incident_commander.diagnosis.defects.detected import DetectedDefect
 from incident_commander.diagnosis.first_symptoms import FirstSymptoms, SymptomSpan, find_symptom_start, is_clearly_after
-from incident_commander.platforms.aws.defects.defects import find_account_causes
-from incident_commander.platforms.aws.defects.named_resources import add_named_resources
-from incident_commander.platforms.aws.defects.side_notes import (
-    add_unusable_balancers,
-    promote_merged_note,
-    promote_note_to_lead,
-)
-from incident_commander.platforms.aws.defects.view import InspectedAccount
+from incident_commander.incidents.collecting.observe import LOOKBACK, MAX_WAVE_DURATION, SAME_WAVE
 
-from .account_state import add_change_content
-from .observe import LOOKBACK, MAX_WAVE_DURATION, SAME_WAVE
+from ..state import add_change_content
+from .defects import find_account_causes
+from .named_resources import add_named_resources
+from .side_notes import add_unusable_balancers, promote_merged_note, promote_note_to_lead
+from .view import InspectedAccount
 
 
 @dataclass(frozen=True, slots=True)

@@ -2,16 +2,28 @@
 
 import json
 from collections.abc import Awaitable, Callable, Collection, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import Protocol
 
+from incident_commander.alerts.naming.identity import identify_from_labels
 from incident_commander.core.aws.lookups.calls import get_call_service, load_allowed_calls
-from incident_commander.core.aws.lookups.ports import AwsLookupsPort, CallBudget, LookupFailed, LookupRefused
+from incident_commander.core.aws.lookups.ports import (
+    AwsLookupsPort,
+    CallBudget,
+    LookupFailed,
+    LookupLog,
+    LookupRefused,
+    OffersLookups,
+)
 from incident_commander.core.aws.lookups.results import AwsLookup, LookupFindings, LookupRequest
 from incident_commander.core.base import get_utc_now
 from incident_commander.core.privacy.redaction import redact_secrets
+from incident_commander.core.telemetry import Observations
 from incident_commander.llm.converse import replace_json_strings
 from incident_commander.llm.investigation.citations import MAX_LINE_LENGTH
+from incident_commander.llm.investigation.platform import LiveAccess
+
+from ..state import find_alert_accounts
 
 Read = Callable[[AwsLookupsPort, CallBudget], Awaitable[LookupFindings]]
 
@@ -52,25 +64,6 @@ class RecordedLookups:
             if lookup.answers(storable):
                 return lookup
         raise NotRecorded([_describe_request(lookup.request) for lookup in self.lookups])
-
-
-@dataclass(slots=True)
-class LookupLog:
-    """The lookups of one investigation or answer, and the calls that it has left.
-
-    Attributes:
-        keep: A function that stores a result with the incident.
-    """
-
-    keep: Callable[[AwsLookup], Awaitable[None]] | None = None
-    budget: CallBudget = field(default_factory=CallBudget)
-    made: list[AwsLookup] = field(default_factory=list)
-
-    async def add(self, lookup: AwsLookup) -> None:
-        """Record a result."""
-        self.made.append(lookup)
-        if self.keep is not None:
-            await self.keep(lookup)
 
 
 @dataclass(frozen=True, slots=True)
@@ -130,6 +123,20 @@ class LiveLookups:
             raise failure
         places.sort(key=lambda place: (place[0] != self.alarm_place[0], place[1].region != self.alarm_place[1]))
         return [*places, *((account, port.home()) for account, port in places)]
+
+
+def select_lookups(seen: Observations, live: LiveAccess | None) -> Lookups | None:
+    """Return the accounts that a model may read for an incident, or else its recorded results. None if it has none."""
+    if live is None:
+        return RecordedLookups(seen.aws_lookups) if seen.aws_lookups else None
+    ports = [account.lookups for account in live.environment.accounts if isinstance(account, OffersLookups)]
+    if not ports:
+        return None
+    oldest_first = sorted(live.alerts, key=lambda alert: alert.starts_at)
+    scopes = (identify_from_labels(alert.labels).scope for alert in oldest_first)
+    scope = next((scope for scope in scopes if "account" in scope), {})
+    alarm_place = (scope.get("account", ""), scope.get("region", ""))
+    return LiveLookups(ports, find_alert_accounts(live.alerts, seen.topology), alarm_place, live.log)
 
 
 def _is_global(request: LookupRequest) -> bool:

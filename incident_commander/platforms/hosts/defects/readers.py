@@ -72,9 +72,8 @@ def read_hosts(telemetry: Observations, period: IncidentPeriod) -> list[Observat
 
 def _unreachable(host: HostState, period: IncidentPeriod) -> Observation:
     """Return that a host does not respond. That is only a hint, because the path to it may be at fault."""
-    machine = ServiceName(host.machine or host.name)
     what = f"the host {host.name} does not respond to requests for its probe"
-    return Observation("node_lost", machine, machine, "host", what, period.onset, is_vague=True)
+    return Observation("node_lost", host.component, host.component, "host", what, period.onset, is_vague=True)
 
 
 def _combine_observations(alike: Sequence[Observation]) -> Observation:

@@ -22,10 +22,10 @@ from incident_commander.telemetry.log_files.entries import LogEntry, sample_log_
 from incident_commander.telemetry.log_files.service_logs import MAX_OTHER_ENTRIES, MAX_WARNINGS_AND_ERRORS
 from incident_commander.telemetry.log_parsing.levels import COMPLAINTS
 from incident_commander.telemetry.log_parsing.lines import read_line
+from incident_commander.telemetry.same_lines import remove_known_records
 
 from ..client.client import ListedHost, ProbeFailed
 from .log_chunks import FetchedLog, LogChunks
-from .same_lines import remove_known_records
 
 MAX_LOGS_PER_HOST = 24
 MAX_LOGS_PER_REQUEST = 6

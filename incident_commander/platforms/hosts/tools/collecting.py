@@ -5,9 +5,10 @@ from datetime import datetime
 
 from incident_commander.core.hosts import HostState
 from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.llm.investigation.briefing.platform_states import HostFact
 
 from .events import describe_host_events
-from .facts import HostFact, InspectedHost, get_machine_name
+from .facts import InspectedHost
 from .states import describe_host_state
 
 _MIN_CLOCK_OFFSET_SECONDS = 30.0
@@ -18,14 +19,14 @@ _MAX_NAMED_HOSTS = 20
 def collect_host_facts(host: HostState, onset: datetime) -> list[HostFact]:
     """Return a host's facts, the most important first: unusual states, events near the onset, and then the rest."""
     if host.report is None:
-        unreachable = HostFact(get_machine_name(host), "host", f"the host {host.name} does not respond: {host.failure}")
+        unreachable = HostFact(host.component, "host", f"the host {host.name} does not respond: {host.failure}")
         return [unreachable] if host.is_unreachable else []
     reporting = InspectedHost(host, host.report, onset)
     facts = [*describe_host_state(reporting), *describe_host_events(reporting)]
     if abs(offset := host.clock_offset_seconds) >= _MIN_CLOCK_OFFSET_SECONDS:
         direction = "ahead" if offset > 0 else "behind"
         facts.append(reporting.fact("host", f"the clock of {host.name} is {abs(offset):.0f} s {direction}"))
-    return sorted(facts, key=lambda each: (*rank_host_fact(each, onset), each.component == get_machine_name(host)))
+    return sorted(facts, key=lambda each: (*rank_host_fact(each, onset), each.component == host.component))
 
 
 def rank_host_fact(fact: HostFact, onset: datetime) -> tuple[bool, float]:

@@ -5,8 +5,9 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from incident_commander.core.hosts import FileChange, Permissions, ProbeEvent, ServiceEvent
+from incident_commander.llm.investigation.briefing.platform_states import HostFact
 
-from .facts import HostFact, InspectedHost
+from .facts import InspectedHost
 
 _MAX_SEPARATE_EVENTS = 2
 """More events of one kind for one service, as in a crash loop, are counted in one line."""

@@ -5,11 +5,11 @@ from dataclasses import replace
 from datetime import datetime
 
 from incident_commander.core.telemetry import Observations
+from incident_commander.llm.investigation.briefing.platform_states import HostFact, StateBriefing
 from incident_commander.llm.investigation.citations import Section
 from incident_commander.llm.investigation.telemetry_tools import interleave_groups
 
 from .collecting import collect_host_facts, describe_host_coverage, rank_host_fact
-from .facts import HostFact
 
 MAX_SECTION_CHARACTERS = 3_500
 """About a sixth of an overview. The events are in time order, so cutting a longer section would lose the latest."""
@@ -18,20 +18,22 @@ _FAIR_SHARE = 3
 """The number of facts on one topic that a component gets before all the others have had their turn."""
 
 
-def select_notable_host_facts(seen: Observations, onset: datetime) -> list[HostFact]:
+def describe_hosts(seen: Observations, onset: datetime) -> StateBriefing:
+    """Return the notable facts, with one section about the hosts' states and one about their events."""
+    facts = _select_notable_facts(seen, onset)
+    states = _section("unusual states on hosts", [fact for fact in facts if fact.at is None])
+    states = replace(states, notes=[*states.notes, *describe_host_coverage(seen.hosts, seen.window.start)])
+    events = _section("events on hosts, oldest first", [fact for fact in facts if fact.at])
+    return StateBriefing((states, events), facts)
+
+
+def _select_notable_facts(seen: Observations, onset: datetime) -> list[HostFact]:
     """Return the unusual states and the events of all hosts, the most important first."""
     facts = [fact for host in seen.hosts for fact in collect_host_facts(host, onset) if fact.at or not fact.is_minor]
     facts.sort(key=lambda each: rank_host_fact(each, onset))
     return sorted(
         interleave_groups(facts, lambda each: (each.component, each.topic), _FAIR_SHARE), key=lambda f: f.is_minor
     )
-
-
-def build_host_sections(facts: Sequence[HostFact], seen: Observations) -> tuple[Section, Section]:
-    """Return the section about the hosts' states, and the one about their events."""
-    states = _section("unusual states on hosts", [each for each in facts if each.at is None])
-    events = _section("events on hosts, oldest first", [each for each in facts if each.at])
-    return replace(states, notes=[*states.notes, *describe_host_coverage(seen.hosts, seen.window.start)]), events
 
 
 def _section(name: str, facts: Sequence[HostFact]) -> Section:

@@ -5,8 +5,9 @@ from datetime import timedelta
 
 from incident_commander.core.hosts import Disk, HostConnection, HostService, Listener, ObservedEndpoint
 from incident_commander.core.texts.wording import format_quantity
+from incident_commander.llm.investigation.briefing.platform_states import HostFact
 
-from .facts import HostFact, InspectedHost
+from .facts import InspectedHost
 from .usage import measure_service_usage
 
 _MIN_FULL_SHARE = 0.9

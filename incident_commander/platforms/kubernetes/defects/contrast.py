@@ -5,11 +5,11 @@ from dataclasses import dataclass
 from datetime import timedelta
 
 from incident_commander.core.kubernetes import Container, Node, Pod, Workload
+from incident_commander.core.kubernetes.apps import App
+from incident_commander.core.kubernetes.failing_pods import has_just_ended
 from incident_commander.core.kubernetes.revisions import list_workload_revisions
 from incident_commander.core.texts.wording import join_with_and
 
-from .apps import App
-from .failing_pods import has_just_ended
 from .node_agents import describe_missing_daemon_sets
 from .provisioning import ARCHITECTURE, ZONE
 from .view import InspectedCluster

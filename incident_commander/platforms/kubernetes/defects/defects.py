@@ -7,6 +7,7 @@ from datetime import timedelta
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Defect
 from incident_commander.core.kubernetes import ClusterState
+from incident_commander.core.kubernetes.failing_pods import FailingPods
 from incident_commander.core.telemetry import LogRecord
 from incident_commander.diagnosis.call_graph import find_reachable_services
 from incident_commander.diagnosis.defects.checking import run_checks
@@ -17,7 +18,6 @@ from .checks.control_plane import is_component
 from .checks.operators import add_operator_reports
 from .contrast import describe_pod_difference
 from .effects import merge_effects_into_causes
-from .failing_pods import FailingPods
 from .operators import Operators
 from .rollouts import add_rollback_fix, find_bad_rollout
 from .safety import replace_unsafe_fix

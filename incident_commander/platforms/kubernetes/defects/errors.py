@@ -6,13 +6,13 @@ from dataclasses import replace
 
 from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.kubernetes import Container, KubernetesService, ServiceAccount
+from incident_commander.core.kubernetes.apps import App
+from incident_commander.core.kubernetes.failing_pods import SETTLED, FailingPods
 from incident_commander.diagnosis.defects.detected import DetectedDefect
 from incident_commander.diagnosis.meaning.errors import find_stated_fault
 from incident_commander.diagnosis.meaning.observation_kinds import NOT_REACHED, OF_CLOUD_ROLE
 
 from .addresses import CalledAddress, find_pod_addresses
-from .apps import App
-from .failing_pods import SETTLED, FailingPods
 from .kubectl import format_kubectl, format_object_command
 from .output import classify_error_message, is_error, quote_full_message
 from .view import InspectedCluster

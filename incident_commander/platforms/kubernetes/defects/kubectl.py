@@ -5,8 +5,7 @@ import shlex
 from collections.abc import Mapping
 
 from incident_commander.core.kubernetes import Container, Object, Workload
-
-from .apps import App
+from incident_commander.core.kubernetes.apps import App
 
 
 def format_kubectl(namespace: str, *arguments: str) -> str:

@@ -16,12 +16,12 @@ from incident_commander.core.kubernetes import (
     PodTemplate,
     parse_kubernetes_quantity,
 )
+from incident_commander.core.kubernetes.apps import App
+from incident_commander.core.kubernetes.failing_pods import FailingPods
 from incident_commander.core.kubernetes.revisions import list_workload_revisions
 from incident_commander.core.kubernetes.workloads import Workload
 from incident_commander.diagnosis.defects.detected import DetectedDefect, PodValue
 
-from .apps import App
-from .failing_pods import FailingPods
 from .view import InspectedCluster
 
 _VPA = "VerticalPodAutoscaler"

@@ -14,8 +14,8 @@ from incident_commander.core.kubernetes import (
     ObjectReference,
     PersistentVolume,
 )
+from incident_commander.core.kubernetes.apps import App
 
-from .apps import App
 from .operator_reports import OperatorReport, read_report
 from .used_objects import PASSIVE_KINDS, Key, get_object_key, list_object_and_owner_keys, list_used_objects
 from .view import InspectedCluster

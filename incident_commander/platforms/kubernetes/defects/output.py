@@ -4,11 +4,11 @@ import re
 from datetime import timedelta
 from itertools import filterfalse, islice
 
+from incident_commander.core.kubernetes.failing_pods import SETTLED, FailingPods
 from incident_commander.core.telemetry import LAST_WORDS, LogRecord
 from incident_commander.diagnosis.meaning.errors import find_stated_fault, parse_error
 from incident_commander.diagnosis.words import quote_log_message
 
-from .failing_pods import SETTLED, FailingPods
 from .view import InspectedCluster
 
 _MAX_SEARCHED_LINES = 200

@@ -4,12 +4,12 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
 from incident_commander.core.kubernetes import Container, Pod, PodTemplate, Workload, parse_kubernetes_quantity
+from incident_commander.core.kubernetes.apps import App
 from incident_commander.core.kubernetes.revisions import WorkloadRevision, is_same_release, list_workload_revisions
 from incident_commander.core.texts.wording import join_with_and
 from incident_commander.diagnosis.defects.detected import Aspect, DetectedDefect, select_whole_template
 from incident_commander.diagnosis.first_symptoms import is_clearly_after
 
-from .apps import App
 from .kubectl import format_object_command
 from .safety import find_controlling_resource, format_describe_command
 from .view import InspectedCluster

@@ -11,8 +11,8 @@ from incident_commander.core.kubernetes import (
     PersistentVolumeClaim,
     ServiceAccount,
 )
+from incident_commander.core.kubernetes.apps import App
 
-from .apps import App
 from .view import InspectedCluster
 
 Key = tuple[str, str, str]

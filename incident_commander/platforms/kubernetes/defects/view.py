@@ -20,12 +20,12 @@ from incident_commander.core.kubernetes import (
     Pod,
     Selector,
 )
+from incident_commander.core.kubernetes.apps import App, list_cluster_apps
+from incident_commander.core.kubernetes.failing_pods import FailingPods, group_failing_pods
 from incident_commander.core.telemetry import LogRecord
 from incident_commander.diagnosis.first_symptoms import FirstSymptoms
 
 from .addresses import CalledAddress, find_pod_addresses
-from .apps import App, list_cluster_apps
-from .failing_pods import FailingPods, group_failing_pods
 from .names import SimilarNameIndex
 from .provisioning import is_leaving
 

@@ -11,13 +11,13 @@ from pathlib import Path
 from incident_commander.core.base import get_utc_now
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.telemetry import Change, LogRecord, Observations, Topology, Window
-from incident_commander.platforms.kubernetes.client.redaction import redact_cluster_state
-from incident_commander.platforms.kubernetes.telemetry.container_logs import parse_dumped_logs
-from incident_commander.platforms.kubernetes.telemetry.rollouts import list_rollouts
-from incident_commander.platforms.kubernetes.telemetry.topology import build_cluster_topology
+from incident_commander.telemetry.case_folder.dump.files import find_dump_gaps, read_dumps
+from incident_commander.telemetry.topology.merging import merge_topologies
 
-from ..topology.merging import merge_topologies
-from .dump.files import find_dump_gaps, read_dumps
+from ..client.redaction import redact_cluster_state
+from .container_logs import parse_dumped_logs
+from .rollouts import list_rollouts
+from .topology import build_cluster_topology
 
 _LOOKBACK = timedelta(minutes=60)
 """How far before the alert to look for logs and rollouts. Live incidents use the same period."""

@@ -1,15 +1,15 @@
-"""Writes Kubernetes objects and AWS resources as short lines, each of which begins with its component."""
+"""Defines the tool with which a model reads the collected Kubernetes objects, as short lines."""
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from datetime import datetime
+from functools import partial
 
-from pydantic import JsonValue
+from pydantic import Field, JsonValue
 
-from incident_commander.core.aws.account import AccountSnapshot, Resource
 from incident_commander.core.kubernetes import ClusterState, KubernetesEvent, Object, Pod, map_workload_to_service
-
-from ..citations import Note
+from incident_commander.llm.investigation.citations import Note
+from incident_commander.llm.investigation.readers import Reader, ReaderScope
 
 _BOOKKEEPING = frozenset(("uid", "resourceVersion", "managedFields", "ownerReferences", "generation", "namespace"))
 _MAX_OBJECTS_PER_KIND = 2
@@ -20,7 +20,18 @@ Wanted = Callable[[str | None, Iterable[str]], bool]
 """Decides by the service of an object, which the reader must be allowed to see, and by the object's other names."""
 
 
-def describe_cluster_objects(state: ClusterState, kind: str, is_wanted: Wanted, matches: Test) -> Iterator[str]:
+class ClusterObjectReader(Reader):
+    """Read Kubernetes objects of any kind, also custom resources. `containing` selects their fields."""
+
+    name, title, signal = "read_cluster_objects", "cluster objects", "cluster"
+    kind: str = Field(default="", max_length=80, description="such as Pod or Event; omit it to list the kinds")
+
+    def lines(self, scope: ReaderScope) -> Iterator[str]:
+        for state in scope.seen.clusters:
+            yield from _describe_objects(state, self.kind, partial(self._has, scope), self._matches)
+
+
+def _describe_objects(state: ClusterState, kind: str, is_wanted: Wanted, matches: Test) -> Iterator[str]:
     """Yield the matching fields of the wanted objects, failing and new ones first. Without a kind, list the objects."""
     for stored_kind, objects in state.objects.items():
         if kind and _short_kind(stored_kind) != _short_kind(kind):
@@ -30,13 +41,6 @@ def describe_cluster_objects(state: ClusterState, kind: str, is_wanted: Wanted, 
             yield from _lines_of_kind(stored_kind, wanted, matches)
         elif services := dict.fromkeys(service for service, _ in wanted):
             yield f"-: {stored_kind} objects of {', '.join(services)}"
-
-
-def describe_aws_resources(state: AccountSnapshot, is_wanted: Wanted, is_allowed: Test) -> Iterator[str]:
-    """Yield what is known about the wanted components' resources, and about the shared resources that they use."""
-    for found in sorted(state.resources, key=lambda each: not each.is_current):
-        if is_wanted(found.service, (found.name, *state.users(found))):
-            yield from (f"{found.service or '-'}: {found.label} {line}" for line in _facts(found, state, is_allowed))
 
 
 def _short_kind(kind: str) -> str:
@@ -90,22 +94,6 @@ def _interest(found: Object) -> tuple[bool, datetime]:
     if isinstance(found, KubernetesEvent):
         return found.type == "Warning", found.last
     return isinstance(found, Pod) and not found.ready, found.created
-
-
-def _facts(found: Resource, state: AccountSnapshot, is_allowed: Test) -> Iterator[str]:
-    yield from ["does not exist"] * found.is_missing
-    yield from (f"changed {each.text}" + (f" at {each.at:%H:%M:%S}" if each.at else "") for each in found.earlier)
-    yield from (f"reports {' '.join(each.text.split())}" for each in found.reports)
-    pairs = [f"{name}={value}" for name, value in (found.status | found.settings).items()]
-    yield from (f"has {', '.join(pairs[at : at + 5])}" for at in range(0, len(pairs), 5))
-    if linked := [other.label for e in found.links if (other := state.find(e.to)) and is_allowed(other.service or "")]:
-        yield f"refers to {', '.join(dict.fromkeys(linked))}"
-    for rule in found.rules:
-        ports = "-".join(map(str, dict.fromkeys(rule.ports)))
-        yield f"{'allows' if rule.allows else 'blocks'} {rule.direction}bound {rule.peer} ports {ports} {rule.target}"
-    for grant in found.grants:
-        verb = "allows" if grant.allows else "denies"
-        yield f"policy {grant.policy} {verb} {', '.join(grant.actions)} on {', '.join(grant.resources)}"
 
 
 def _fields(path: str, part: JsonValue) -> Iterator[str]:

@@ -13,7 +13,9 @@ from mcp.server.mcpserver.exceptions import ToolError
 from pydantic import BaseModel, JsonValue
 
 from incident_commander.core.access.rules import AccessRule
+from incident_commander.core.aws.lookups.ports import LookupLog
 from incident_commander.core.base import IncidentId, JsonObject
+from incident_commander.core.extensions.platforms import list_platforms
 from incident_commander.core.llm.requests import Asked
 from incident_commander.core.settings import Settings
 from incident_commander.fixes.agents.case import Case
@@ -24,15 +26,14 @@ from incident_commander.llm.investigation import tools as own
 from incident_commander.llm.investigation.briefing.overview import Overview
 from incident_commander.llm.investigation.citations import Section, Shown
 from incident_commander.llm.investigation.conversation import TOOL_SECONDS
+from incident_commander.llm.investigation.platform import InvestigatedPlatform
 from incident_commander.llm.investigation.query_tool import Query
 from incident_commander.llm.investigation.runbooks.search import RunbookQuery
 from incident_commander.llm.investigation.sizing import MAX_OPENING_BYTES, MAX_TOOL_RESULT_BYTES
 from incident_commander.llm.investigation.source_queries import QueryBudget
 from incident_commander.llm.investigation.team_knowledge import IncidentKnowledge, TeamKnowledge
-from incident_commander.llm.investigation.telemetry_tools import READERS
+from incident_commander.llm.investigation.telemetry_tools import list_readers
 from incident_commander.llm.masking import Masks
-from incident_commander.platforms.aws.tools.lookups import LookupLog
-from incident_commander.platforms.aws.tools.tools import AwsCall, CloudWatchQuery
 
 from .tools import Id, Tools
 
@@ -44,13 +45,6 @@ _RULE = AccessRule(needs="respond")
 
 Only a caller who is signed in can have this right, so the tools may show the diffs of files on hosts.
 """
-_FORMS: dict[str, type[BaseModel]] = {
-    **{form.name: form for form in READERS},
-    "query_metrics": Query,
-    AwsCall.name: AwsCall,
-    CloudWatchQuery.name: CloudWatchQuery,
-    "search_runbooks": RunbookQuery,
-}
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,7 +79,12 @@ class Investigating:
 
     def readers(self) -> Iterator[Callable[..., Awaitable[str]]]:
         """Yield a function for each tool, with the tool's name, description and arguments."""
-        return (self._reader(name, form) for name, form in _FORMS.items())
+        forms: dict[str, type[BaseModel]] = {form.name: form for form in list_readers()}
+        forms["query_metrics"] = Query
+        for platform in list_platforms(InvestigatedPlatform):
+            forms.update(platform.list_lookup_forms())
+        forms["search_runbooks"] = RunbookQuery
+        return (self._reader(name, form) for name, form in forms.items())
 
     def _reader(self, name: str, form: type[BaseModel]) -> Callable[..., Awaitable[str]]:
         async def read(context: Context, incident_id: Id, **arguments: JsonValue) -> str:

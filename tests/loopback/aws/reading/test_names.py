@@ -14,9 +14,10 @@ from incident_commander.core.telemetry import Change
 from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.incidents.collecting.observe import collect_telemetry
 from incident_commander.platforms.aws.actions import ResourcesFile
+from incident_commander.platforms.aws.sources import add_aws_sources
 from incident_commander.platforms.aws.telemetry import AwsAt, create_aws_sources
 from incident_commander.platforms.aws.telemetry.place import AccountRegion
-from incident_commander.telemetry.sources import Sources, add_aws_sources
+from incident_commander.telemetry.sources import Sources
 from incident_commander.telemetry.unconfigured import NoTelemetry
 from incident_commander.web.setup.coverage import read_coverage
 from incident_commander.web.views.setup.coverage import format_coverage

@@ -11,8 +11,9 @@ from incident_commander.core.aws.sdk import AwsAccount
 from incident_commander.core.telemetry import Incomplete, Topology, Window
 from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.incidents.collecting.observe import collect_telemetry
+from incident_commander.platforms.aws.sources import add_aws_sources
 from incident_commander.platforms.aws.telemetry import AwsAt, create_aws_sources
-from incident_commander.telemetry.sources import Sources, add_aws_sources
+from incident_commander.telemetry.sources import Sources
 from incident_commander.telemetry.unconfigured import NoTelemetry
 
 from ..cases import ACCOUNT

@@ -8,10 +8,10 @@ from incident_commander.core.aws.account import AccountSnapshot, ApiCall, Edit, 
 from incident_commander.core.aws.api_calls import convert_cloudtrail_record, describe_call_object
 from incident_commander.core.telemetry import AlertSignal, LogRecord, Window
 from incident_commander.diagnosis.defects.detected import CERTAIN, POSSIBLE, PROBABLE
-from incident_commander.incidents.collecting.account_state import add_change_content
 from incident_commander.platforms.aws.defects.defects import find_account_causes
 from incident_commander.platforms.aws.defects.named_resources import add_named_resources
 from incident_commander.platforms.aws.defects.view import InspectedAccount
+from incident_commander.platforms.aws.state import add_change_content
 
 ACCOUNT, REGION = "111122223333", "eu-west-1"
 NOW = datetime(2026, 3, 4, 12, 15, tzinfo=UTC)

@@ -9,7 +9,7 @@ from incident_commander.core.aws.api_calls import convert_cloudtrail_record
 from incident_commander.core.aws.sdk import NotFound
 from incident_commander.core.base import get_utc_now
 from incident_commander.core.telemetry import Window
-from incident_commander.incidents.collecting.account_state import add_change_content
+from incident_commander.platforms.aws.state import add_change_content
 
 from ..telemetry.test_resource_types import arn
 from .account import SECRET, Account, edits_of, problems_of, shows_secret, tagged

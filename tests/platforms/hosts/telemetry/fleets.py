@@ -9,8 +9,9 @@ from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.incidents.collecting.observe import collect_telemetry
 from incident_commander.platforms.hosts import probe
 from incident_commander.platforms.hosts.client.client import ListedHost, ProbeClient, ProbeFailed
+from incident_commander.platforms.hosts.sources import add_host_sources
 from incident_commander.platforms.hosts.telemetry.source import HostsSource
-from incident_commander.telemetry.sources import Sources, add_host_sources
+from incident_commander.telemetry.sources import Sources
 
 NOW = datetime(2026, 3, 2, 12, 0, tzinfo=UTC)
 T = NOW.timestamp()

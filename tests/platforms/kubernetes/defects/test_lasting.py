@@ -8,7 +8,7 @@ import pytest
 from incident_commander.diagnosis.defects.lasting import select_lasting_defects
 from incident_commander.platforms.kubernetes.defects.defects import find_cluster_causes
 from incident_commander.platforms.kubernetes.defects.view import InspectedCluster
-from incident_commander.telemetry.case_folder.cluster import read_clusters
+from incident_commander.platforms.kubernetes.telemetry.dumps import read_clusters
 from tests.lab.eks import CASES
 
 from .shop import Shop

@@ -22,6 +22,7 @@ from incident_commander.core.kubernetes import (
     format_kubernetes_quantity,
     parse_kubernetes_quantity,
 )
+from incident_commander.core.kubernetes.apps import App
 from incident_commander.diagnosis.defects.detected import (
     CERTAIN,
     POSSIBLE,
@@ -31,7 +32,6 @@ from incident_commander.diagnosis.defects.detected import (
     select_whole_template,
 )
 
-from ..apps import App
 from ..kubectl import format_kubectl, format_object_command, format_patch_command, format_workload_command
 from ..output import quote_line, quote_message
 from ..quotas import compute_pod_requests, describe_quota_usage, find_full_quota, format_resource_amount

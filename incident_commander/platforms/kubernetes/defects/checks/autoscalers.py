@@ -3,10 +3,10 @@
 from collections.abc import Iterator
 
 from incident_commander.core.kubernetes import Autoscaler, StatusCondition
+from incident_commander.core.kubernetes.apps import App
 from incident_commander.core.texts.wording import format_count
 from incident_commander.diagnosis.defects.detected import LATENT, POSSIBLE, DetectedDefect
 
-from ..apps import App
 from ..kubectl import format_object_command, format_patch_command
 from ..output import quote_message
 from ..view import InspectedCluster

@@ -11,11 +11,11 @@ from incident_commander.core.kubernetes import (
     StorageClass,
     parse_kubernetes_quantity,
 )
+from incident_commander.core.kubernetes.failing_pods import FailingPods
 from incident_commander.core.texts.wording import join_with_and
 from incident_commander.diagnosis.defects.detected import DetectedDefect, build_pod_defect
 from incident_commander.diagnosis.defects.explanation import DefectExplanation
 
-from ..failing_pods import FailingPods
 from ..kubectl import format_kubectl, format_object_command, format_patch_command
 from ..output import quote_message
 from ..quotas import describe_quota_usage, find_full_quota

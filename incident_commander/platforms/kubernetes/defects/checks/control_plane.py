@@ -7,11 +7,11 @@ from collections.abc import Iterator
 from datetime import datetime, timedelta
 
 from incident_commander.core.kubernetes import Pod, Workload
+from incident_commander.core.kubernetes.apps import App
+from incident_commander.core.kubernetes.failing_pods import FailingPods
 from incident_commander.core.texts.wording import format_duration
 from incident_commander.diagnosis.defects.detected import CERTAIN, DetectedDefect, build_pod_defect
 
-from ..apps import App
-from ..failing_pods import FailingPods
 from ..kubectl import format_kubectl, format_pod_patch
 from ..provisioning import is_on_fargate
 from ..view import InspectedCluster

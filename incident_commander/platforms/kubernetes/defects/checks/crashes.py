@@ -7,6 +7,8 @@ from datetime import timedelta
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.kubernetes import Container, ContainerStatus, Job, Pod, StatusCondition
+from incident_commander.core.kubernetes.apps import App
+from incident_commander.core.kubernetes.failing_pods import FailingPods, is_down_or_crash_looping
 from incident_commander.core.texts.wording import format_count, format_duration, join_with_and
 from incident_commander.diagnosis.defects.detected import (
     CERTAIN,
@@ -18,9 +20,7 @@ from incident_commander.diagnosis.defects.detected import (
     select_whole_template,
 )
 
-from ..apps import App
 from ..errors import add_error_cause, add_error_to_title, classify_error_fault
-from ..failing_pods import FailingPods, is_down_or_crash_looping
 from ..kubectl import format_object_command
 from ..output import (
     find_exit_line,

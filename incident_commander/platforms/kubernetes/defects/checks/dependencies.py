@@ -5,11 +5,11 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from incident_commander.core.kubernetes import KubernetesService, PodTemplate, Workload
+from incident_commander.core.kubernetes.apps import App
+from incident_commander.core.kubernetes.failing_pods import SETTLED
 from incident_commander.core.texts.wording import join_with_and
 from incident_commander.diagnosis.defects.detected import CERTAIN, LATENT, POSSIBLE, PROBABLE, PROVEN, DetectedDefect
 
-from ..apps import App
-from ..failing_pods import SETTLED
 from ..kubectl import (
     format_kubectl,
     format_object_command,

@@ -7,11 +7,11 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from incident_commander.core.kubernetes import Container, PodTemplate
+from incident_commander.core.kubernetes.apps import App
+from incident_commander.core.kubernetes.failing_pods import FailingPods
 from incident_commander.diagnosis.defects.detected import DetectedDefect, build_pod_defect
 from incident_commander.diagnosis.defects.explanation import DefectExplanation
 
-from ..apps import App
-from ..failing_pods import FailingPods
 from ..kubectl import format_container_patch, format_kubectl, format_object_command, format_workload_command
 from ..output import quote_message
 from ..view import InspectedCluster

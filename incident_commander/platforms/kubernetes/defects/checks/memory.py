@@ -10,11 +10,11 @@ from incident_commander.core.kubernetes import (
     format_kubernetes_quantity,
     parse_kubernetes_quantity,
 )
+from incident_commander.core.kubernetes.failing_pods import FailingPods, has_just_ended, is_down_or_crash_looping
 from incident_commander.core.texts.wording import format_count
 from incident_commander.diagnosis.defects.detected import PROBABLE, PROVEN, DetectedDefect, build_pod_defect
 from incident_commander.diagnosis.defects.explanation import DefectExplanation
 
-from ..failing_pods import FailingPods, has_just_ended, is_down_or_crash_looping
 from ..kubectl import format_object_command, format_pod_patch, format_workload_command
 from ..output import quote_message
 from ..view import InspectedCluster

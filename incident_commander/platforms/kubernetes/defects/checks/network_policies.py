@@ -5,10 +5,10 @@ from collections.abc import Iterator, Sequence
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.kubernetes import Namespace, NetworkPolicy
+from incident_commander.core.kubernetes.apps import App
 from incident_commander.core.kubernetes.network import Peer, PolicyRule
 from incident_commander.diagnosis.defects.detected import CERTAIN, POSSIBLE, DetectedDefect
 
-from ..apps import App
 from ..kubectl import format_object_command
 from ..ports import list_served_ports, resolve_port_number
 from ..view import InspectedCluster

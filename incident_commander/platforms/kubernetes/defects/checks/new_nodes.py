@@ -5,10 +5,10 @@ from dataclasses import replace
 from datetime import timedelta
 
 from incident_commander.core.kubernetes import KubernetesEvent, Node
+from incident_commander.core.kubernetes.failing_pods import FailingPods
 from incident_commander.core.texts.wording import format_duration
 from incident_commander.diagnosis.defects.detected import LATENT, PROBABLE, DetectedDefect, build_pod_defect
 
-from ..failing_pods import FailingPods
 from ..kubectl import format_kubectl, format_object_command
 from ..node_agents import describe_node_reports
 from ..output import quote_full_message

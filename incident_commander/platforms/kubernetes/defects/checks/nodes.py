@@ -8,12 +8,12 @@ from datetime import timedelta
 
 from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.kubernetes import DaemonSet, Node, StatusCondition
+from incident_commander.core.kubernetes.apps import App
+from incident_commander.core.kubernetes.failing_pods import FailingPods
 from incident_commander.core.texts.wording import join_with_and
 from incident_commander.diagnosis.defects.detected import LATENT, POSSIBLE, PROVEN, DetectedDefect
 
-from ..apps import App
 from ..contrast import get_node_label
-from ..failing_pods import FailingPods
 from ..kubectl import format_kubectl, format_object_command
 from ..node_agents import describe_node_reports
 from ..output import quote_message

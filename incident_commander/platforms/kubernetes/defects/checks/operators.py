@@ -5,10 +5,10 @@ from dataclasses import replace
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.kubernetes import KINDS, Autoscaler, Custom, KubernetesService, Namespace
+from incident_commander.core.kubernetes.apps import App
 from incident_commander.core.kubernetes.workloads import Managed
 from incident_commander.diagnosis.defects.detected import CERTAIN, LATENT, POSSIBLE, PROBABLE, DetectedDefect
 
-from ..apps import App
 from ..errors import classify_error_fault
 from ..kubectl import format_object_command
 from ..operator_reports import OperatorReport

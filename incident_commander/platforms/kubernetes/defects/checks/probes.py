@@ -14,6 +14,8 @@ from incident_commander.core.kubernetes import (
     Pod,
     PodTemplate,
 )
+from incident_commander.core.kubernetes.apps import App
+from incident_commander.core.kubernetes.failing_pods import FailingPods, is_down_or_crash_looping
 from incident_commander.core.texts.wording import join_with_and
 from incident_commander.diagnosis.defects.detected import (
     CERTAIN,
@@ -26,10 +28,8 @@ from incident_commander.diagnosis.defects.detected import (
     select_whole_template,
 )
 
-from ..apps import App
 from ..contrast import find_matching_containers, list_healthy_pods, was_ready
 from ..errors import add_error_cause, add_error_to_title, classify_error_fault
-from ..failing_pods import FailingPods, is_down_or_crash_looping
 from ..kubectl import format_container_patch, format_object_command, format_workload_command
 from ..output import (
     classify_error_message,

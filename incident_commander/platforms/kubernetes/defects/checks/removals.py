@@ -16,11 +16,11 @@ from incident_commander.core.kubernetes import (
     PersistentVolumeClaim,
     Pod,
 )
+from incident_commander.core.kubernetes.apps import App
 from incident_commander.core.telemetry import LogRecord
 from incident_commander.core.texts.wording import format_count, format_duration, join_with_and
 from incident_commander.diagnosis.defects.detected import CERTAIN, LATENT, POSSIBLE, DetectedDefect
 
-from ..apps import App
 from ..kubectl import format_object_command
 from ..output import is_error, quote_full_message
 from ..provisioning import MAX_REMOVAL_TIME, find_node_removal_start, is_leaving

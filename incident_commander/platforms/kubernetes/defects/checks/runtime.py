@@ -8,6 +8,7 @@ from dataclasses import replace
 from datetime import datetime
 
 from incident_commander.core.kubernetes import Container, ContainerStatus, Pod
+from incident_commander.core.kubernetes.failing_pods import SETTLED, FailingPods, is_down_or_crash_looping
 from incident_commander.core.texts.wording import join_with_and
 from incident_commander.diagnosis.defects.detected import (
     CERTAIN,
@@ -19,7 +20,6 @@ from incident_commander.diagnosis.defects.detected import (
 from incident_commander.diagnosis.defects.explanation import DefectExplanation
 
 from ..contrast import get_node_label, list_healthy_pods
-from ..failing_pods import SETTLED, FailingPods, is_down_or_crash_looping
 from ..kubectl import format_kubectl, format_object_command, format_pod_patch, format_workload_command
 from ..output import find_matching_line, list_recent_output, quote_line, quote_message
 from ..provisioning import ARCHITECTURE

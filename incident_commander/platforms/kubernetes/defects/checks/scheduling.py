@@ -13,11 +13,11 @@ from incident_commander.core.kubernetes import (
     format_kubernetes_quantity,
     parse_kubernetes_quantity,
 )
+from incident_commander.core.kubernetes.apps import App
+from incident_commander.core.kubernetes.failing_pods import FailingPods
 from incident_commander.core.texts.wording import format_count, join_with_and
 from incident_commander.diagnosis.defects.detected import LATENT, Aspect, DetectedDefect, PodValue, build_pod_defect
 
-from ..apps import App
-from ..failing_pods import FailingPods
 from ..kubectl import format_kubectl, format_object_command, format_pod_patch, format_workload_command
 from ..output import quote_line
 from ..placement import PodPlacement, SchedulingObstacle, find_untolerated_taints

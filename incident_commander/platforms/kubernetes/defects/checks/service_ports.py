@@ -3,9 +3,9 @@
 from dataclasses import dataclass
 
 from incident_commander.core.kubernetes import KubernetesService, ServicePort
+from incident_commander.core.kubernetes.apps import App
 from incident_commander.core.texts.wording import join_with_and
 
-from ..apps import App
 from ..kubectl import format_patch_command
 from ..ports import list_served_ports, resolve_port_number
 

@@ -8,6 +8,8 @@ from functools import cache
 from typing import NamedTuple
 
 from incident_commander.core.kubernetes import Job, KubernetesService, Pod, PodTemplate, Workload
+from incident_commander.core.kubernetes.apps import App
+from incident_commander.core.kubernetes.failing_pods import SETTLED
 from incident_commander.diagnosis.defects.detected import (
     CERTAIN,
     LATENT,
@@ -16,8 +18,6 @@ from incident_commander.diagnosis.defects.detected import (
     select_whole_template,
 )
 
-from ..apps import App
-from ..failing_pods import SETTLED
 from ..kubectl import format_kubectl, format_object_command, format_patch_command, format_workload_command
 from ..names import SimilarNameIndex
 from ..output import classify_error_message

@@ -6,12 +6,12 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 
 from incident_commander.core.kubernetes import Container, PodSpec, PodTemplate
+from incident_commander.core.kubernetes.apps import App
+from incident_commander.core.kubernetes.failing_pods import FailingPods
 from incident_commander.diagnosis.defects.detected import PROBABLE, DetectedDefect, build_pod_defect
 from incident_commander.diagnosis.defects.explanation import DefectExplanation
 from incident_commander.diagnosis.meaning.errors import parse_error
 
-from ..apps import App
-from ..failing_pods import FailingPods
 from ..kubectl import format_kubectl, format_object_command, format_pod_patch, format_workload_command
 from ..output import classify_error_message, list_recent_output, quote_line, quote_message
 from ..view import InspectedCluster

@@ -4,9 +4,9 @@ import re
 from collections.abc import Iterator
 
 from incident_commander.core.kubernetes import Autoscaler, Custom, Ingress, KubernetesService, Workload
+from incident_commander.core.kubernetes.apps import App
 from incident_commander.diagnosis.defects.detected import CERTAIN, LATENT, POSSIBLE, PROBABLE, DetectedDefect
 
-from ..apps import App
 from ..kubectl import format_object_command
 from ..quotas import describe_quota_usage, find_full_quota
 from ..view import InspectedCluster

@@ -1,0 +1,55 @@
+"""Defines what the diagnosis needs from a platform."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Iterable
+from typing import TYPE_CHECKING, Protocol
+
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Observations
+
+if TYPE_CHECKING:  # Listing the platforms must not load the diagnosis.
+    from .call_graph import CallGraph
+    from .defects.detected import DetectedDefect
+    from .first_symptoms import FirstSymptoms
+    from .observations.observation import Observation
+    from .observations.period import IncidentPeriod
+
+
+class DiagnosedIncident(Protocol):
+    """The parts of an `IncidentReading` that a platform's checks may consult. Each is computed on first use."""
+
+    @property
+    def telemetry(self) -> Observations: ...
+
+    @property
+    def graph(self) -> CallGraph: ...
+
+    @property
+    def alerted(self) -> frozenset[ServiceName]: ...
+
+    @property
+    def impaired(self) -> frozenset[ServiceName]: ...
+
+    @property
+    def period(self) -> IncidentPeriod: ...
+
+    @property
+    def first_symptoms(self) -> FirstSymptoms: ...
+
+
+class DiagnosedPlatform(ABC):
+    """A platform whose state the built-in checks examine. These methods read nothing but the collected telemetry."""
+
+    @abstractmethod
+    def list_check_names(self) -> Iterable[str]:
+        """Return the names of the checks that find defects. Each needs a weight in `evidence.toml`."""
+
+    @abstractmethod
+    def find_defects(self, incident: DiagnosedIncident) -> Iterable[DetectedDefect]:
+        """Return the defects that the platform's state proves, whether or not they explain the alerts."""
+
+    @abstractmethod
+    def find_observations(self, telemetry: Observations, period: IncidentPeriod) -> Iterable[Observation]:
+        """Return the facts in the platform's state that are weighed like those in metrics and logs."""
