@@ -64,7 +64,7 @@ class WatchedRun:
 
 
 @contextlib.asynccontextmanager
-async def open_practice_services(
+async def open_demo_services(
     sns: Sns | None = None, without: Collection[Signal] = (), services: Company | None = None
 ) -> AsyncIterator[Commander]:
     """Start the services on a temporary database, with every setting at its default.

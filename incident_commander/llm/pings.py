@@ -18,13 +18,13 @@ from .retrieval.remembering import AgentCore
 from .services import AiServiceSpec, RequiredOperation
 
 QUESTION = "Say OK."
-MAX_PROBE_TOKENS = 5
+MAX_PING_TOKENS = 5
 NOBODY = "incident-commander-doctor"
 """The name of the memory that test requests read. Nothing is ever stored under this name."""
 
 
 @dataclass(frozen=True, slots=True)
-class ModelProbe:
+class ServicePing:
     """One test request.
 
     Attributes:
@@ -41,7 +41,7 @@ class ModelProbe:
 
 
 @dataclass(frozen=True, slots=True)
-class Probes:
+class ServicePings:
     """Creates the test requests for the enabled services.
 
     Attributes:
@@ -55,7 +55,7 @@ class Probes:
     prices: Prices
     region: str
 
-    def of(self, service: AiServiceSpec) -> tuple[ModelProbe, ...]:
+    def of(self, service: AiServiceSpec) -> tuple[ServicePing, ...]:
         """Return the test requests for a service.
 
         The result is empty if the service is disabled, or if it uses another service's models.
@@ -64,10 +64,10 @@ class Probes:
         if service.asks is not None or not calls:
             return ()
         if service.model:
-            return (ModelProbe(service, calls[0], service.model, lambda: self._embed(service.model)),)
+            return (ServicePing(service, calls[0], service.model, lambda: self._embed(service.model)),)
         if calls[0].operation == "Converse":
             ids = (each.id_in(self.region) for each in self.models.models.values() if each.service == service.name)
-            return tuple(ModelProbe(service, calls[0], id, partial(self._say, id)) for id in ids)
+            return tuple(ServicePing(service, calls[0], id, partial(self._say, id)) for id in ids)
         asked = {
             "Retrieve": ("knowledge_base_id", self._retrieve),
             "ApplyGuardrail": ("ai_guardrail", self._guard),
@@ -77,7 +77,7 @@ class Probes:
         }
         untried = [each for each in calls if each.operation not in asked]
         return tuple(
-            ModelProbe(
+            ServicePing(
                 service, call, self._set(setting), ask, tuple(it.operation for it in untried if it.via == call.via)
             )
             for call in calls
@@ -90,7 +90,7 @@ class Probes:
 
     async def _say(self, id: str) -> Cost:
         messages = [{"role": "user", "content": [{"text": QUESTION}]}]
-        request = {"modelId": id, "messages": messages, "inferenceConfig": {"maxTokens": MAX_PROBE_TOKENS}}
+        request = {"modelId": id, "messages": messages, "inferenceConfig": {"maxTokens": MAX_PING_TOKENS}}
         tokens = (await self.aws.read(_Said, "bedrock-runtime", "Converse", request)).usage
         return self.prices.of_tokens(id, tokens.input_tokens, tokens.output_tokens, get_utc_now())
 

@@ -19,7 +19,7 @@ from .costs.prices import Prices, load_prices
 from .model_catalogue import ModelCatalogue, ModelStanding, fetch_model_catalogue
 from .models import Models, load_models
 from .permissions import SEEING, build_call_statement
-from .probes import ModelProbe, Probes
+from .pings import ServicePing, ServicePings
 from .services import AiServiceSpec, list_ai_service_states, load_services
 
 INVESTIGATOR = "strands-agents"
@@ -71,12 +71,12 @@ async def check_ai_services(settings: Settings, handlers: Handlers | None = None
     limits = AwsCallLimits(connect_seconds=3, read_seconds=30, reads=1, writes=1)
     aws = Aws(settings.ai_region or None, limits, handlers=handlers)
     try:
-        return await probe_ai_services(aws, settings.model_dump(), load_models(), load_prices())
+        return await ping_ai_services(aws, settings.model_dump(), load_models(), load_prices())
     finally:
         aws.close()
 
 
-async def probe_ai_services(
+async def ping_ai_services(
     aws: Aws,
     settings: Mapping[str, object],
     shipped: Models,
@@ -118,14 +118,14 @@ async def probe_ai_services(
             return ServicesCheck(region=region, trouble=trouble, checks=_in_order(services, [*off, *down]))
     replaced = settings.get("model_ids")
     ids = {str(name): str(id) for name, id in replaced.items()} if isinstance(replaced, dict) else {}
-    probes = Probes(aws, settings, shipped.with_ids(ids), prices, region)
+    pings = ServicePings(aws, settings, shipped.with_ids(ids), prices, region)
     catalogue, catalogue_error = await _read_catalogue(aws)
     asking = _Asking(aws, services, settings, shipped, Where(region=region or "*", account=account), catalogue)
     done = [*off]
     for service in services:
-        for probe in probes.of(service):
-            check = await asking.check(probe)
-            is_model = probe.call.operation in ("Converse", "InvokeModel")
+        for ping in pings.of(service):
+            check = await asking.check(ping)
+            is_model = ping.call.operation in ("Converse", "InvokeModel")
             done.append(
                 _without_end_of_life(check, catalogue_error)
                 if catalogue_error and is_model and check.state == "ok"
@@ -145,53 +145,53 @@ class _Asking:
     where: Where
     catalogue: ModelCatalogue | None
 
-    async def check(self, probe: ModelProbe) -> ServiceTestResult:
+    async def check(self, ping: ServicePing) -> ServiceTestResult:
         """Send the request and return the result."""
-        standing = self._standing(probe)
+        standing = self._standing(ping)
         # Create the client first, so that only the call and its connection are measured.
-        await self.aws.place(probe.call.via)
+        await self.aws.place(ping.call.via)
         began = time.perf_counter()
         try:
-            cost = await probe.ask()
+            cost = await ping.ask()
         except AwsError as error:
-            return self._failed(probe, error, standing)
+            return self._failed(ping, error, standing)
         except ValidationError as error:
             said = f"its answer is not valid: {error.errors()[0]['msg']}"
-            return ServiceTestResult(service=probe.service.name, subject=probe.subject, state="down", detail=said)
+            return ServiceTestResult(service=ping.service.name, subject=ping.subject, state="down", detail=said)
         took = 1000 * (time.perf_counter() - began)
-        left = f"; {', '.join(probe.also)} not tried, because it would store something" if probe.also else ""
+        left = f"; {', '.join(ping.also)} not tried, because it would store something" if ping.also else ""
         return ServiceTestResult(
-            service=probe.service.name,
-            subject=probe.subject,
+            service=ping.service.name,
+            subject=ping.subject,
             state=standing.state,
             detail=f"{standing.detail or 'it answers'}{left}",
-            source=self.aws.source(probe.call.via),
+            source=self.aws.source(ping.call.via),
             latency_ms=took,
             cost=cost,
             remedy=standing.remedy,
         )
 
-    def _standing(self, probe: ModelProbe) -> ModelStanding:
-        if self.catalogue is None or probe.call.operation not in ("Converse", "InvokeModel"):
-            return ModelStanding(id=probe.subject)
-        return self.catalogue.standing(probe.subject, get_utc_now())
+    def _standing(self, ping: ServicePing) -> ModelStanding:
+        if self.catalogue is None or ping.call.operation not in ("Converse", "InvokeModel"):
+            return ModelStanding(id=ping.subject)
+        return self.catalogue.standing(ping.subject, get_utc_now())
 
-    def _failed(self, probe: ModelProbe, error: AwsError, standing: ModelStanding) -> ServiceTestResult:
+    def _failed(self, ping: ServicePing, error: AwsError, standing: ModelStanding) -> ServiceTestResult:
         step = next((step for word, step in _STEPS.items() if word in str(error)), standing.remedy)
         step = find_bedrock_advice(error.call, str(error)) or step
         statement: IamStatement | None = None
         if isinstance(error, Denied) and not step:
             whole = build_call_statement(
-                probe.service, probe.call, self.services, self.settings, self.shipped, self.where
+                ping.service, ping.call, self.services, self.settings, self.shipped, self.where
             )
-            other = error.permission not in (probe.call.action, error.call)
+            other = error.permission not in (ping.call.action, error.call)
             statement = IamStatement(sid=whole.sid, actions=(error.permission,)) if other else whole
         return ServiceTestResult(
-            service=probe.service.name,
-            subject=probe.subject,
+            service=ping.service.name,
+            subject=ping.subject,
             state="degraded" if isinstance(error, Throttled) else "down",
             detail=f"{standing.detail}; {error}" if standing.detail else str(error),
-            source=self.aws.source(probe.call.via),
+            source=self.aws.source(ping.call.via),
             remedy=step or ("attach this statement to the role" if statement is not None else ""),
             statement=statement,
         )

@@ -9,7 +9,7 @@ from incident_commander.core.diagnosis.findings import Prediction
 from incident_commander.core.practice import Baseline, Course, TrueCause
 from incident_commander.core.provenance import Provenance
 from incident_commander.demo.runs.scoring import compare_run
-from incident_commander.demo.simulator import POLICY_FILE, Assumptions, Hindsight, PracticeCompany, Received, RunOutcome
+from incident_commander.demo.simulator import POLICY_FILE, Assumptions, DemoCompany, Hindsight, Received, RunOutcome
 from incident_commander.demo.simulator.hindsight.courses import SimulatedEscalation
 from incident_commander.fixes.policy.policy_file import load_policy
 from tests.core.store.databases import NOON, incident
@@ -49,7 +49,7 @@ class Nothing:
 
 async def test_where_there_was_no_fault_no_time_to_detect_it_is_told(tmp_path: Path) -> None:
     async with office(tmp_path) as place:
-        company = PracticeCompany(place.database, load_policy(POLICY_FILE), place.post, place.wall, Nothing())
+        company = DemoCompany(place.database, load_policy(POLICY_FILE), place.post, place.wall, Nothing())
         run = await company.start("memory_leak", 6)
         ended = incident(status="resolved", practice_run=run.id, ended_at=NOON + timedelta(minutes=10))
         comparison = await compare_run(company, run, ended)

@@ -46,7 +46,7 @@ def find_sets(data: Sequence[Path] = (), seeds: Sequence[int] = (), only: Sequen
     names = {each.name for each in given.values()}
     found = [*given.values(), *(each for each in find_labelled_sets(RECORDINGS).values() if each.name not in names)]
     if seeds:
-        found.append(LabelledSet(PRACTICE, partial(practice_cases, PRACTICE, tuple(seeds))))
+        found.append(LabelledSet(PRACTICE, partial(simulate_demo_cases, PRACTICE, tuple(seeds))))
     counts = Counter(each.name for each in found)
     if twice := sorted(name for name, count in counts.items() if count > 1):
         raise BadData(f"Two sets are named {twice[0]!r}. Give only one of them, or rename its folder.")
@@ -94,7 +94,7 @@ def _as_discovered(
     return (case.as_discovered() for case in read(name, path))
 
 
-def practice_cases(set_name: str, seeds: Iterable[int]) -> Iterator[LabelledCase]:
+def simulate_demo_cases(set_name: str, seeds: Iterable[int]) -> Iterator[LabelledCase]:
     """Yield a case with reworded log lines for every scenario and seed, at its first alarm. Skip those without one."""
     for seed in seeds:
         for scenario in load_scenarios():

@@ -189,11 +189,11 @@ def chaos(
 def speed(runs: Runs = 5, as_json: Json = False) -> None:
     """Measure memory use, event loop lag, and the speed of alert intake, pages, plans and scenarios."""
     from ..performance.served import open_temporary_server
-    from ..performance.speed import measure_idle_memory, measure_practice_runs, measure_server_speed
+    from ..performance.speed import measure_demo_runs, measure_idle_memory, measure_server_speed
 
     with open_temporary_server() as product:
         figures = [measure_idle_memory(product), *asyncio.run(measure_server_speed(product, runs))]
-    figures += asyncio.run(measure_practice_runs(runs))
+    figures += asyncio.run(measure_demo_runs(runs))
     print_figures(figures, as_json)
 
 

@@ -30,7 +30,7 @@ def scenarios(
     from incident_commander.demo.replay.case_results import RESULTS_FILE
     from incident_commander.fixes.catalogue import load_catalogue
 
-    from ..practice import WatchedRun, open_practice_services, watch_scenarios
+    from ..demo_runs import WatchedRun, open_demo_services, watch_scenarios
     from ..quality.scenarios import build_case_results, format_scenario_scores, score_scenarios
 
     kept = _signals(without or [])
@@ -39,7 +39,7 @@ def scenarios(
 
     async def run() -> list[WatchedRun]:
         watched = []
-        async with open_practice_services(without=kept) as commander:
+        async with open_demo_services(without=kept) as commander:
             names, tried = commander.operations.scenario_names(), range(first_seed, first_seed + seeds)
             async for each in watch_scenarios(commander, names, tried):
                 watched.append(each)
@@ -139,14 +139,14 @@ def learning(
     """
     from ..causes.sets import find_sets
     from ..quality.learning import ArmResult, format_learning_scores, run_learning_trials, score_learning_trials
-    from ..quality.local_learning import PRACTICE_SEEDS, format_local_learning, gather_examples, measure_local_learning
+    from ..quality.local_learning import DEMO_SEEDS, format_local_learning, gather_examples, measure_local_learning
 
     if data:
         if without:
             raise typer.BadParameter("--without cannot be combined with --data", param_hint="--without")
         with exit_on_bad_data():
             result = measure_local_learning(
-                gather_examples(find_sets(data, PRACTICE_SEEDS)), range(first_seed, first_seed + seeds)
+                gather_examples(find_sets(data, DEMO_SEEDS)), range(first_seed, first_seed + seeds)
             )
         typer.echo(result.model_dump_json(indent=2) if as_json else format_local_learning(result))
         return
@@ -171,9 +171,7 @@ def robustness(
 
     tried = range(first_seed, first_seed + seeds)
     with exit_on_bad_data():
-        scores = bench.measure_robustness(
-            bench.load_recorded_inputs(data) if data else bench.build_practice_inputs(tried)
-        )
+        scores = bench.measure_robustness(bench.load_recorded_inputs(data) if data else bench.build_demo_inputs(tried))
     typer.echo(scores.model_dump_json(indent=2) if as_json else bench.format_robustness_scores(scores))
 
 
@@ -196,7 +194,7 @@ def calibration(
     with exit_on_bad_data():
         halves = bench.collect_data_set_predictions(data) if data is not None else []
         runs = list(diagnose_simulations(tried))
-        halves = [*bench.collect_practice_predictions(runs, tried), bench.collect_forecast_predictions(), *halves]
+        halves = [*bench.collect_demo_predictions(runs, tried), bench.collect_forecast_predictions(), *halves]
     command = f"{COMMAND} --seeds {seeds} --first-seed {first_seed}" + ("" if data is None else " --data DIR")
     report = bench.build_calibration_report(halves, datetime.now(UTC).replace(microsecond=0), command)
     report = report.updated({"sample": bench.collect_cause_probabilities(runs, first_seed)})

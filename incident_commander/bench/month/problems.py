@@ -26,7 +26,7 @@ from incident_commander.incidents.stage_context import load_record
 from incident_commander.server.composition import Commander
 from incident_commander.web.api.guards.gate import create_in_process_transport
 
-from ..practice import open_practice_services, watch_scenario
+from ..demo_runs import open_demo_services, watch_scenario
 
 DAYS_BETWEEN_PROBLEMS = 30
 """The assumed mean number of days between two problems in the same service.
@@ -126,7 +126,7 @@ async def run_month(
     """
     problems: list[MonthProblem] = []
     probes: list[bool] = []
-    async with open_practice_services(services=company) as commander, asyncio.TaskGroup() as tasks:
+    async with open_demo_services(services=company) as commander, asyncio.TaskGroup() as tasks:
         probing = tasks.create_task(_probe(commander, probes))
         for scenario, seed in drawn:
             run = await watch_scenario(commander, scenario, seed)

@@ -23,7 +23,7 @@ from ..performance.http_load import RequestRejected
 from ..performance.served import WITHOUT_PAGES
 from ..process_group import wait_until
 from .large_team import LargeTeam
-from .probe import GIVE_UP_SECONDS, measure_longest_pause
+from .timing import GIVE_UP_SECONDS, measure_longest_pause
 
 PARTS = ("risks", "idle", "on-call", "editor", "file")
 IDLE_SECONDS = 60.0

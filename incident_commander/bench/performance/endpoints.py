@@ -19,8 +19,8 @@ from cryptography.x509.oid import NameOID
 
 from incident_commander.core.base import JsonObject
 
+from ..demo_runs import open_demo_services
 from ..figures import BenchmarkFigure, build_figure
-from ..practice import open_practice_services
 from .ingest import ENDPOINT, MAX_RESPONSE_MS, NotAccepted, build_alertmanager_body, wait_until_idle
 
 _ACCOUNT, _REGION = "111122223333", "eu-west-1"
@@ -54,7 +54,7 @@ async def measure_endpoints(url: str, alerts: int) -> tuple[BenchmarkFigure, ...
     async with httpx.AsyncClient(base_url=url, timeout=30) as client:
         figures = [await _time(client, endpoint, alerts, "over HTTP") for endpoint in ENDPOINTS]
     signer = _Signer()
-    async with open_practice_services(sns=signer) as commander:
+    async with open_demo_services(sns=signer) as commander:
         transport = httpx.ASGITransport(commander.api)
         async with httpx.AsyncClient(transport=transport, base_url="http://in-process") as client:
             endpoint = EndpointExample("/api/alerts/sns", signer.envelope)

@@ -9,8 +9,8 @@ import httpx
 
 from incident_commander.web.api.incidents.routes import IncidentPage
 
+from ..demo_runs import WatchedRun, open_demo_services, watch_scenarios
 from ..figures import BenchmarkFigure, build_figure
-from ..practice import WatchedRun, open_practice_services, watch_scenarios
 from ..process_group import wait_until
 from .ingest import ENDPOINT, QUIET_SECONDS, build_alertmanager_body, measure_ingestion
 from .served import Product
@@ -27,20 +27,20 @@ CHROMIUM_OPTIONS = (
 )
 
 
-async def measure_practice_runs(runs: int) -> tuple[BenchmarkFigure, ...]:
+async def measure_demo_runs(runs: int) -> tuple[BenchmarkFigure, ...]:
     """Measure demo runs in this process: time to a signed plan, whole scenarios, and the event loop's lag.
 
     Args:
         runs: The number of seeds to run for each scenario.
     """
-    async with open_practice_services() as commander:
+    async with open_demo_services() as commander:
         watched = [
             run async for run in watch_scenarios(commander, commander.operations.scenario_names(), range(1, runs + 1))
         ]
-    return summarise_practice(watched)
+    return summarise_demo_runs(watched)
 
 
-def summarise_practice(runs: Sequence[WatchedRun]) -> tuple[BenchmarkFigure, ...]:
+def summarise_demo_runs(runs: Sequence[WatchedRun]) -> tuple[BenchmarkFigure, ...]:
     """Compute the speed figures from finished demo runs."""
     planned = [run.alert_to_plan_seconds for run in runs if run.alert_to_plan_seconds is not None]
     lags = [lag for run in runs for lag in run.lags_ms]

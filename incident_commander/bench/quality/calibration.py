@@ -50,7 +50,7 @@ class Halves:
         return self.reported if number % 2 else self.fitted
 
 
-def collect_practice_predictions(runs: Iterable[ScoredDiagnosis], seeds: range) -> list[Halves]:
+def collect_demo_predictions(runs: Iterable[ScoredDiagnosis], seeds: range) -> list[Halves]:
     """Return the causes predicted in demo runs. A prediction is true if its service and kind of fault are right."""
     span = f"seeds of {seeds[0]} to {seeds[-1]}"
     lead, others = (

@@ -22,7 +22,7 @@ LABELS = (5, 10, 20)
 """The numbers of labelled incidents to learn from."""
 MIN_SCORED_INCIDENTS = 3
 """The minimum number of incidents that must remain for scoring after the training incidents are taken from a set."""
-PRACTICE_SEEDS = range(1, 11)
+DEMO_SEEDS = range(1, 11)
 """The seeds of the demo incidents that are used to fit the initial weights, as in `bench causes`."""
 SPREAD = (10, 90)
 """The percentiles that are reported for a score's change across the train-test splits."""

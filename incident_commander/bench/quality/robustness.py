@@ -43,7 +43,7 @@ class RobustnessScores(Value):
     changes: tuple[Survival, ...]
 
 
-def build_practice_inputs(seeds: Iterable[int]) -> Iterator[tuple[str, DiagnosisInput]]:
+def build_demo_inputs(seeds: Iterable[int]) -> Iterator[tuple[str, DiagnosisInput]]:
     """Yield the name and diagnosis input of every demo scenario and seed that raises an alarm."""
     for seed in seeds:
         for scenario in load_scenarios():

@@ -19,8 +19,8 @@ from incident_commander.demo.replay.case_results import (
 from incident_commander.demo.replay.run_report import RunReport
 from incident_commander.fixes.catalogue import Catalogue
 
+from ..demo_runs import WatchedRun
 from ..figures import describe_seeds, format_or_dash, format_text_table
-from ..practice import WatchedRun
 from .guessers import score_oldest_alert_guess, score_random_guess
 
 CAUSES_LEGEND = """\

@@ -12,11 +12,11 @@ from incident_commander.incidents.backtest.past import Patience
 from incident_commander.incidents.backtest.running import ASK_FIRST, BacktestSubject
 from incident_commander.telemetry.unconfigured import build_live_environment
 
-from ..simulator.alarm_signals import PracticeRules
-from .past import PastIncident, PracticePast
+from ..simulator.alarm_signals import DemoAlertRules
+from .past import DemoPast, PastIncident
 
 
-def build_practice_subject(past: PracticePast) -> BacktestSubject:
+def build_demo_subject(past: DemoPast) -> BacktestSubject:
     """Return the backtest subject for a simulated history. Its policy permits every action, subject to approval."""
 
     async def firings(window: Window, progress: Callable[[float], None]) -> list[Alert]:
@@ -29,7 +29,7 @@ def build_practice_subject(past: PracticePast) -> BacktestSubject:
 
     return BacktestSubject(
         environment=build_live_environment(
-            ASK_FIRST, past, metrics=past, logs=past, traces=past, topology=past, rules=(PracticeRules(),)
+            ASK_FIRST, past, metrics=past, logs=past, traces=past, topology=past, rules=(DemoAlertRules(),)
         ),
         firings=firings,
         truth=partial(_truth, past.incidents),

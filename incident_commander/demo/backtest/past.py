@@ -10,10 +10,10 @@ from incident_commander.core.fixes.plan import Action
 from incident_commander.core.practice import TrueCause
 from incident_commander.core.telemetry import Change, Firing, LogRecord, MetricSeries, Span, Topology, Window
 
+from ..simulator.action_effects import ImpossibleInSimulation
 from ..simulator.alarms import Alarms
 from ..simulator.archive import SampleArchive
 from ..simulator.hindsight.answers import HORIZON_SECONDS, CourseSimulation, derive_true_cause, run_to_completion
-from ..simulator.remedies import ImpossibleInSimulation
 from ..simulator.scenarios import generate_episode, load_scenarios
 from ..simulator.signals.logs import generate_log_lines
 from ..simulator.signals.traces import generate_spans
@@ -35,7 +35,7 @@ class PastIncident:
     fixed_at: datetime | None
 
 
-class PracticePast:
+class DemoPast:
     """Provides telemetry for several simulated days.
 
     The incidents cycle through the scenarios. Their seeds count up from `seed`.

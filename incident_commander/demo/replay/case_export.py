@@ -20,7 +20,7 @@ _RECORDED_AFTER = timedelta(minutes=2)
 """The delay between the alert and the recording of the case."""
 
 
-def simulate_practice_case(scenario: str, seed: int) -> CaseFolder | None:
+def simulate_demo_case(scenario: str, seed: int) -> CaseFolder | None:
     """Simulate a scenario with a seed and return its case, or None if no alert fires.
 
     Raises:

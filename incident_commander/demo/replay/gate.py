@@ -26,7 +26,7 @@ from incident_commander.incidents.fixing.authorisation import explain_policy_ref
 
 from ..simulator import POLICY_FILE, TRUST_FILE, load_assumptions
 from ..simulator.hindsight.rehearsal import SIMULATED
-from ..simulator.ports import PracticeOperator, PracticeTopology
+from ..simulator.ports import DemoOperator, DemoTopology
 from ..simulator.topology import load_company
 from .rebuilding import RebuiltIncident
 
@@ -44,8 +44,8 @@ class SimulatedGate:
         self._catalogue = load_catalogue()
         self._policy = PersonForIrreversible(load_policy(POLICY_FILE), self._catalogue)
         self._trust = load_trust(TRUST_FILE, self._catalogue).start
-        self._operator = PracticeOperator(load_assumptions().operator_answer_seconds.value)
-        self._topology = PracticeTopology(load_company().topology())
+        self._operator = DemoOperator(load_assumptions().operator_answer_seconds.value)
+        self._topology = DemoTopology(load_company().topology())
 
     async def refusal(self, plan: Plan, round: int) -> str:
         """Return why a plan that was approved by vote in this round would not run, or an empty string otherwise."""
@@ -110,7 +110,7 @@ class _Site:
     """The minimal implementation of the gate's `Site` protocol."""
 
     clock: PastClock
-    topology: PracticeTopology
+    topology: DemoTopology
     policy: Policy
     executor: _RecordingExecutor
 

@@ -210,10 +210,10 @@ def _relevant_metrics(rebuilt: RebuiltIncident) -> tuple[tuple[ServiceName, str]
 
 def _repeat_vote(subject: RevoteInput, suppose: WhatIf) -> tuple[Replayed, VoteDecision]:
     """Repeat the vote under changed conditions. If data is withheld, repeat the diagnosis too."""
-    return vote_on_rebuilt_incident(_rebuilt(subject, suppose.withheld), suppose, _refused_in_practice)
+    return vote_on_rebuilt_incident(_rebuilt(subject, suppose.withheld), suppose, _refused_in_demo)
 
 
-def _refused_in_practice(votes: VoteReplay, plan: Plan, round: int) -> str:
+def _refused_in_demo(votes: VoteReplay, plan: Plan, round: int) -> str:
     return asyncio.run(SimulatedGate(votes.rebuilt, votes.verify).refusal(plan, round))
 
 

@@ -11,7 +11,7 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.practice import Pacing, PracticeRun
 from incident_commander.core.store import Database, Unit
 
-from ..simulator import PracticeCompany
+from ..simulator import DemoCompany
 
 CASES = (("database_cascade", 3), ("ddos_attack", 2))
 """The scenarios and seeds that demos cycle through. In every case, the agents fix the incident without approval."""
@@ -54,7 +54,7 @@ class Demos:
     """
 
     database: Database
-    company: PracticeCompany
+    company: DemoCompany
     practise: Callable[[RunId], Awaitable[None]]
     seconds: float
     _starting: asyncio.Lock = field(default_factory=asyncio.Lock, init=False)

@@ -8,13 +8,13 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.store import Database
 from incident_commander.incidents.stage_context import load_record
 
-from ..simulator import PracticeCompany
+from ..simulator import DemoCompany
 
 
-class PracticeDriver:
+class DemoDriver:
     """Drives a demo run to its end. After a crash, the run resumes from the environment's previous state."""
 
-    def __init__(self, database: Database, company: PracticeCompany) -> None:
+    def __init__(self, database: Database, company: DemoCompany) -> None:
         self._database = database
         self._company = company
 

@@ -16,7 +16,7 @@ from incident_commander.core.store import Database
 from incident_commander.incidents.workers import Workers
 
 from .. import simulator
-from ..simulator import Assumptions, PracticeCompany, Received
+from ..simulator import Assumptions, DemoCompany, Received
 from ..simulator.hindsight.cache import load_or_compute_hindsight
 from ..simulator.hindsight.courses import SimulatedEscalation
 from ..simulator.topology import Company
@@ -35,7 +35,7 @@ class RunHindsight:
     """The HindsightPort of a demo run, which simulates the same scenario again with other responses."""
 
     database: Database
-    company: PracticeCompany
+    company: DemoCompany
     run: RunId
 
     async def score(self, incident: Incident, predictions: tuple[Prediction, ...]) -> Scores:
@@ -65,7 +65,7 @@ class RunHindsight:
 
 
 async def compare_run(
-    company: PracticeCompany, run: PracticeRun, incident: Incident | None, predictions: tuple[Prediction, ...] = ()
+    company: DemoCompany, run: PracticeRun, incident: Incident | None, predictions: tuple[Prediction, ...] = ()
 ) -> Comparison:
     """Compare a demo run's durations and customer cost with two baselines, in simulated time.
 

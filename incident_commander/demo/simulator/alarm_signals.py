@@ -10,7 +10,7 @@ from incident_commander.core.telemetry import AlertSignal, MetricSeries, Window
 from .alarms import SimulatedAlertRule, load_rules
 
 
-class PracticeRules:
+class DemoAlertRules:
     """Implements `AlertRulesPort` for a demo run."""
 
     async def signals(

@@ -58,7 +58,7 @@ class Dial:
         return self._opened_at + (stamp - self._started_at) * self.pace
 
 
-class PracticeClock:
+class DemoClock:
     """Implements the `Clock` port for a demo run."""
 
     def __init__(self, dial: Dial, line: SimulationQueue) -> None:

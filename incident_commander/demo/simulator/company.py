@@ -19,17 +19,17 @@ from incident_commander.core.practice import ApproverKind, Baseline, Courses, Pa
 from incident_commander.core.store import Database
 from incident_commander.core.telemetry import Topology
 
+from .action_effects import Received
 from .alarms import Alarms
 from .archive import SampleArchive
 from .assumptions import Assumptions, load_assumptions
 from .clock import Dial, yield_to_event_loop
 from .hindsight.courses import SimulatedEscalation
 from .hindsight.results import Hindsight, RunOutcome, build_impact_courses, compute_hindsight, compute_run_outcome
-from .ports import build_practice_environment
-from .remedies import Received
+from .ports import build_demo_environment
 from .runs import Runs
 from .scenarios import Scenario, generate_episode, get_scenario, load_scenarios
-from .signals.exposition import export_practice_metrics
+from .signals.exposition import export_demo_metrics
 from .signals.logs import generate_scrape_logs
 from .signals.traces import generate_scrape_spans
 from .simulation_requests import SimulationQueue
@@ -102,7 +102,7 @@ class _Simulation:
     task: asyncio.Task[None]
 
 
-class PracticeCompany:
+class DemoCompany:
     """All demo runs of this installation.
 
     Args:
@@ -207,7 +207,7 @@ class PracticeCompany:
             UnknownPracticeRun: there is no such run.
         """
         simulation = await self._simulation_of(run)
-        environment = build_practice_environment(
+        environment = build_demo_environment(
             simulation.dial, simulation.line, simulation.archive, self._policy, self.assumptions
         )
         approver = None if simulation.run.approver == "person" else environment.approver
@@ -330,7 +330,7 @@ class PracticeCompany:
 
     def exposition(self) -> str:
         """Return the metrics, in Prometheus text format, of every run that advances with real time."""
-        return export_practice_metrics(
+        return export_demo_metrics(
             {run: simulation.archive for run, simulation in self._running.items() if simulation.dial.pace is not None}
         )
 

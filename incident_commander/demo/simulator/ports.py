@@ -15,10 +15,10 @@ from incident_commander.core.ports import Environment, Policy
 from incident_commander.core.telemetry import Change, LogRecord, MetricSeries, Span, Topology, Window
 from incident_commander.core.traits import PRACTICE
 
-from .alarm_signals import PracticeRules
+from .alarm_signals import DemoAlertRules
 from .archive import SampleArchive
 from .assumptions import Assumptions, build_assumed_provenance
-from .clock import Dial, PracticeClock, yield_to_event_loop
+from .clock import DemoClock, Dial, yield_to_event_loop
 from .hindsight.answers import compute_cost_per_minute
 from .signals.logs import generate_log_lines
 from .signals.traces import generate_spans
@@ -30,24 +30,24 @@ OPERATOR = "a simulated operator"
 _SCRAPES_AT_ONCE = 8
 
 
-def build_practice_environment(
+def build_demo_environment(
     dial: Dial, line: SimulationQueue, archive: SampleArchive, policy: Policy, assumptions: Assumptions
 ) -> Environment:
     """Return all ports of one run."""
     view = _View(dial, line, archive)
     return Environment(
-        clock=PracticeClock(dial, line),
-        metrics=PracticeMetrics(view),
-        logs=PracticeLogs(view),
-        traces=PracticeTraces(view),
-        changes=PracticeChanges(view),
-        topology=PracticeTopology(archive.topology),
-        impact=PracticeImpact(view, assumptions),
-        executor=PracticeExecutor(line),
+        clock=DemoClock(dial, line),
+        metrics=DemoMetrics(view),
+        logs=DemoLogs(view),
+        traces=DemoTraces(view),
+        changes=DemoChanges(view),
+        topology=DemoTopology(archive.topology),
+        impact=DemoImpact(view, assumptions),
+        executor=DemoExecutor(line),
         policy=policy,
-        approver=PracticeOperator(assumptions.operator_answer_seconds.value),
+        approver=DemoOperator(assumptions.operator_answer_seconds.value),
         stage_seconds=assumptions.stage_seconds() if dial.pace is None else {},
-        rules=(PracticeRules(),),
+        rules=(DemoAlertRules(),),
         traits=PRACTICE,
     )
 
@@ -72,7 +72,7 @@ class _View:
         return Window(start=min(window.start, end), end=end)
 
 
-class PracticeMetrics:
+class DemoMetrics:
     """Implements `MetricsPort` for a demo run."""
 
     def __init__(self, view: _View) -> None:
@@ -82,7 +82,7 @@ class PracticeMetrics:
         return self._view.archive.series(await self._view.until_now(window))
 
 
-class PracticeLogs:
+class DemoLogs:
     """Implements `LogsPort` for a demo run."""
 
     def __init__(self, view: _View) -> None:
@@ -92,7 +92,7 @@ class PracticeLogs:
         return await _collect_chunks(generate_log_lines(self._view.archive, await self._view.until_now(window)))
 
 
-class PracticeTraces:
+class DemoTraces:
     """Implements `TracesPort` for a demo run."""
 
     def __init__(self, view: _View) -> None:
@@ -102,7 +102,7 @@ class PracticeTraces:
         return await _collect_chunks(generate_spans(self._view.archive, await self._view.until_now(window)))
 
 
-class PracticeChanges:
+class DemoChanges:
     """Implements `ChangesPort` for a demo run."""
 
     def __init__(self, view: _View) -> None:
@@ -113,7 +113,7 @@ class PracticeChanges:
         return tuple(c for c in self._view.archive.changes if seen.start <= c.at < seen.end)
 
 
-class PracticeTopology:
+class DemoTopology:
     """Implements `TopologyPort` for a demo run."""
 
     def __init__(self, topology: Topology) -> None:
@@ -123,7 +123,7 @@ class PracticeTopology:
         return self._topology
 
 
-class PracticeImpact:
+class DemoImpact:
     """Implements `ImpactPort` for a demo run. The customer impact is simulated, and its cost is assumed."""
 
     def __init__(self, view: _View, assumptions: Assumptions) -> None:
@@ -152,7 +152,7 @@ def compute_simulated_impact(archive: SampleArchive, window: Window, assumptions
     )
 
 
-class PracticeExecutor:
+class DemoExecutor:
     """Implements `Executor` for a demo run."""
 
     def __init__(self, line: SimulationQueue) -> None:
@@ -165,7 +165,7 @@ class PracticeExecutor:
         return await self._line.execute(action, idempotency_key)
 
 
-class PracticeOperator:
+class DemoOperator:
     """An `Approver` that simulates a person answering after an assumed delay.
 
     The person approves every plan, unless it has an action but no checks to verify that action.

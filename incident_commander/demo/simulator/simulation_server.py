@@ -12,9 +12,9 @@ from incident_commander.core.ports import ActionFailed
 from incident_commander.core.practice import JournalEntry, PracticeRun
 from incident_commander.core.provenance import Provenance
 
+from .action_effects import ImpossibleInSimulation
 from .alarms import Alarms, Stamp, build_alarm_webhook_body
 from .clock import Dial, yield_to_event_loop
-from .remedies import ImpossibleInSimulation
 from .runs import Runs
 from .signals.logs import generate_scrape_logs
 from .signals.traces import generate_scrape_spans

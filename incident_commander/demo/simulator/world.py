@@ -10,12 +10,12 @@ import numpy as np
 from incident_commander.core.fixes.plan import Action
 from incident_commander.core.telemetry import Change, FloatArray
 
+from .action_effects import Received, apply_action_disruption, apply_action_result, check_action
 from .archive import COLUMN, SampleArchive, list_exported_metrics
 from .assumptions import Assumptions, load_assumptions
 from .forces import apply_forces
 from .load import Demand, create_random_generator
 from .model import SimulationModel
-from .remedies import Received, apply_action_disruption, apply_action_result, check_action
 from .scenarios import ScenarioEpisode
 from .signals.meters import NOISES, Meters
 from .state import TICK_SECONDS, Influence, SimulationState

@@ -15,7 +15,7 @@ from .context import Candidate, CauseContext
 from .links import Link, find_link_to_alerts
 from .plugin_rules import PREFIX, get_rule_weight
 from .registry import CANDIDATE_RULES
-from .report.remedies import changes_only_settings
+from .report.remediation import changes_only_settings
 from .resources import measure_current_impact
 
 _MIN_CLUE_STRENGTH = 0.02

@@ -33,7 +33,7 @@ from incident_commander.diagnosis.root_cause.evidence import EvidenceTableRow
 from incident_commander.diagnosis.root_cause.pipeline import DiagnosisAnalysis, analyse_incident
 from incident_commander.diagnosis.root_cause.ranking import Adjustments
 from incident_commander.diagnosis.root_cause.report.next_step import describe_observation_step
-from incident_commander.diagnosis.root_cause.report.remedies import choose_remediation
+from incident_commander.diagnosis.root_cause.report.remediation import choose_remediation
 from incident_commander.diagnosis.weights import Weights
 
 from ..catalogue import load_catalogue

@@ -35,7 +35,7 @@ def compute_incident_figures(
     found = _durations(genuine, provenance) | _counts(incidents, provenance)
     if practice:
         del found["mtbf"], found["mttr_all"]  # each run is a world of its own, and ends when a person is called
-        return found | _practice_money(genuine)
+        return found | _demo_money(genuine)
     return found | _real_money(genuine, amounts)
 
 
@@ -177,7 +177,7 @@ def _counts(incidents: Sequence[IncidentFacts], provenance: Provenance) -> dict[
     }
 
 
-def _practice_money(incidents: Sequence[IncidentFacts]) -> dict[str, Figure]:
+def _demo_money(incidents: Sequence[IncidentFacts]) -> dict[str, Figure]:
     compared = format_count(sum(each.cost_usd is not None for each in incidents), "practice incident")
     cost, saved = f"Simulated cost of {compared}.", f"Compared with a simulated engineer in {compared}."
     return {

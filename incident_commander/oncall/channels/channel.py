@@ -18,11 +18,11 @@ from apprise.plugins.pushover import NotifyPushover, PushoverPriority
 from incident_commander.core.alert import Severity
 
 from .answers import observe_delivery
+from .connection_checks import ConnectionCheck, check_channel_connection
 from .followups import build_followup_request, compute_pushover_tag
 from .message import COMMAND, LINK, NO_COMMAND, fit_message_to_service, fits_one_message
 from .message import Message as Message
 from .observed_plugins import instrument_apprise_plugin
-from .probes import Probed, probe_channel
 from .twilio import TwilioLine, build_twilio_line
 
 TIMEOUT_SECONDS = 10.0
@@ -144,10 +144,10 @@ class Channel:
         """Return whether a list of incidents is within the service's size limit."""
         return fits_one_message(self._escaped(message), self._plugin)
 
-    async def probe(self) -> Probed:
+    async def probe(self) -> ConnectionCheck:
         """Run the channel checks that do not require sending a message."""
         return await asyncio.get_running_loop().run_in_executor(
-            self._threads, probe_channel, self._plugin, self._schema
+            self._threads, check_channel_connection, self._plugin, self._schema
         )
 
     async def send(self, message: Message) -> str:

@@ -20,14 +20,14 @@ _OWN_SERVERS = frozenset({"json", "xml", "form", "mmost", "gotify", "rocket", "a
 """The services whose URL contains a real host name. Most other services put a token in the host position."""
 
 
-class Probed(NamedTuple):
+class ConnectionCheck(NamedTuple):
     """The result of a channel test. If neither field is set, the test found no problem but was inconclusive."""
 
     failure: str = ""
     proved: bool = False
 
 
-def probe_channel(service: NotifyBase, schema: str) -> Probed:
+def check_channel_connection(service: NotifyBase, schema: str) -> ConnectionCheck:
     """Test a channel by logging in to its mail server or to Twilio, or by connecting to its self-hosted service.
 
     The call blocks, and a failure message never contains secrets.
@@ -35,20 +35,20 @@ def probe_channel(service: NotifyBase, schema: str) -> Probed:
     if isinstance(service, NotifyEmail):
         return _log_in(service)
     if (line := build_twilio_line(service)) and line.account:  # most API keys may not read the account
-        return Probed(check_account(line.login))  # a working account does not prove that its texts arrive
+        return ConnectionCheck(check_account(line.login))  # a working account does not prove that its texts arrive
     if schema.removesuffix("s") not in _OWN_SERVERS or getattr(service, "mode", "") == "cloud":
-        return Probed()
+        return ConnectionCheck()
     if getproxies().keys() & {"https" if service.secure else "http", "all"} and not proxy_bypass(service.host):
-        return Probed()  # only the proxy may be able to reach it
+        return ConnectionCheck()  # only the proxy may be able to reach it
     address = (service.host.strip("[]"), service.port or (443 if service.secure else 80))
     try:
         socket.create_connection(address, CONNECT_SECONDS).close()
     except (OSError, UnicodeError, OverflowError) as error:
         return _describe_connection_error(error)
-    return Probed()
+    return ConnectionCheck()
 
 
-def _log_in(mail: NotifyEmail) -> Probed:
+def _log_in(mail: NotifyEmail) -> ConnectionCheck:
     context = ssl.create_default_context()
     if not mail.verify_certificate:
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
@@ -58,7 +58,7 @@ def _log_in(mail: NotifyEmail) -> Probed:
             session.ehlo_or_helo_if_needed()
             if mail.secure_mode == "starttls":
                 if not session.has_extn("starttls"):
-                    return Probed(NO_STARTTLS)
+                    return ConnectionCheck(NO_STARTTLS)
                 session.starttls(context=context)
             try:
                 if mail.user and mail.password:
@@ -67,10 +67,10 @@ def _log_in(mail: NotifyEmail) -> Probed:
                 with suppress(OSError):  # the answer to QUIT says nothing about whether mail can be sent
                     session.quit()
     except (OSError, UnicodeError, OverflowError) as error:
-        return Probed(explain_smtp_session_error(error))
-    return Probed(proved=bool(mail.user and mail.password))
+        return ConnectionCheck(explain_smtp_session_error(error))
+    return ConnectionCheck(proved=bool(mail.user and mail.password))
 
 
-def _describe_connection_error(error: Exception) -> Probed:
+def _describe_connection_error(error: Exception) -> ConnectionCheck:
     cause = getattr(error, "strerror", None) or type(error).__name__
-    return Probed(f"its server cannot be reached ({cause}); check the host and the port in its URL")
+    return ConnectionCheck(f"its server cannot be reached ({cause}); check the host and the port in its URL")

@@ -19,8 +19,8 @@ from webpush.vapid import VAPID
 
 from .answers import observe_delivery, observed_requests
 from .channel import TIMEOUT_SECONDS, BadChannel, Channel
+from .connection_checks import ConnectionCheck
 from .message import COMMAND, LINK, Message
-from .probes import Probed
 
 KNOWN_SERVICES = (
     "https://fcm.googleapis.com",
@@ -121,9 +121,9 @@ class PushChannel(Channel):
         """Return True, because a list of incidents is shortened, and its notification opens the whole list."""
         return True
 
-    async def probe(self) -> Probed:
+    async def probe(self) -> ConnectionCheck:
         """Return an inconclusive result, because only a message can test a subscription."""
-        return Probed()
+        return ConnectionCheck()
 
     async def send(self, message: Message) -> str:
         """Send a message, and return an empty string on success or the reason for the failure."""

@@ -10,7 +10,7 @@ from incident_commander.core.access import Authenticator, TokenSource
 from incident_commander.core.health import HealthRow
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database
-from incident_commander.demo.simulator import PracticeCompany
+from incident_commander.demo.simulator import DemoCompany
 from incident_commander.incidents.follow_up import FollowUp
 from incident_commander.incidents.impact.assessor import Assessor
 from incident_commander.incidents.lifecycle import Lifecycle
@@ -53,7 +53,7 @@ class Commander:
     database: Database
     leadership: Leadership
     parts: PartMonitor
-    company: PracticeCompany
+    company: DemoCompany
     intake: Intake
     stages: Stages
     lifecycle: Lifecycle

@@ -14,7 +14,7 @@ from incident_commander.core.ports import Environment
 from incident_commander.core.store import Database
 from incident_commander.core.telemetry import Signal
 from incident_commander.demo.runs.scoring import HindsightScorer, RunHindsight
-from incident_commander.demo.simulator import POLICY_FILE, Assumptions, PracticeCompany
+from incident_commander.demo.simulator import POLICY_FILE, Assumptions, DemoCompany
 from incident_commander.demo.simulator.topology import Company
 from incident_commander.fixes.policy.irreversible import PersonForIrreversible
 from incident_commander.fixes.policy.policy import DenyAll
@@ -67,7 +67,7 @@ class AllEnvironments:
     connect: Callable[[], Sources]
     executor: "JournalExecutor | RoutingExecutor | None"
     routing: Routing
-    company: PracticeCompany
+    company: DemoCompany
     own_endpoint: OwnEndpoint
     without: frozenset[Signal]
 
@@ -103,7 +103,7 @@ def build_environments(
     own_endpoint = OwnEndpoint()
     policy = PersonForIrreversible(load_policy(POLICY_FILE), base.catalogue)
     hindsight = HindsightScorer(base.judges, get_cache_folder(settings) / "practice", services)
-    company = PracticeCompany(
+    company = DemoCompany(
         database, policy, own_endpoint.post, lambda: datetime.now(UTC), hindsight, assumptions, services
     )
     return AllEnvironments(database, connections, connect, executor, routing, company, own_endpoint, without)

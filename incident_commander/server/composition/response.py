@@ -12,7 +12,7 @@ from incident_commander.core.diagnosis.memory import MemoryMode
 from incident_commander.core.health import HealthRow
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import build_workflow_database_url
-from incident_commander.demo.runs.driver import PracticeDriver
+from incident_commander.demo.runs.driver import DemoDriver
 from incident_commander.demo.runs.pacing import apply_pacing
 from incident_commander.fixes.consensus.quarantine import load_rules
 from incident_commander.fixes.policy.gate import Gate
@@ -81,7 +81,7 @@ def build_response(
     stages = _stages(base, environments, models, intake, assessor, memory, learning)
     summariser = Summariser(database, is_busy=lambda: len(waiting) > 0)
     stages = replace(stages, read_elsewhere=dispatcher.read, summarise=summariser.request)
-    drive = PracticeDriver(database, environments.company).drive
+    drive = DemoDriver(database, environments.company).drive
     lifecycle = Lifecycle(database, environments, stages, drive, workflows, waiting, partial(apply_pacing, database))
     proposals = ProposalRequests(
         database, ProposalPermission(database, environments, stages.gate), stages.approval_wait

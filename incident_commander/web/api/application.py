@@ -17,6 +17,7 @@ from .alerts.shortcut import AlertShortcut
 from .alerts.sns import build_sns_router
 from .alerts.wrong_paths import NearMisses
 from .controls import build_controls_router
+from .demo import build_demo_router
 from .guards.accounts import build_accounts_router
 from .guards.devices import build_devices_router
 from .guards.gate import RequestGate, limit_to_reader
@@ -34,6 +35,7 @@ from .incidents.people import build_people_router
 from .incidents.regrouping import build_regrouping_router
 from .incidents.routes import build_incidents_router
 from .mcp.route import build_mcp_router
+from .monitoring import build_monitoring_router
 from .notify import build_notify_router
 from .on_call.absences import build_absences_router
 from .on_call.cover_links import build_cover_links_router
@@ -42,8 +44,6 @@ from .on_call.overrides import build_overrides_router
 from .on_call.schedules import build_schedules_router
 from .opsgenie import OpsgeniePaths, opsgenie_alerts_router, opsgenie_heartbeats_router
 from .pagerduty_webhook import build_pagerduty_webhook_router
-from .practice import build_practice_router
-from .probes import build_probes_router
 from .problems import map_errors
 from .reports.executive import build_executive_router
 from .reports.postmortems import build_postmortems_router
@@ -91,7 +91,7 @@ def build_api(services: ApiServices) -> FastAPI:
         *opsgenie,
         build_pagerduty_webhook_router(services),
         build_sns_router(services),
-        build_practice_router(services, permission),
+        build_demo_router(services, permission),
         build_incidents_router(services),
         build_assignment_router(services),
         build_declaring_router(services),
@@ -113,7 +113,7 @@ def build_api(services: ApiServices) -> FastAPI:
         build_results_router(services),
         build_executive_router(services),
         build_health_router(services, permission.identity),
-        build_probes_router(services),
+        build_monitoring_router(services),
     ):
         app.include_router(router)
     if services.notifications is not None:

@@ -73,7 +73,7 @@ class UnderWay(BaseModel):
     status: Literal["running"] = "running"
 
 
-def build_practice_router(services: ApiServices, permission: Permission) -> APIRouter:
+def build_demo_router(services: ApiServices, permission: Permission) -> APIRouter:
     """Create the routes `POST /api/incidents/demo`, the routes under `/api/practice`, and `GET /sandbox/metrics`."""
     router = APIRouter(tags=["practice"])
 

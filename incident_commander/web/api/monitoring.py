@@ -20,7 +20,7 @@ from incident_commander.core.store.upkeep.readiness import ANSWER_SECONDS, Datab
 from incident_commander.incidents.impact.periods import Period
 from incident_commander.incidents.impact.results import LedgerResults, Results
 
-from .practice import EXPOSITION
+from .demo import EXPOSITION
 from .problems import Problem
 from .results import WindowQuery, build_result_gauges, parse_requested_period
 from .services import ApiServices
@@ -52,7 +52,7 @@ class Ready(BaseModel):
     reason: str
 
 
-def build_probes_router(services: ApiServices) -> APIRouter:
+def build_monitoring_router(services: ApiServices) -> APIRouter:
     """Create the routes `GET /health/live`, `GET /health/ready` and `GET /metrics`."""
     router = APIRouter(tags=["operations"])
     readiness, scraped = DatabaseReadiness(services.database), ScrapedResults()

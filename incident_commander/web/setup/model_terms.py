@@ -20,7 +20,7 @@ PROVIDERS: dict[Provider, str] = {
 DEFAULT_ANTHROPIC_MODEL = "claude-sonnet-4-6"
 """The model that also investigates on Bedrock."""
 DEFAULT_REGION = "us-east-1"
-MEDIAN_TOKENS, LARGEST_TOKENS, MEDIAN_OUTPUT_TOKENS = 20_594, 45_636, 670
+MEDIAN_TOKENS, MAX_TOKENS_USED, MEDIAN_OUTPUT_TOKENS = 20_594, 45_636, 670
 """The tokens of one investigation, and the model's answers among them, as in docs/development/benchmarks.md."""
 
 WHAT_IS_SENT = (
@@ -48,7 +48,7 @@ def describe_token_needs(settings: Settings) -> str:
     """Say how many tokens an incident needs, and which budgets apply."""
     incident, day = format_exact_usd(settings.ai_budget_incident_usd), format_exact_usd(settings.ai_budget_day_usd)
     return (
-        f"In our benchmark, an investigation used {MEDIAN_TOKENS:,} tokens (median) and at most {LARGEST_TOKENS:,}, "
+        f"In our benchmark, an investigation used {MEDIAN_TOKENS:,} tokens (median) and at most {MAX_TOKENS_USED:,}, "
         f"without the model's thinking. An incident can need several investigations. The budgets are {incident} for an "
         f"incident and {day} a day, or {settings.ai_budget_day_tokens:,} tokens a day if the price is not known."
     )

@@ -32,7 +32,7 @@ from .ops.incident.approvers_state import ApproversState
 from .ops.incident.ask_state import AskState
 from .ops.incident.file_diffs import DiffsState
 from .ops.incident.page import render_incident_page
-from .ops.page import render_automation_page, render_dashboard_page, render_practice_page
+from .ops.page import render_automation_page, render_dashboard_page, render_scenarios_page
 from .ops.state import LIVE_STATE, OpsState
 from .ops.system import render_system_page
 from .reflex_internals import ReflexSockets, allow_socket_origins, build_error_boundary_wraps
@@ -117,7 +117,7 @@ def create_reflex_app(
         (render_dashboard_page, PATHS["list"], "Operations"),
         (render_incident_page, f"{INCIDENTS}[incident_id]", "Incident"),
         (render_automation_page, PATHS["automation"], "Automation"),
-        (render_practice_page, PATHS["practice"], "Scenarios"),
+        (render_scenarios_page, PATHS["practice"], "Scenarios"),
         (render_system_page, PATHS["system"], "System"),
     ):
         on_load = (

@@ -20,7 +20,7 @@ from incident_commander.demo.replay.run_report import LedgerState, RunReport, ju
 from incident_commander.demo.replay.stored_votes import StoredVotes
 from incident_commander.demo.runs.demo import Demos
 from incident_commander.demo.runs.scoring import compare_run
-from incident_commander.demo.simulator import PracticeCompany
+from incident_commander.demo.simulator import DemoCompany
 from incident_commander.fixes.consensus.certificate import InvalidCertificate, verify_certificate
 from incident_commander.incidents.backtest.service import Backtesting
 from incident_commander.incidents.fixing.approvals import Approvals
@@ -64,7 +64,7 @@ class Operations:
     """The running services that the pages, the API and the benchmarks use, and operations that combine them."""
 
     database: Database
-    company: PracticeCompany
+    company: DemoCompany
     environments: Environments
     lifecycle: Lifecycle
     demos: Demos

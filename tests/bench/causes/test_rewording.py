@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from incident_commander.bench.causes.rewording import load_sentences, reword_logs
-from incident_commander.bench.causes.sets import practice_cases
+from incident_commander.bench.causes.sets import simulate_demo_cases
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import LogRecord
 from incident_commander.demo.simulator.signals import logs, service_log, trail
@@ -52,7 +52,7 @@ def test_a_line_without_a_paraphrase_is_an_error() -> None:
 
 
 def test_a_practice_case_has_none_of_the_simulators_lines() -> None:
-    case = next(practice_cases("practice", [2]))
+    case = next(simulate_demo_cases("practice", [2]))
     assert case.observations.logs
     patterns = [sentence.pattern for sentence in load_sentences()]
     assert not any(pattern.fullmatch(record.message) for record in case.observations.logs for pattern in patterns)

@@ -8,7 +8,7 @@ from incident_commander.bench.quality.calibration import (
     Halves,
     build_calibration_report,
     collect_data_set_predictions,
-    collect_practice_predictions,
+    collect_demo_predictions,
     format_calibration_report,
 )
 from incident_commander.bench.quality.diagnoses import ScoredDiagnosis
@@ -35,7 +35,7 @@ def test_a_cause_is_true_where_its_service_and_its_kind_are() -> None:
         run(2, hypothesis(1, "orders", "memory_leak", 0.8), hypothesis(2, "orders", "overload", 0.1)),
         run(3, hypothesis(1, "search", "memory_leak", 0.6), hypothesis(2, "orders", "memory_leak", 0.3)),
     ]
-    lead, others = collect_practice_predictions(runs, range(2, 4))
+    lead, others = collect_demo_predictions(runs, range(2, 4))
     assert (lead.fitted, lead.reported) == ([StatedProbability(0.8, True)], [StatedProbability(0.6, False)])
     assert (others.fitted, others.reported) == ([StatedProbability(0.1, False)], [StatedProbability(0.3, True)])
 

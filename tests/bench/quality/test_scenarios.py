@@ -1,7 +1,7 @@
 """Scores over many practice runs: what counts as right, and over which runs a share is taken."""
 
-from incident_commander.bench.performance.speed import summarise_practice
-from incident_commander.bench.practice import WatchedRun
+from incident_commander.bench.demo_runs import WatchedRun
+from incident_commander.bench.performance.speed import summarise_demo_runs
 from incident_commander.bench.quality.scenarios import (
     VerdictCount,
     build_case_results,
@@ -127,7 +127,7 @@ def test_the_table_has_a_line_for_each_scenario_and_one_for_all() -> None:
 
 
 def test_a_plan_that_never_was_signed_adds_no_sample() -> None:
-    figures = {(figure.name, figure.aggregate): figure for figure in summarise_practice(RUNS)}
+    figures = {(figure.name, figure.aggregate): figure for figure in summarise_demo_runs(RUNS)}
     assert figures["alert to signed plan", "p95"].samples == 0
     assert figures["a scenario end to end", "median"].measured == 2.5
     assert figures["event loop lag while a scenario runs", "p99"].samples == 8

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.demo.replay.case_export import simulate_practice_case
+from incident_commander.demo.replay.case_export import simulate_demo_case
 from incident_commander.fixes.agents.diagnosis import diagnose_from_telemetry
 from incident_commander.telemetry.case_folder import write_case
 from incident_commander.web.views.terminal.case_report import diagnose_folder
@@ -14,7 +14,7 @@ from incident_commander.web.views.terminal.case_report import diagnose_folder
 def test_a_practice_incident_is_diagnosed_from_its_folder_as_in_the_company(
     tmp_path: Path, scenario: str, seed: int
 ) -> None:
-    case = simulate_practice_case(scenario, seed)
+    case = simulate_demo_case(scenario, seed)
     assert case is not None
     assert case.alert.service is not None
     write_case(tmp_path, case)
@@ -25,4 +25,4 @@ def test_a_practice_incident_is_diagnosed_from_its_folder_as_in_the_company(
 
 def test_a_scenario_that_is_none_is_refused() -> None:
     with pytest.raises(ValueError, match="nonsense"):
-        simulate_practice_case("nonsense", 1)
+        simulate_demo_case("nonsense", 1)

@@ -14,7 +14,7 @@ from incident_commander.demo.replay.rebuilding import (
     observe_run,
     rebuild_incident,
 )
-from incident_commander.demo.simulator.alarm_signals import PracticeRules
+from incident_commander.demo.simulator.alarm_signals import DemoAlertRules
 from incident_commander.incidents.collecting.alert_signals import list_alerts_firing_at, read_alert_signals
 from tests.real_run import SCENARIO, SEED, RealRun
 
@@ -52,7 +52,7 @@ async def test_a_replay_sees_the_alerts_as_the_run_itself_does(rebuilt: RebuiltI
     case = rebuilt.cases[0]
     seen = case.observations
     live = await read_alert_signals(
-        (PracticeRules(),), list_alerts_firing_at(case.alerts, case.now), seen.window, seen.metrics
+        (DemoAlertRules(),), list_alerts_firing_at(case.alerts, case.now), seen.window, seen.metrics
     )
     assert [(each.key, each.fired_at, each.text, each.series) for each in live] == [
         (each.key, each.fired_at, each.text, each.series) for each in seen.alerts

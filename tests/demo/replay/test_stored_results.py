@@ -7,7 +7,7 @@ import re
 
 import pytest
 
-from incident_commander.bench.practice import open_practice_services, watch_scenario
+from incident_commander.bench.demo_runs import open_demo_services, watch_scenario
 from incident_commander.bench.quality import calibration
 from incident_commander.bench.quality.diagnoses import diagnose_simulations, diagnose_world
 from incident_commander.demo.replay.case_results import (
@@ -43,7 +43,7 @@ async def test_the_cases_on_the_demo_page_end_as_stored(scenario: str | None) ->
     else:
         cases = [case for case in stored.cases if case.scenario == scenario]
     assert cases
-    async with open_practice_services() as commander:
+    async with open_demo_services() as commander:
         assert {case.scenario for case in stored.cases} == set(commander.operations.scenario_names()), stale(
             stored.command
         )
@@ -74,7 +74,7 @@ def test_the_calibration_on_simulations_is_as_stored() -> None:
     assert_as_stored(
         stored,
         [
-            *calibration.collect_practice_predictions(diagnose_simulations(seeds), seeds),
+            *calibration.collect_demo_predictions(diagnose_simulations(seeds), seeds),
             calibration.collect_forecast_predictions(),
         ],
     )

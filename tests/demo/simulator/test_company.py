@@ -13,7 +13,7 @@ from incident_commander.core.fixes.plan import Action
 from incident_commander.core.ports import ActionFailed, Environment, UnknownPracticeRun
 from incident_commander.core.practice import PracticeRun, TrueCause
 from incident_commander.core.telemetry import Window
-from incident_commander.demo.simulator import PracticeCompany
+from incident_commander.demo.simulator import DemoCompany
 from incident_commander.demo.simulator.forces import Force
 from incident_commander.demo.simulator.scenarios import Scenario, ScenarioEpisode, ScenarioVariant
 from incident_commander.demo.simulator.simulation_requests import EnvironmentClosed
@@ -44,7 +44,7 @@ async def last_minutes(environment: Environment, minutes: float) -> Window:
     return Window(start=now - timedelta(minutes=minutes), end=now)
 
 
-async def alerted(company: PracticeCompany) -> PracticeRun:
+async def alerted(company: DemoCompany) -> PracticeRun:
     run = await company.start("database_cascade", 3)
     assert await company.run_to_first_alert(run.id)
     return run
@@ -313,7 +313,7 @@ async def test_a_waiting_caller_is_notified_when_the_run_ends(place: Office) -> 
 async def test_agents_cannot_see_which_fault_a_practice_run_injected(place: Office) -> None:
     company = place.company()
     run = await alerted(company)
-    secret = (World, ScenarioEpisode, Force, Scenario, ScenarioVariant, TrueCause, PracticeRun, PracticeCompany)
+    secret = (World, ScenarioEpisode, Force, Scenario, ScenarioVariant, TrueCause, PracticeRun, DemoCompany)
     found = list(reachable(await company.environment(run.id)))
     assert len(found) > 200
     assert not [type(item).__name__ for item in found if isinstance(item, secret)]

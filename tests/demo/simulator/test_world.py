@@ -11,8 +11,8 @@ from hypothesis import strategies as st
 from incident_commander.core.base import ServiceName
 from incident_commander.core.fixes.plan import Action, ActionName, Argument
 from incident_commander.core.telemetry import Observations, Window
+from incident_commander.demo.simulator.action_effects import ImpossibleInSimulation
 from incident_commander.demo.simulator.hindsight.rehearsal import read_simulated_telemetry
-from incident_commander.demo.simulator.remedies import ImpossibleInSimulation
 from incident_commander.demo.simulator.scenarios import load_scenarios
 from incident_commander.demo.simulator.volumes import MAX_VOLUME_FACTOR
 from incident_commander.demo.simulator.world import World

@@ -13,8 +13,8 @@ from incident_commander.core.store import Database
 from incident_commander.demo.simulator import (
     POLICY_FILE,
     Assumptions,
+    DemoCompany,
     Hindsight,
-    PracticeCompany,
     Received,
     RunOutcome,
     compute_run_outcome,
@@ -74,8 +74,8 @@ class Office:
             raise ConnectionError("the door is closed")
         self.posted.append(body)
 
-    def company(self) -> PracticeCompany:
-        return PracticeCompany(self.database, load_policy(POLICY_FILE), self.post, self.wall, Later())
+    def company(self) -> DemoCompany:
+        return DemoCompany(self.database, load_policy(POLICY_FILE), self.post, self.wall, Later())
 
 
 @asynccontextmanager

@@ -7,7 +7,7 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Evidence, FaultKind, Hypothesis, Remediation
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.telemetry import Change, ChangeKind
-from incident_commander.diagnosis.root_cause.report.remedies import choose_remediation
+from incident_commander.diagnosis.root_cause.report.remediation import choose_remediation
 from incident_commander.fixes.catalogue import load_catalogue
 
 

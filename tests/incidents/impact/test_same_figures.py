@@ -15,7 +15,7 @@ from incident_commander.core.texts.wording import format_quantity_range, format_
 from incident_commander.incidents.impact.periods import parse_reporting_period
 from incident_commander.incidents.impact.results import LedgerResults, Results
 from incident_commander.server.operating.cloudwatch.metrics import publish_metrics
-from incident_commander.web.api import probes
+from incident_commander.web.api import monitoring
 from incident_commander.web.ui.demo.assumptions import resolve_figure_values
 from incident_commander.web.ui.demo.frames import Played
 from incident_commander.web.views.markdown import convert_markdown_to_html
@@ -217,7 +217,7 @@ async def test_scrapes_of_a_large_installation_reuse_the_results(
     served: Served, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     clock = Mock(monotonic=Mock(return_value=0))
-    monkeypatch.setattr(probes, "time", clock)
+    monkeypatch.setattr(monitoring, "time", clock)
 
     async def scrape() -> list[str]:
         lines = (await served.client.get("/metrics", params={"window": "all"})).text.splitlines()
@@ -233,7 +233,7 @@ async def test_scrapes_of_a_large_installation_reuse_the_results(
 
 async def test_results_that_one_scrape_cannot_wait_for_are_ready_for_the_next(served: Served) -> None:
     await write(served.database, *month())
-    scraped, period = probes.ScrapedResults(), parse_reporting_period("all", START + timedelta(days=30))
+    scraped, period = monitoring.ScrapedResults(), parse_reporting_period("all", START + timedelta(days=30))
     results = Mock(of=AsyncMock(wraps=LedgerResults(served.database).of))
     with pytest.raises(TimeoutError):
         async with asyncio.timeout(0):

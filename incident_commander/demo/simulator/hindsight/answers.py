@@ -21,9 +21,9 @@ from incident_commander.core.fixes.plan import Action, ActionName
 from incident_commander.core.practice import TrueCause
 from incident_commander.core.telemetry import FloatArray
 
+from ..action_effects import ImpossibleInSimulation
 from ..alarms import Alarms
 from ..assumptions import Assumptions, load_assumptions
-from ..remedies import ImpossibleInSimulation
 from ..scenarios import ScenarioEpisode, generate_episode, get_scenario
 from ..state import TICK_SECONDS, SimulationState
 from ..topology import Company, load_company

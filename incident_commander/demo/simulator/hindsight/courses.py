@@ -14,8 +14,8 @@ from incident_commander.core.fixes.plan import Action
 from incident_commander.core.practice import Baseline, Flow, Handover, TrueCause
 from incident_commander.core.practice import Course as ShownCourse
 
+from ..action_effects import ImpossibleInSimulation, Received
 from ..assumptions import Assumed, Assumptions, build_assumed_provenance, load_assumptions
-from ..remedies import ImpossibleInSimulation, Received
 from ..scenarios import generate_episode, get_scenario
 from ..topology import Company, load_company
 from ..world import DAY_SECONDS

@@ -6,8 +6,8 @@ from incident_commander.core.base import UtcDatetime, Value
 from incident_commander.core.diagnosis.findings import Prediction
 from incident_commander.core.practice import Baseline, Course, Courses, TrueCause
 
+from ..action_effects import Received
 from ..assumptions import Assumptions
-from ..remedies import Received
 from ..topology import Company
 from .answers import derive_true_cause, run_to_completion
 from .courses import SimulatedEscalation, simulate_baselines, simulate_customer_impact, simulate_threshold_crossings

@@ -10,7 +10,7 @@ from incident_commander.core.base import RunId
 from ..archive import COLUMN, COLUMNS, SampleArchive
 
 
-def export_practice_metrics(archives: Mapping[RunId, SampleArchive]) -> str:
+def export_demo_metrics(archives: Mapping[RunId, SampleArchive]) -> str:
     """Return the newest sample of every metric, labelled `service` and `practice_run`."""
     registry = CollectorRegistry()
     gauges: dict[str, Gauge] = {}

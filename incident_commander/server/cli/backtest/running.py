@@ -16,8 +16,8 @@ from incident_commander.core.settings import Settings
 from incident_commander.core.store import upgrade_schema
 from incident_commander.core.store.url import find_sqlite_file
 from incident_commander.core.telemetry import Window
-from incident_commander.demo.backtest.history import build_practice_subject
-from incident_commander.demo.backtest.past import PERIOD, PracticePast
+from incident_commander.demo.backtest.history import build_demo_subject
+from incident_commander.demo.backtest.past import PERIOD, DemoPast
 from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.incidents.backtest.exports import read_export
 from incident_commander.incidents.backtest.folder import BacktestRequest, Backtests, Folder
@@ -73,9 +73,7 @@ async def _run(settings: Settings, folder: Folder, exported: Sequence[Alert], pr
     async with contextlib.AsyncExitStack() as stack:
         analysts = stack.enter_context(contextlib.closing(Workers(1, patient=True)))
         if request.practice:
-            subject = build_practice_subject(
-                PracticePast(request.practice, request.seed, partial(progress, "Simulating"))
-            )
+            subject = build_demo_subject(DemoPast(request.practice, request.seed, partial(progress, "Simulating")))
         else:
             subject = await stack.enter_async_context(_open_subject(settings, exported if request.exports else None))
         await run_backtest(folder, subject, analysts, progress)

@@ -19,8 +19,8 @@ from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.texts.wording import format_count
 from incident_commander.oncall.channels import BadChannel
 from incident_commander.oncall.channels.channel import Channel
+from incident_commander.oncall.channels.connection_checks import ConnectionCheck
 from incident_commander.oncall.channels.message import Message
-from incident_commander.oncall.channels.probes import Probed
 from incident_commander.oncall.confirmed_sending import Tested, send_and_confirm
 from incident_commander.oncall.duty.overrides import load_overrides
 from incident_commander.oncall.health import NAME, build_notification_health_rows, build_trial_mode_rows
@@ -80,7 +80,7 @@ def check_notifications(
     return (*_describe_tests(first, results, deliver=deliver), *others)
 
 
-async def _deliver_tests(settings: Settings, routing: Routing) -> dict[str, Probed]:
+async def _deliver_tests(settings: Settings, routing: Routing) -> dict[str, ConnectionCheck]:
     """Send a test message to every channel. The result for a text or a call without a delivery report is empty."""
     async with open_existing_database(settings) as database:
         health = PhoneHealth(database, routing) if database else None
@@ -91,10 +91,12 @@ async def _deliver_tests(settings: Settings, routing: Routing) -> dict[str, Prob
             return await send_and_confirm(channel, message, health)
 
         results = await asyncio.gather(*map(send, routing.channels.values()))
-    return {one.channel: Probed(one.failure, proved=not one.failure and one.report != "missing") for one in results}
+    return {
+        one.channel: ConnectionCheck(one.failure, proved=not one.failure and one.report != "missing") for one in results
+    }
 
 
-async def _probe_channels(routing: Routing) -> dict[str, Probed]:
+async def _probe_channels(routing: Routing) -> dict[str, ConnectionCheck]:
     channels = _to_probe(routing)
     return dict(zip(channels, await asyncio.gather(*(channel.probe() for channel in channels.values())), strict=True))
 
@@ -109,7 +111,9 @@ def _to_probe(routing: Routing) -> dict[str, Channel]:
     return {name: one for name, one in channels.items() if one.twilio is None or logins[one.twilio.login] == name}
 
 
-def _describe_tests(known: HealthRow, results: Mapping[str, Probed], *, deliver: bool) -> tuple[HealthRow, ...]:
+def _describe_tests(
+    known: HealthRow, results: Mapping[str, ConnectionCheck], *, deliver: bool
+) -> tuple[HealthRow, ...]:
     """Return the health row `known` with the test results added, followed by a row for each channel that failed."""
     failed = [
         HealthRow(name="channel", state="down" if deliver else "degraded", detail=f"{name}: {each.failure}.")
@@ -117,7 +121,7 @@ def _describe_tests(known: HealthRow, results: Mapping[str, Probed], *, deliver:
         if each.failure
     ]
     proved = sum(each.proved for each in results.values())
-    untested = [name for name, each in results.items() if each == Probed()]
+    untested = [name for name, each in results.items() if each == ConnectionCheck()]
     said = [known.detail]
     if proved:
         said.append(f"{format_count(proved, 'channel')} accepted {'a test message' if deliver else 'the login'}.")

@@ -16,7 +16,7 @@ from incident_commander.core.fixes.ballot import Voter
 from incident_commander.core.fixes.voter_faults import VoterFault
 from incident_commander.core.settings import Settings, read_settings
 from incident_commander.core.terminal.exits import exit_on_error, exit_with_message
-from incident_commander.demo.replay.case_export import simulate_practice_case
+from incident_commander.demo.replay.case_export import simulate_demo_case
 from incident_commander.demo.replay.recording import Recording, write_recording
 from incident_commander.demo.replay.run_report import RunReport
 from incident_commander.demo.simulator import Assumptions, load_assumptions, load_scenarios, override_assumptions
@@ -126,7 +126,7 @@ def export(
 ) -> None:
     """Export the state at a scenario's first alert as a case folder, which `diagnose` can read."""
     _require_scenario(name)
-    case = simulate_practice_case(name, seed)
+    case = simulate_demo_case(name, seed)
     if case is None:
         exit_with_message(
             f"{name} with seed {seed} raises no alarm, so there is no incident to write; try another seed", 1

@@ -12,7 +12,7 @@ from incident_commander.web.views.operations import Operations
 from ..operator import OperatorState, run_control
 from ..services import get_running_services
 
-PRACTICE_INCIDENTS = 6
+DEMO_INCIDENTS = 6
 
 
 class BacktestState(OperatorState):
@@ -26,7 +26,7 @@ class BacktestState(OperatorState):
                 days = float(written.replace(",", "."))
             except ValueError as error:
                 raise ValueError(f"{written!r} is not a number of days; enter a number, such as 90") from error
-            await operations.backtesting.start(days, PRACTICE_INCIDENTS if form.get("past") == "practice" else 0)
+            await operations.backtesting.start(days, DEMO_INCIDENTS if form.get("past") == "practice" else 0)
             get_running_services().live.notify(frozenset())
             return ""
 

@@ -16,8 +16,8 @@ from .declaring import render_declare_dialog
 from .frame import render_hidden_notice, render_live_page, render_page_title
 from .incident_list import render_incident_list
 from .memory import render_memory_panels
-from .practice import render_scenario_form
 from .results import render_report_tab, render_results_tab
+from .scenarios import render_scenario_form
 from .silences import render_silences_tab
 from .state import LiveState
 
@@ -68,7 +68,7 @@ def render_automation_page() -> rx.Component:
     )
 
 
-def render_practice_page() -> rx.Component:
+def render_scenarios_page() -> rx.Component:
     """Render the demo company and its incidents."""
     listed = render_incident_list(
         PATHS["practice"], render_empty_state("There are no demo incidents yet. Start a scenario to create one.")

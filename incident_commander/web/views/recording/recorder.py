@@ -26,7 +26,7 @@ from incident_commander.core.telemetry import MetricSeries, Window
 from incident_commander.demo.replay.metric_traces import select_metric_traces
 from incident_commander.demo.replay.recording import AssumedFigure, Producer, Recording
 from incident_commander.demo.replay.run_report import RunReport
-from incident_commander.demo.simulator import Assumptions, PracticeCompany, load_assumptions
+from incident_commander.demo.simulator import Assumptions, DemoCompany, load_assumptions
 from incident_commander.demo.simulator.scenarios import Scenario, get_scenario
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.consensus.rule import load_quorum_rule
@@ -63,7 +63,7 @@ class RunRecorder:
     def __init__(
         self,
         database: Database,
-        company: PracticeCompany,
+        company: DemoCompany,
         operations: Operations,
         stages: Stages,
         public_keys: Callable[[], Mapping[Voter, str]],
@@ -157,7 +157,7 @@ class _Following:
     """
 
     def __init__(
-        self, database: Database, company: PracticeCompany, operations: Operations, stages: Stages, tell: Tell
+        self, database: Database, company: DemoCompany, operations: Operations, stages: Stages, tell: Tell
     ) -> None:
         self.scraped: tuple[MetricSeries, ...] = ()
         self.diagnosed: Case | None = None

@@ -15,7 +15,7 @@ from incident_commander.llm.model_catalogue import CatalogueState, EndOfLifeChec
 from incident_commander.llm.models import load_models
 from incident_commander.llm.retrieval.embedding import TITAN
 from incident_commander.llm.services import load_services
-from incident_commander.llm.services_check import ServicesCheck, ServiceTestResult, probe_ai_services
+from incident_commander.llm.services_check import ServicesCheck, ServiceTestResult, ping_ai_services
 from incident_commander.platforms.aws.checkup.services import format_service_checks
 from tests import http_client
 from tests.llm.test_services import EVERYTHING
@@ -49,7 +49,7 @@ def listing(front: Front) -> ModelListing:
 
 
 async def checked(aws: Aws, settings: Mapping[str, object] = SETTINGS) -> ServicesCheck:
-    return await probe_ai_services(aws, settings, load_models(), load_prices(), installed=lambda name: "1.62.0")
+    return await ping_ai_services(aws, settings, load_models(), load_prices(), installed=lambda name: "1.62.0")
 
 
 def one(found: ServicesCheck, service: str, subject: str = "") -> ServiceTestResult:
@@ -210,7 +210,7 @@ async def test_strands_that_is_not_installed_is_down_with_the_remedy(listing: Mo
     def nothing(name: str) -> str:
         raise PackageNotFoundError(name)
 
-    found = await probe_ai_services(once, SETTINGS, load_models(), load_prices(), installed=nothing)
+    found = await ping_ai_services(once, SETTINGS, load_models(), load_prices(), installed=nothing)
     check = one(found, "Strands")
     assert (check.state, check.remedy) == ("down", "run scripts/setup, which installs it")
 

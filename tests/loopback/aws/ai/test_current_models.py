@@ -14,7 +14,7 @@ from incident_commander.llm.costs.budget import Budget, BudgetLimits
 from incident_commander.llm.costs.prices import load_prices
 from incident_commander.llm.masking import Masks
 from incident_commander.llm.models import load_models
-from incident_commander.llm.probes import Probes
+from incident_commander.llm.pings import ServicePings
 from incident_commander.llm.prompts import Prompt
 from incident_commander.llm.reasoner import Reasoner
 from incident_commander.llm.services import load_services
@@ -173,7 +173,7 @@ async def test_a_single_question_works_with_the_newest_model_and_is_not_cached(m
 
 async def test_the_test_request_of_doctor_works_with_the_newest_model(minds, once):
     minds.answers = Claude()
-    probes = Probes(once, {"ai": "aws"}, load_models().with_ids(ALL_NEWEST), load_prices(), "eu-west-1")
+    probes = ServicePings(once, {"ai": "aws"}, load_models().with_ids(ALL_NEWEST), load_prices(), "eu-west-1")
     claude = next(each for each in load_services() if each.name == "Claude")
     assert (await probes.of(claude)[0].ask()).usd > 0
 
