@@ -24,7 +24,7 @@ from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.diagnosis_texts import ONLY_A_TEST
 from incident_commander.core.texts.host_texts import FILE_CHANGED_AGAIN
 from incident_commander.core.texts.titles import NO_CAUSE_FOUND, format_hypothesis_title
-from incident_commander.fixes.agents import communication, detection, diagnosis, prediction, resolution
+from incident_commander.fixes.agents import detection, diagnosis, prediction, resolution
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.cures import needs_same_fix
 from incident_commander.fixes.agents.supported import select_supported_plans
@@ -65,10 +65,12 @@ from .model.advisor import AiAdvisor, add_model_draft
 from .model.models_in_use import ModelsInUse
 from .people.hints import apply_hints
 from .people.orders import explain_order_refusal
+from .postmortem import write_postmortem
 from .readings import Read, SharedReading, obtain_agent_answer, skip_remote_reading
 from .risks.checks import build_risk_case
 from .same_cause import SameCause
 from .stage_context import Next, StageContext
+from .updates import Moment, draft_update
 from .voting.ballots import VoteQuestion, Voters
 from .voting.faults import InjectedFaults
 from .voting.quarantine import Quarantine
@@ -389,7 +391,7 @@ class Stages:
 
         If the incident is still open, stop, because there is nothing to learn from it yet.
         """
-        moments: dict[IncidentStatus, communication.Moment] = {"resolved": "fixed", "closed": "closed"}
+        moments: dict[IncidentStatus, Moment] = {"resolved": "fixed", "closed": "closed"}
         await self._publish(context, moments.get(context.incident.status, "escalated"))
         if context.incident.ended_at is not None or context.findings.receipt is not None:
             await extend_snapshot(self.database, context)
@@ -414,7 +416,7 @@ class Stages:
         if self.assess is not None:
             await self.assess(context.record)
         await context.flush()
-        markdown = communication.write_postmortem(context.incident, context.record.events)
+        markdown = write_postmortem(context.incident, context.record.events)
         await context.note("postmortem.written", "communication", {"markdown": markdown})
         if context.incident.sources == (TEST_SOURCE,):
             return "go_on"
@@ -562,7 +564,7 @@ class Stages:
                 await context.note("memory.recalled", "memory", recalled)
         return recalled
 
-    async def _publish(self, context: StageContext, moment: communication.Moment) -> None:
+    async def _publish(self, context: StageContext, moment: Moment) -> None:
         """Send an update about an incident whose environment has no people on call.
 
         The update is sent only once, even if the stage is repeated. If people are on call, the `paging` package
@@ -570,7 +572,7 @@ class Stages:
         """
         if context.environment.traits.staffed or context.has_noted("update.published", moment):
             return
-        update = communication.draft_update(moment, context.record.incident, context.record.events)
+        update = draft_update(moment, context.record.incident, context.record.events)
         if moment in ("fixed", "escalated", "closed"):
             update = add_model_draft(
                 update, await self._ask_ai(context, lambda advisor: advisor.on_words(context.incident, update))

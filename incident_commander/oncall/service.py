@@ -24,8 +24,8 @@ from .pager_testing import SUBJECT, Tested, send_test
 from .phone_health import PhoneHealth
 from .replies.sent_pages import SentPages
 from .routes.reloading import Reloader, compare_routes_with_leader
+from .routes.route import Route
 from .routes.routing import RouteCriteria, Routing, list_first_channels
-from .routes.routing_file import Route
 from .tested_addresses import record_tests
 
 RESTART_SECONDS = 5.0

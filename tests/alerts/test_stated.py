@@ -7,7 +7,7 @@ import pytest
 from incident_commander.alerts import parse_generic
 from incident_commander.alerts.opsgenie.alerts import read_alert
 from incident_commander.oncall.matching import RouteCriteria
-from incident_commander.oncall.routes.routing_file import Route
+from incident_commander.oncall.routes.route import Route
 from incident_commander.web.api.alerts.preview import preview_alerts
 
 from ..core.store.databases import opened

@@ -5,6 +5,7 @@ import sys
 import warnings
 from importlib import import_module
 from pathlib import Path
+from typing import Literal, get_origin
 
 import pytest
 
@@ -87,7 +88,7 @@ def test_a_renamed_class_is_found_by_its_earlier_name() -> None:
         for old, new in names.items():
             with pytest.warns(DeprecationWarning, match=f"{old} is now .*{new}"):
                 found = getattr(import_module(f"incident_commander.{module}"), old)
-            assert found.__name__ == new.rpartition(".")[2]
+            assert get_origin(found) is Literal or found.__name__ == new.rpartition(".")[2]
     with pytest.warns(DeprecationWarning, match="is now"):
         from incident_commander.response.desk import Desk
     assert Desk.__name__ == "StageContext"

@@ -12,7 +12,8 @@ from incident_commander.core.fixes.manual import Silence
 from incident_commander.core.oncall.matchers import LabelMatcher, compile_full_match, parse_matchers
 from incident_commander.oncall.health import build_notification_health_rows
 from incident_commander.oncall.matching import RouteCriteria
-from incident_commander.oncall.routes.routing_file import Route, RoutingError, load_routing
+from incident_commander.oncall.routes.route import Route
+from incident_commander.oncall.routes.routing_file import RoutingError, load_routing
 from incident_commander.oncall.silenced import check_legacy_silence, covers_alert
 from incident_commander.oncall.silences import BadPattern, SilencedAlerts, is_silenced
 from incident_commander.web.views.pages.silence_preview import preview_silence

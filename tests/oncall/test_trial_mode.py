@@ -8,7 +8,7 @@ import pytest
 
 from incident_commander.core.alert import DECLARED_SOURCE
 from incident_commander.core.record import IncidentRecord
-from incident_commander.oncall.decisions.upcoming import predict_next_page
+from incident_commander.oncall.predictions.upcoming import predict_next_page
 from incident_commander.oncall.trial_mode.switch import BadEnd, TrialModeSwitch
 from incident_commander.web.views.incident.timeline import build_timeline_rows
 from incident_commander.web.views.pages.loading import Pages

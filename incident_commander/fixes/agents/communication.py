@@ -1,4 +1,4 @@
-"""The communication agent, which measures customer impact, votes on plans, and writes updates and the postmortem."""
+"""The communication agent, which measures customer impact and votes on plans."""
 
 from collections.abc import Iterator
 
@@ -17,8 +17,6 @@ from incident_commander.diagnosis.forecast.limits import forecast_time_to_limit
 from incident_commander.diagnosis.meaning.metric_kinds import infer_metric_meaning
 from incident_commander.diagnosis.root_cause.incident_reading import build_incident_reading
 from incident_commander.diagnosis.root_cause.resources import is_symptom
-from incident_commander.incidents.postmortem import write_postmortem
-from incident_commander.incidents.updates import Moment, draft_update
 from incident_commander.platforms.aws.actions.opinions import score_aws_alert_relief
 from incident_commander.platforms.hosts.actions.opinions import score_host_alert_relief
 from incident_commander.platforms.kubernetes.actions.opinions import score_workload_impact
@@ -38,7 +36,7 @@ from .objections import Objection, apply_objections, collect_objections, object_
 from .opinions import Opinions, score_defect_fixes
 from .preference import EVEN_ODDS, Rating, build_abstention, rate_and_choose_plan, select_best_rating
 
-__all__ = ["NAME", "CommunicationFindings", "Moment", "draft_update", "examine", "judge", "write_postmortem"]
+__all__ = ["NAME", "CommunicationFindings", "examine", "judge"]
 
 NAME = "communication"
 

@@ -23,12 +23,12 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.telemetry import Snapshot
-from incident_commander.demo.runs.trust import load_installed_ladder
 from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.fixes.consensus.keys import Keyring, create_key_source
 from incident_commander.fixes.consensus.quarantine import load_rules
 from incident_commander.fixes.consensus.rule import load_quorum_rule
 from incident_commander.fixes.policy.gate import Gate
+from incident_commander.fixes.policy.ladder import Ladder
 from incident_commander.fixes.policy.register import StoredRegister
 from incident_commander.oncall.channels import AppriseNotifier
 
@@ -90,13 +90,13 @@ class Rerun:
         analysts: Workers,
         names: Mapping[str, ServiceName],
         memory: MemoryMode,
+        ladder: Ladder,
     ) -> None:
         self._database, self._past = database, past
         self._waiting: list[tuple[IncidentId, int]] = []
         self._intake = Intake(database, past, _nothing, names)
         self._follow_up = FollowUp(database, self._queue, FOLLOWED_FOR)
         catalogue = load_catalogue()
-        ladder = load_installed_ladder(catalogue)
         self._trust = TrustStore(database, ladder)
         keyring = cache(partial(Keyring.load, create_key_source("files", folder.keys), folder.keys))
         stages = _Stages(

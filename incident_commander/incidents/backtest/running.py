@@ -17,6 +17,7 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database, upgrade_schema
 from incident_commander.core.telemetry import Window
 from incident_commander.core.texts.wording import format_count
+from incident_commander.fixes.policy.ladder import Ladder
 from incident_commander.fixes.policy.policy import FilePolicy
 from incident_commander.fixes.policy.rules import Rule
 
@@ -72,14 +73,16 @@ def add_progress_recording(folder: Folder, progress: Progress) -> Progress:
     return tell
 
 
-async def run_backtest(folder: Folder, subject: BacktestSubject, analysts: Workers, progress: Progress) -> Backtest:
+async def run_backtest(
+    folder: Folder, subject: BacktestSubject, analysts: Workers, ladder: Ladder, progress: Progress
+) -> Backtest:
     """Run or resume a backtest, and store its results.
 
     Raises:
         Stopped: The backtest cannot continue at the moment. The reason is stored as well.
     """
     try:
-        finished = await _run(folder, subject, analysts, progress)
+        finished = await _run(folder, subject, analysts, ladder, progress)
     except BacktestStopped as error:
         folder.save(folder.backtest().updated({"problem": str(error)}))
         raise
@@ -87,7 +90,9 @@ async def run_backtest(folder: Folder, subject: BacktestSubject, analysts: Worke
     return finished
 
 
-async def _run(folder: Folder, subject: BacktestSubject, analysts: Workers, progress: Progress) -> Backtest:
+async def _run(
+    folder: Folder, subject: BacktestSubject, analysts: Workers, ladder: Ladder, progress: Progress
+) -> Backtest:
     backtest, history = folder.backtest(), folder.history()
     window = backtest.window
     if history is None:
@@ -97,7 +102,7 @@ async def _run(folder: Folder, subject: BacktestSubject, analysts: Workers, prog
     kind: ClockKind = "simulated" if backtest.request.practice else "wall"
     past = Past(subject.environment, PastClock(window.start, kind), subject.patience)
     async with folder.database(lambda: past.clock.moment) as database:
-        rerun = Rerun(folder, database, past, analysts, subject.names, subject.memory)
+        rerun = Rerun(folder, database, past, analysts, subject.names, subject.memory, ladder)
         await rerun.run(history.deliveries(), window.end, partial(progress, "Replaying"))
         episodes = await _episodes(database)
     await past.clock.advance_to(window.end)

@@ -10,7 +10,7 @@ from incident_commander.core.access.form_fields import require_non_empty, valida
 from incident_commander.core.alert import Severity
 from incident_commander.core.store import Database
 from incident_commander.core.store.manual_changes import NotPossible
-from incident_commander.oncall.decisions.outlook import load_alert_outlook
+from incident_commander.oncall.predictions.outlook import load_alert_outlook
 from incident_commander.oncall.routes.routing import Routing
 
 MAX_TITLE_CHARACTERS = 150

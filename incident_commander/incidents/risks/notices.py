@@ -17,8 +17,8 @@ from incident_commander.core.texts.wording import format_as_one_line, format_cou
 from incident_commander.core.utilities.hours import WeeklyHours
 from incident_commander.core.utilities.time_slices import iterate_in_time_slices
 from incident_commander.diagnosis.risks import format_risk_headline
+from incident_commander.oncall.routes.route import Route
 from incident_commander.oncall.routes.routing import RouteCriteria, Routing
-from incident_commander.oncall.routes.routing_file import Route
 from incident_commander.oncall.service import Notifications
 from incident_commander.oncall.silenced import covers_alert
 from incident_commander.oncall.silences import list_active_silences

@@ -6,8 +6,9 @@ from incident_commander.alerts.naming.identity import identify_from_labels
 from incident_commander.alerts.naming.stages import list_environment_names
 from incident_commander.core.alert import Severity
 from incident_commander.core.diagnosis.risk import Risk
+from incident_commander.oncall.routes.route import Route
 from incident_commander.oncall.routes.routing import RouteCriteria, Routing
-from incident_commander.oncall.routes.routing_file import Route, RoutingFile
+from incident_commander.oncall.routes.routing_file import RoutingFile
 
 ALERT_NAME = "Risk"
 """The alert name under which routes and silences match a risk."""

@@ -10,8 +10,8 @@ from math import inf
 from incident_commander.core.alert import SEVERITIES, URGENT, Severity, is_worse
 from incident_commander.core.fixes.manual import Silence
 
+from ..routes.route import Route
 from ..routes.routing import Routing
-from ..routes.routing_file import Route
 from ..silenced import covers_alert
 from .history import Condition, FiringEpisode, PagingHistory
 from .responsibility import Acknowledgement, Assignment

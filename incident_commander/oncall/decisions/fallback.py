@@ -6,8 +6,8 @@ from datetime import datetime, timedelta
 from incident_commander.core.oncall.notification import QueuedPage
 
 from ..routes.directory import Recipient, list_channels
+from ..routes.route import Route
 from ..routes.routing import Chain, RouteCriteria, Routing, Step
-from ..routes.routing_file import Route
 from .escalation import walk_escalation_chain
 
 FALLBACK = "fallback "

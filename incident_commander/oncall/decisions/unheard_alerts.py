@@ -12,8 +12,8 @@ from incident_commander.core.alert import URGENT, is_worse
 from incident_commander.core.fixes.manual import Silence
 from incident_commander.core.incident import Incident
 
+from ..routes.route import Route
 from ..routes.routing import Routing
-from ..routes.routing_file import Route
 from ..silenced import covers_alert
 from .attention import RouteAlerts, find_acknowledgement, is_silenced, list_active_episodes
 from .history import FiringEpisode, PagingHistory

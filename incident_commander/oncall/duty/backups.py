@@ -7,7 +7,7 @@ from itertools import groupby
 from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
-from ..routes.routing_file import Route
+from ..routes.route import Route
 from ..schedules.backup import CoveredPeriod
 from ..schedules.turns import Turn, split_at_period_bounds
 from ..schedules.wording import format_people, format_schedule_period

@@ -7,8 +7,8 @@ from datetime import datetime
 
 from incident_commander.core.oncall.override import Override
 
+from ..routes.route import Route
 from ..routes.routing import Routing
-from ..routes.routing_file import Route
 from ..schedules.backup import CoveredPeriod
 from ..schedules.turns import Turn
 

@@ -13,13 +13,13 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.oncall.notification import Delivery, NotifiedState
 from incident_commander.core.store.repositories.paging import PagingEvent
 
+from ..decisions.due_pages import compute_paging_plan
+from ..decisions.history import Condition, PagingHistory
+from ..decisions.paging_plan import DuePage, PagingPlan
 from ..delivery.attempts import apply_delivery_result
+from ..routes.route import Route
 from ..routes.routing import Routing
-from ..routes.routing_file import Route
 from ..silenced import covers_alert
-from .due_pages import compute_paging_plan
-from .history import Condition, PagingHistory
-from .paging_plan import DuePage, PagingPlan
 
 HORIZON = timedelta(days=8)
 """How far ahead a muted or silenced alert is simulated. It covers a whole week of the routes' hours."""

@@ -14,11 +14,11 @@ from incident_commander.core.store.repositories.trial_mode import load_active_tr
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.messages import format_shortened_list
 
+from ..decisions.conditions import Condition, ConditionFactory
+from ..decisions.due_pages import compute_paging_plan
+from ..decisions.histories import load_paging_inputs
 from ..routes.routing import Chain, Routing
 from ..silenced import covers_alert
-from .conditions import Condition, ConditionFactory
-from .due_pages import compute_paging_plan
-from .histories import load_paging_inputs
 
 _MAX_NAMES = 5
 _WEEK = timedelta(weeks=1)

@@ -9,9 +9,9 @@ from incident_commander.core.store.repositories.trial_mode import load_active_tr
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.texts.wording import format_count, join_with_and
 
+from ..decisions.due_pages import compute_paging_plan
+from ..decisions.histories import load_paging_inputs
 from ..routes.routing import Routing
-from .due_pages import compute_paging_plan
-from .histories import load_paging_inputs
 
 MAX_INCIDENTS = 500
 """How many of the newest open incidents are checked, so that a preview stays quick during an alert storm."""

@@ -8,10 +8,10 @@ from incident_commander.core.oncall.notification import Delivery, EscalationStep
 from incident_commander.core.store import Database
 from incident_commander.core.store.repositories.trial_mode import load_active_trial_mode
 
+from ..decisions.due_pages import compute_paging_plan
+from ..decisions.histories import load_paging_inputs
 from ..delivery.attempts import apply_delivery_result
 from ..routes.routing import Routing
-from .due_pages import compute_paging_plan
-from .histories import load_paging_inputs
 
 MAX_SIMULATED_STEPS = 40
 """The number of deadlines and deliveries that are simulated before the search for the next page ends."""

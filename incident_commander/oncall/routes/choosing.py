@@ -13,7 +13,7 @@ from incident_commander.core.alert import URGENT
 
 from ..matching import ENVIRONMENTS, SERVICES, RouteCriteria
 from ..sent_fields import TEAM
-from .routing_file import Route
+from .route import Route
 
 
 def choose_routes(routes: Sequence[Route], alert: RouteCriteria, now: datetime) -> tuple[Route, ...]:

@@ -8,14 +8,14 @@ from typing import Literal, NamedTuple
 from pydantic import Field
 
 from incident_commander.core.base import JsonObject, Value
+from incident_commander.core.entries import NotSaved
 from incident_commander.core.event import INSTALLATION
 from incident_commander.core.files.toml import TomlError, parse_toml
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.manual_changes import record_manual_change
-from incident_commander.web.setup.entries import NotSaved, validate_channel_entry
 
 from ..channels.addresses import BadAddress, parse_contact_address
-from ..decisions.rerouting import list_rerouting_warnings
+from ..channels.url_entry import validate_channel_url
 from ..duty.changes import Unconfirmed as Unconfirmed
 from ..duty.changes import require_confirmation
 from ..duty.notices import suppress_import_notices
@@ -24,6 +24,7 @@ from ..duty.shift_notices import store_shift_notices, write_shift_notices
 from ..duty.stored_overrides import MAX_OVERRIDES, load_stored_overrides
 from ..duty.threads import compute_in_thread
 from ..importing.stored import Imported, Undo, read_imported, write_imported
+from ..predictions.rerouting import list_rerouting_warnings
 from ..service import Notifications
 from .documents import (
     PLACEHOLDER,
@@ -335,7 +336,7 @@ def _owner(key: str) -> str:
 
 def _channel_url(url: str, key: str) -> str:
     try:
-        return validate_channel_entry(url, "", ()).url
+        return validate_channel_url(url)[0]
     except NotSaved as error:
         raise RoutingError(f"the channel URL for {_owner(key)} was rejected. {error}") from None
 

@@ -15,8 +15,9 @@ from incident_commander.core.texts.wording import format_duration
 from incident_commander.core.utilities.shortening import shorten_text
 
 from ..matching import RouteCriteria
+from .route import Route
 from .routing import Routing
-from .routing_file import Route, RoutingError
+from .routing_file import RoutingError
 
 MAX_CONDITIONS_CHARACTERS = 80
 """How much of a route's conditions a warning quotes, if the route has no name."""

@@ -16,7 +16,8 @@ from .directory import NO_SENDERS, Directory, PagingAccount, Senders
 from .directory import Contact as Contact
 from .directory import Recipient as Recipient
 from .directory import list_first_channels as list_first_channels
-from .routing_file import Route, RoutingFile
+from .route import Route
+from .routing_file import RoutingFile
 from .unconnected import MAX_NAMED, summarise_people
 
 NOBODY = Route(notify=())

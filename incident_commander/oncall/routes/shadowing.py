@@ -3,17 +3,14 @@
 from collections import defaultdict
 from collections.abc import Hashable, Iterator, Sequence
 from fnmatch import fnmatchcase
-from typing import TYPE_CHECKING
 
 from ..matching import Matcher, normalise_matcher
-
-if TYPE_CHECKING:
-    from .routing_file import Route
+from .route import Route
 
 _WILDCARDS = frozenset("*?[")
 
 
-def check_shadowed_routes(routes: Sequence["Route"]) -> Iterator[str]:
+def check_shadowed_routes(routes: Sequence[Route]) -> Iterator[str]:
     """Yield a warning for each route whose alerts all match an earlier route."""
     first_with: dict[Hashable, int] = {}
     by_key: defaultdict[Hashable, list[int]] = defaultdict(list)  # so that few pairs of routes are compared
@@ -36,7 +33,7 @@ def check_shadowed_routes(routes: Sequence["Route"]) -> Iterator[str]:
         by_key[_key(route)].append(number)
 
 
-def _key(route: "Route") -> Hashable:
+def _key(route: Route) -> Hashable:
     """Return what a later route must have if this route is to include it: a matcher, a label, or nothing."""
     if not route.alert_matchers:
         return None
@@ -44,12 +41,12 @@ def _key(route: "Route") -> Hashable:
     return first.label if _has_wildcards(first) or len(first.patterns) > 1 else first
 
 
-def _meaning(route: "Route") -> Hashable:
+def _meaning(route: Route) -> Hashable:
     matchers = frozenset(map(normalise_matcher, route.alert_matchers))
     return matchers, frozenset(route.severities or ()), _hours(route), route.mutes
 
 
-def _includes(earlier: "Route", later: "Route") -> bool:
+def _includes(earlier: Route, later: Route) -> bool:
     """Return whether the earlier route certainly matches every alert of the later one."""
     if earlier.hours is not None and _hours(earlier) != _hours(later):
         return False
@@ -77,5 +74,5 @@ def _has_wildcards(matcher: Matcher) -> bool:
     return matcher.syntax == "wildcard" and not _WILDCARDS.isdisjoint("".join(matcher.patterns))
 
 
-def _hours(route: "Route") -> tuple[str, ...]:
+def _hours(route: Route) -> tuple[str, ...]:
     return tuple(each.written for each in route.hours or ())

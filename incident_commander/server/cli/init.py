@@ -7,6 +7,7 @@ from typing import Annotated, NoReturn
 
 import typer
 
+from incident_commander.core.entries import NotSaved
 from incident_commander.core.files.text import decode_and_clean_text
 from incident_commander.core.health import SETUP_PATH
 from incident_commander.core.settings import Settings, get_setting_variable, read_settings
@@ -18,7 +19,6 @@ from incident_commander.telemetry.unconfigured import NoTelemetry
 from incident_commander.web.setup.changes import SettingsEditor
 from incident_commander.web.setup.checks import SourceDiscovery, discover_services
 from incident_commander.web.setup.corrections import TopologyClaim, list_unconfirmed_claims
-from incident_commander.web.setup.entries import NotSaved
 from incident_commander.web.setup.model_entry import ModelForm
 from incident_commander.web.setup.origins import describe_setting_origin
 from incident_commander.web.setup.saved import load_saved

@@ -22,9 +22,9 @@ from incident_commander.incidents.people.permission import Permission
 from incident_commander.oncall.decisions.histories import load_paging_state
 from incident_commander.oncall.decisions.paging_plan import PagingPlan
 from incident_commander.oncall.decisions.teams import Responder, Share, compute_responder_share, find_foreign_alerts
-from incident_commander.oncall.decisions.upcoming import predict_next_page
 from incident_commander.oncall.incident_text import build_incident_url
 from incident_commander.oncall.links import PATH, BadLink
+from incident_commander.oncall.predictions.upcoming import predict_next_page
 from incident_commander.oncall.service import Notifications
 
 from ..views.card.approval import KILL_SWITCH_IS_ON, describe_approval_refusal

@@ -5,6 +5,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from incident_commander.core.entries import NotSaved
 from incident_commander.core.event import INSTALLATION
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database, Unit
@@ -16,7 +17,7 @@ from incident_commander.telemetry.sources import Sources, add_prometheus_source
 
 from .checks import SourceDiscovery, discover_services
 from .corrections import TopologyClaim, convert_to_statements, list_saved_claims
-from .entries import NotSaved, validate_channel_entry, validate_prometheus_entry
+from .entries import validate_channel_entry, validate_prometheus_entry
 from .model_entry import ModelForm, validate_model_entry
 from .origins import describe_setting_origin
 from .saved import SavedChannel, SavedValues, load_saved

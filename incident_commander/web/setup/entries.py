@@ -1,41 +1,24 @@
 """Validates what an admin enters, without using the network. Error messages never repeat a URL or a secret."""
 
-import re
 from collections.abc import Collection
 from difflib import get_close_matches
 from itertools import count
 from urllib.parse import unquote, urlsplit
 
 import httpx
-from apprise import Apprise
-from apprise.plugins import url_to_dict
-from apprise.utils.parse import parse_urls
 
+from incident_commander.core.entries import NotSaved, require_one_url
 from incident_commander.core.telemetry import Topology
-from incident_commander.oncall.channels.channel import silence_apprise
-from incident_commander.oncall.channels.webhook_address import convert_webhook_address
+from incident_commander.oncall.channels.url_entry import validate_channel_url
 from incident_commander.telemetry.prometheus.sigv4 import Signing
 
 from .corrections import KINDS, TopologyClaim, list_topology_claims
 from .coverage import Coverage
 from .saved import SavedChannel, SavedPrometheus
 
-MAX_URL_LENGTH = 2048
 MAX_SECRET_LENGTH = 8192
 MAX_NAME_LENGTH = 40
 MAX_SERVICE_NAME_LENGTH = 200
-
-_LOCAL_SCHEMES = frozenset({"blink1", "dbus", "gio", "glib", "gnome", "kde", "macosx", "qt", "syslog", "windows"})
-"""The URL schemes for which Apprise uses a program, a device or a system service on the server itself."""
-_FILE_PARAMETER = re.compile(r"template$|pgp|.*file$")
-"""Matches the URL parameters that make Apprise read a file on the server."""
-_UNSUPPORTED = "This is not a supported notification URL. Compare it with the examples."
-_SERVICES = {"Power Automate / Workflows (for MSTeams)": "Microsoft Teams", "JSON": "Webhook", "E-Mail": "Email"}
-"""Display names for the services whose names in Apprise are unfamiliar."""
-
-
-class NotSaved(ValueError):
-    """An entry is invalid, fails its test or cannot be changed by guided setup. The message says what to do."""
 
 
 def validate_prometheus_entry(url: str, token: str = "", user: str = "", password: str = "") -> SavedPrometheus:
@@ -44,7 +27,7 @@ def validate_prometheus_entry(url: str, token: str = "", user: str = "", passwor
     Raises:
         NotSaved: the URL or the credentials are invalid.
     """
-    url, token, user = _one_url(url), token.strip(), user.strip()
+    url, token, user = require_one_url(url), token.strip(), user.strip()
     try:
         parts = urlsplit(url if "://" in url else f"http://{url}")
         address = parts._replace(netloc=parts.netloc.rpartition("@")[2]).geturl().rstrip("/")
@@ -112,46 +95,11 @@ def validate_channel_entry(url: str, name: str, taken: Collection[str]) -> Saved
     Raises:
         NotSaved: The name is invalid, or the URL is unsupported or would use the server's files or programs.
     """
-    url, name, used = _one_url(url), name.strip(), {each.lower() for each in taken}
-    try:
-        url = convert_webhook_address(url)
-    except (ValueError, TypeError):
-        raise NotSaved(_UNSUPPORTED) from None
-    service = _service(url)
+    url, service = validate_channel_url(url)
+    name, used = name.strip(), set(map(str.lower, taken))
     if len(name) > MAX_NAME_LENGTH or not name.isprintable() or ":" in name or "/" in name:
         raise NotSaved(f"The name can have at most {MAX_NAME_LENGTH} characters, and no colon or slash.")
     if name.lower() in used:
         raise NotSaved(f"The name {name} is already in use. Choose another one.")
     numbered = (service if number == 1 else f"{service} {number}" for number in count(1))
     return SavedChannel(name or next(each for each in numbered if each.lower() not in used), service, url)
-
-
-def _one_url(written: str) -> str:
-    if not (url := written.strip()):
-        raise NotSaved("Enter a URL.")
-    if len(url) > MAX_URL_LENGTH:
-        raise NotSaved(f"The URL can have at most {MAX_URL_LENGTH:,} characters.")
-    if " " in url or not url.isprintable():
-        raise NotSaved("Enter one URL, without spaces. Write a space in a password as %20.")
-    return url
-
-
-def _service(url: str) -> str:
-    """Return the name of the service that a notification URL sends to.
-
-    The URL is validated before Apprise parses it, because some URLs make Apprise open a file.
-    """
-    unknown = NotSaved(_UNSUPPORTED)
-    silence_apprise()
-    try:
-        scheme = urlsplit(url).scheme
-        parsed = None if scheme in _LOCAL_SCHEMES else url_to_dict(url)  # type: ignore[no-untyped-call]
-    except (ValueError, TypeError):
-        raise unknown from None
-    if scheme in _LOCAL_SCHEMES or any(_FILE_PARAMETER.match(key.lower()) for key in (parsed or {}).get("qsd", ())):
-        raise NotSaved("This URL would use files or programs of the server, so it can only be set in IC_NOTIFY_URLS.")
-    if len(parse_urls(url)) > 1:  # type: ignore[no-untyped-call]
-        raise NotSaved("Enter one URL at a time.")
-    if parsed is None or not (plugin := Apprise.instantiate(url)):
-        raise unknown
-    return _SERVICES.get(str(plugin.service_name), str(plugin.service_name))

@@ -4,6 +4,7 @@ import re
 import secrets
 from dataclasses import dataclass, field, replace
 
+from incident_commander.core.entries import MAX_URL_LENGTH, NotSaved
 from incident_commander.core.settings import REGION_PATTERN, BadSettings, Settings
 from incident_commander.llm.endpoints.endpoint import (
     ANTHROPIC_URL,
@@ -12,7 +13,7 @@ from incident_commander.llm.endpoints.endpoint import (
     split_address,
 )
 
-from .entries import MAX_SECRET_LENGTH, MAX_URL_LENGTH, NotSaved
+from .entries import MAX_SECRET_LENGTH
 from .model_terms import DEFAULT_ANTHROPIC_MODEL
 from .origins import describe_setting_origin
 from .saved import Provider, SavedModel

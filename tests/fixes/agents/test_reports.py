@@ -7,10 +7,11 @@ from incident_commander.core.diagnosis.findings import Evidence
 from incident_commander.core.event import Event, EventKind
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.record import IncidentRecord
-from incident_commander.fixes.agents.communication import draft_update, write_postmortem
 from incident_commander.fixes.agents.resolution import propose_plans
 from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.incidents.people.action_items import _short_hash, list_action_items
+from incident_commander.incidents.postmortem import write_postmortem
+from incident_commander.incidents.updates import draft_update
 
 from ..consensus.ballot_box import KEYS
 from .shop import CHECKOUT, NOW, OVERLOADED, SEARCH, causes, incident

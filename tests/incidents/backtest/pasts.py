@@ -12,6 +12,8 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.fixes.plan import Action
 from incident_commander.core.ports import Policy
 from incident_commander.core.telemetry import Change, Firing, MetricSeries, Service, Topology, Window
+from incident_commander.demo.runs.trust import load_installed_ladder
+from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.incidents.backtest.episodes import Episode, EpisodeCause
 from incident_commander.incidents.backtest.folder import Backtest, BacktestRequest, Backtests, Folder
 from incident_commander.incidents.backtest.history import convert_firing_to_alerts
@@ -109,4 +111,6 @@ def new_folder(data_dir: Path) -> Folder:
 
 
 async def backtested(folder: Folder, subject: BacktestSubject) -> Backtest:
-    return await run_backtest(folder, subject, Here(1), lambda step, done: None)
+    return await run_backtest(
+        folder, subject, Here(1), load_installed_ladder(load_catalogue()), lambda step, done: None
+    )

@@ -6,9 +6,10 @@ import pytest
 
 from incident_commander.core.fixes.plan import Ended
 from incident_commander.core.ports import ActionFailed, OutcomeUnknown
-from incident_commander.fixes.agents import communication
 from incident_commander.fixes.policy.gate import GateRefused
 from incident_commander.incidents.fixing.actions import ASK_AGAIN_AFTER
+from incident_commander.incidents.postmortem import write_postmortem
+from incident_commander.incidents.updates import draft_update
 
 from ..scripted import CATALOGUE, ORDERS, SCALED, ScriptedIncident, plan, scripted_incident
 
@@ -58,9 +59,9 @@ async def test_what_is_not_done_whole_is_not_counted_as_done_and_told_to_a_perso
         assert f"{title}: Scale out orders (by a factor of 2)" in await titles(world)
         assert record.check_outcomes == ()
         assert len(world.hands.asked) == 1
-        told = communication.draft_update("escalated", record.incident, record.events)
+        told = draft_update("escalated", record.incident, record.events)
         assert "Action applied" not in told.body
-        assert "Action applied" not in communication.write_postmortem(record.incident, record.events)
+        assert "Action applied" not in write_postmortem(record.incident, record.events)
 
 
 @pytest.mark.parametrize("error", [ActionFailed("no such service"), GateRefused("the kill switch is on")])
@@ -93,9 +94,9 @@ async def test_an_outcome_that_stays_unknown_is_told_to_a_person(tmp_path: Path)
         assert len(world.hands.asked) == 1 + len(ASK_AGAIN_AFTER)
         assert "Action outcome unknown" in await titles(world)
         assert (record.receipt, record.actions_taken) == (None, ())
-        told = communication.draft_update("escalated", record.incident, record.events)
+        told = draft_update("escalated", record.incident, record.events)
         assert "Action outcome unknown." in told.body
-        assert "Action outcome unknown" in communication.write_postmortem(record.incident, record.events)
+        assert "Action outcome unknown" in write_postmortem(record.incident, record.events)
 
 
 async def test_a_stage_that_was_cut_off_goes_on_with_the_receipt_that_there_is(tmp_path: Path) -> None:
@@ -164,9 +165,9 @@ async def test_a_rollback_that_does_not_come_to_its_end_is_told_with_why_it_was_
         assert told.startswith("The fix did not work. ")
         assert said in told
         assert any(each.startswith(title) for each in await titles(world))
-        update = communication.draft_update("escalated", record.incident, record.events)
+        update = draft_update("escalated", record.incident, record.events)
         assert f" {title}" in update.body
-        assert "Rolled back:" not in communication.write_postmortem(record.incident, record.events)
+        assert "Rolled back:" not in write_postmortem(record.incident, record.events)
 
 
 async def test_a_rollback_that_was_cut_off_is_not_asked_for_twice(tmp_path: Path) -> None:

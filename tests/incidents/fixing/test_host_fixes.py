@@ -13,7 +13,6 @@ from incident_commander.core.access import Operator
 from incident_commander.core.access.rights import Rights
 from incident_commander.core.store.manual_changes import NotPossible
 from incident_commander.core.telemetry import Snapshot
-from incident_commander.fixes.agents import communication
 from incident_commander.incidents import stages
 from incident_commander.incidents.collecting.file_diffs import read_file_diffs
 from incident_commander.incidents.collecting.snapshots import load_snapshot
@@ -21,6 +20,7 @@ from incident_commander.incidents.fixing.authorisation import explain_denial_or_
 from incident_commander.incidents.fixing.pending_approval import build_pending_approval
 from incident_commander.incidents.people import orders
 from incident_commander.incidents.people.requests import OrderAsked
+from incident_commander.incidents.postmortem import write_postmortem
 from incident_commander.incidents.slack.message import build_approval_message, build_proposal_notice
 from incident_commander.incidents.stage_context import open_context
 from incident_commander.incidents.workers import Workers
@@ -186,7 +186,7 @@ async def test_a_restore_that_does_not_help_is_undone_and_only_signed_in_people_
         stored = [await load_snapshot(unit, INCIDENT), *record.events]
     sent = [
         build_approval_message(asked, "page"),
-        communication.write_postmortem(record.incident, record.events),
+        write_postmortem(record.incident, record.events),
         caplog.text,
     ]
     assert "eighty" not in str([*stored, *sent, asked])

@@ -3,9 +3,9 @@
 import pytest
 
 from incident_commander.alerts.sources.alertmanager import parse_alertmanager
-from incident_commander.oncall.decisions.explaining import simulate_alert_paging
-from incident_commander.oncall.decisions.outlook import predict_new_alert_paging
 from incident_commander.oncall.duty.changes import Unconfirmed
+from incident_commander.oncall.predictions.explaining import simulate_alert_paging
+from incident_commander.oncall.predictions.outlook import predict_new_alert_paging
 from incident_commander.oncall.routes.routing import RouteCriteria
 from tests.oncall.team import team
 

@@ -5,11 +5,11 @@ import asyncio
 import pytest
 
 from incident_commander.core.base import get_utc_now
-from incident_commander.oncall.decisions.rerouting import list_rerouting_warnings
+from incident_commander.oncall.predictions.rerouting import list_rerouting_warnings
 from incident_commander.oncall.routes.documents import parse_routes_document
 from incident_commander.oncall.routes.preview import list_routing_risks, preview_escalations
+from incident_commander.oncall.routes.route import Route
 from incident_commander.oncall.routes.routing import Routing
-from incident_commander.oncall.routes.routing_file import Route
 from incident_commander.web.ui.on_call.route_rows import build_route_row
 from incident_commander.web.views.on_call.listing import OnCallListing
 from tests.e2e.test_pages import alert_body

@@ -7,11 +7,11 @@ from unittest.mock import AsyncMock, Mock
 import pytest
 from typer.testing import CliRunner
 
+from incident_commander.core.entries import NotSaved
 from incident_commander.core.oncall.message_text import MessageText
 from incident_commander.core.settings import Settings
 from incident_commander.server.cli import build_command_line
 from incident_commander.web.setup import model_terms as terms
-from incident_commander.web.setup.entries import NotSaved
 from incident_commander.web.setup.live_model import LiveModel
 from incident_commander.web.setup.model_entry import ModelForm, validate_model_entry
 from incident_commander.web.setup.saved import Saved, SavedModel, load_saved

@@ -5,6 +5,7 @@ from dataclasses import replace
 
 import pytest
 
+from incident_commander.core.entries import NotSaved
 from incident_commander.core.event import INSTALLATION
 from incident_commander.core.settings import Settings
 from incident_commander.fixes.policy.policy import DenyAll
@@ -19,7 +20,7 @@ from incident_commander.web.setup.corrections import (
     list_unconfirmed_claims,
 )
 from incident_commander.web.setup.coverage import LatestCoverage, read_coverage
-from incident_commander.web.setup.entries import NotSaved, validate_correction_entry
+from incident_commander.web.setup.entries import validate_correction_entry
 from incident_commander.web.setup.live import LiveConnections
 from tests.core.store.databases import opened, sqlite_home
 

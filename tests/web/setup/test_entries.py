@@ -5,8 +5,9 @@ import logging
 import pytest
 import yaml
 
+from incident_commander.core.entries import NotSaved
 from incident_commander.web.setup import snippets
-from incident_commander.web.setup.entries import NotSaved, validate_channel_entry, validate_prometheus_entry
+from incident_commander.web.setup.entries import validate_channel_entry, validate_prometheus_entry
 from incident_commander.web.setup.snippets import NOTIFICATION_EXAMPLES
 
 

@@ -4,6 +4,7 @@ import asyncio
 
 import pytest
 
+from incident_commander.core.entries import NotSaved
 from incident_commander.core.event import INSTALLATION
 from incident_commander.core.settings import Settings
 from incident_commander.incidents.collecting.observe import has_telemetry
@@ -11,7 +12,6 @@ from incident_commander.incidents.impact.periods import parse_reporting_period
 from incident_commander.incidents.postmortem import write_root_cause_section
 from incident_commander.server.composition import build_commander
 from incident_commander.web.setup.changes import SettingsEditor
-from incident_commander.web.setup.entries import NotSaved
 from incident_commander.web.setup.saved import load_saved
 from incident_commander.web.setup.starter_files import ask_first_policy
 from incident_commander.web.views.incident.findings import build_gap_rows

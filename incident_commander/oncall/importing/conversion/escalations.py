@@ -8,7 +8,7 @@ from itertools import pairwise
 
 from incident_commander.oncall.routes.documents import Document
 from incident_commander.oncall.routes.editor import MAX_NAME_LENGTH
-from incident_commander.oncall.routes.routing_file import DEFAULT_WAIT_MINUTES, MAX_WAIT_MINUTES, MIN_WAIT_MINUTES
+from incident_commander.oncall.routes.route import DEFAULT_WAIT_MINUTES, MAX_WAIT_MINUTES, MIN_WAIT_MINUTES
 
 from ..model import ImportedEscalation, ImportedTarget, ImportFinding
 from .merging import Merge, convert_to_valid_name

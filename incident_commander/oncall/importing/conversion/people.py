@@ -9,7 +9,7 @@ from itertools import pairwise
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.oncall.channels.addresses import BadAddress, build_contact_entry
 from incident_commander.oncall.routes.documents import Document
-from incident_commander.oncall.routes.routing_file import MAX_WAIT_MINUTES
+from incident_commander.oncall.routes.route import MAX_WAIT_MINUTES
 
 from ..model import ImportedPerson, ImportFinding
 from .confirmed_pairs import describe_namesakes

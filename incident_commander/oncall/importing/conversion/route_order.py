@@ -6,7 +6,7 @@ from difflib import SequenceMatcher
 
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.oncall.routes.documents import Document, serialise_routes_entry
-from incident_commander.oncall.routes.routing_file import Route
+from incident_commander.oncall.routes.route import Route
 
 from ..model import ImportFinding
 from .escalations import MAX_ESCALATIONS_AT_ONCE

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.utilities.shortening import flatten_text
 from incident_commander.oncall.routes.documents import Document
-from incident_commander.oncall.routes.routing_file import MAX_ROUTE_NAME_CHARACTERS
+from incident_commander.oncall.routes.route import MAX_ROUTE_NAME_CHARACTERS
 
 from ..model import ImportedRule, ImportFinding, Organisation
 from .conditions import convert_rule_conditions, make_rule_expressible

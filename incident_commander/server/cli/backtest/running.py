@@ -18,6 +18,7 @@ from incident_commander.core.store.url import find_sqlite_file
 from incident_commander.core.telemetry import Window
 from incident_commander.demo.backtest.history import build_demo_subject
 from incident_commander.demo.backtest.past import PERIOD, DemoPast
+from incident_commander.demo.runs.trust import load_installed_ladder
 from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.incidents.backtest.exports import read_export
 from incident_commander.incidents.backtest.folder import BacktestRequest, Backtests, Folder
@@ -76,7 +77,7 @@ async def _run(settings: Settings, folder: Folder, exported: Sequence[Alert], pr
             subject = build_demo_subject(DemoPast(request.practice, request.seed, partial(progress, "Simulating")))
         else:
             subject = await stack.enter_async_context(_open_subject(settings, exported if request.exports else None))
-        await run_backtest(folder, subject, analysts, progress)
+        await run_backtest(folder, subject, analysts, load_installed_ladder(load_catalogue()), progress)
 
 
 @contextlib.asynccontextmanager

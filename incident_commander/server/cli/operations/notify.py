@@ -13,11 +13,11 @@ from incident_commander.alerts import parse_alertmanager
 from incident_commander.core.alert import Alert
 from incident_commander.core.settings import Settings, read_settings
 from incident_commander.core.texts import wording as text
-from incident_commander.oncall.decisions.explaining import RoutingPeriod, simulate_alert_paging
 from incident_commander.oncall.decisions.history import Condition
 from incident_commander.oncall.decisions.paging_plan import DuePage
 from incident_commander.oncall.pager_testing import Tested, UnknownRecipient, send_test
 from incident_commander.oncall.phone_health import PhoneHealth
+from incident_commander.oncall.predictions.explaining import RoutingPeriod, simulate_alert_paging
 from incident_commander.oncall.replies.sent_pages import SentPages
 from incident_commander.oncall.routes.doubtful_numbers import describe_doubtful_numbers
 from incident_commander.oncall.routes.routing import Routing

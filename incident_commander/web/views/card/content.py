@@ -26,7 +26,6 @@ from incident_commander.core.texts.model_texts import (
 )
 from incident_commander.core.texts.proposal_texts import describe_fix_options, describe_hidden_details
 from incident_commander.incidents.collecting.snapshots import load_snapshot
-from incident_commander.oncall.decisions.upcoming import UpcomingPage
 from incident_commander.oncall.incident_text import (
     describe_assignment,
     describe_next_step,
@@ -34,6 +33,7 @@ from incident_commander.oncall.incident_text import (
     find_pending_assignee,
     summarise_cause,
 )
+from incident_commander.oncall.predictions.upcoming import UpcomingPage
 
 from ..charts import ChartView
 from ..pages.incident.plots import draw_incident_plots

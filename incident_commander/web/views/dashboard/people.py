@@ -7,9 +7,9 @@ from math import ceil
 from incident_commander.core.store.repositories.incident_list import ListedResponder
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.messages import format_shortened_list
-from incident_commander.oncall.decisions.upcoming import UpcomingPage
+from incident_commander.oncall.predictions.upcoming import UpcomingPage
+from incident_commander.oncall.routes.route import Route
 from incident_commander.oncall.routes.routing import RouteCriteria, Routing
-from incident_commander.oncall.routes.routing_file import Route
 
 MAX_NAMES = 3
 

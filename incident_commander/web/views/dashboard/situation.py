@@ -16,9 +16,9 @@ from incident_commander.core.texts.model_texts import format_answer_line
 from incident_commander.diagnosis.risks import format_risk_headline as risk_headline
 from incident_commander.incidents.collecting.snapshots import load_snapshot
 from incident_commander.oncall.decisions.histories import load_paging_state
-from incident_commander.oncall.decisions.upcoming import UpcomingPage, predict_next_page
 from incident_commander.oncall.incident_text import describe_next_step, find_pending_assignee, summarise_cause
-from incident_commander.oncall.routes.routing_file import Route
+from incident_commander.oncall.predictions.upcoming import UpcomingPage, predict_next_page
+from incident_commander.oncall.routes.route import Route
 from incident_commander.oncall.silences import read_silences_at
 
 from ..charts import ChartView

@@ -6,7 +6,7 @@ from incident_commander.alerts.declared import build_declared_alert
 from incident_commander.core.alert import URGENT, is_worse
 from incident_commander.core.incident import IncidentStatus
 from incident_commander.incidents.people.declaring import Declaration
-from incident_commander.oncall.decisions.outlook import PagingOutlook, predict_new_alert_paging
+from incident_commander.oncall.predictions.outlook import PagingOutlook, predict_new_alert_paging
 from incident_commander.oncall.silences import list_active_silences
 
 from ..limited import Within

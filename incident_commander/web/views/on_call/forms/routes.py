@@ -5,13 +5,8 @@ from pydantic import ValidationError
 from incident_commander.core.files.toml import explain_validation_error
 from incident_commander.oncall.routes.documents import Document, redact_urls
 from incident_commander.oncall.routes.editor import parse_routes_toml
-from incident_commander.oncall.routes.routing_file import (
-    DEFAULT_WAIT_MINUTES,
-    MAX_WAIT_MINUTES,
-    MIN_WAIT_MINUTES,
-    Route,
-    RoutingError,
-)
+from incident_commander.oncall.routes.route import DEFAULT_WAIT_MINUTES, MAX_WAIT_MINUTES, MIN_WAIT_MINUTES, Route
+from incident_commander.oncall.routes.routing_file import RoutingError
 
 from .fields import (
     Form,
