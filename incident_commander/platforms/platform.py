@@ -87,9 +87,9 @@ class Platform(CollectedPlatform, RecordedPlatform, DiagnosedPlatform, Investiga
         """Return the optional permissions that let a model look up more, for an identity with these permissions."""
         return ()
 
-    def run_doctor_option(self, settings: Settings, options: DoctorOptions) -> bool | None:
-        """Print what the platform's option of `doctor` asks for, and return whether it passed. None if not asked."""
-        return None
+    def run_doctor_option(self, settings: Settings, options: DoctorOptions) -> bool:
+        """Run the platform's own option of `doctor` if it is given. Return whether it ran and passed."""
+        return False
 
     def build_report(self, options: DiagnoseOptions) -> PlatformReport | None:
         """Check the system that `diagnose` was given for defects. Return None if it is not of this platform."""

@@ -153,9 +153,9 @@ class AwsPlatform(Platform):
 
         return build_optional_statements(needed)
 
-    def run_doctor_option(self, settings: Settings, options: DoctorOptions) -> bool | None:
+    def run_doctor_option(self, settings: Settings, options: DoctorOptions) -> bool:
         if not options.aws:
-            return None
+            return False
         from .checkup.printing import run_checkup
 
         return run_checkup(settings, options)

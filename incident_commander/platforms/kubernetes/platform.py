@@ -113,9 +113,9 @@ class KubernetesPlatform(Platform):
 
         return () if account else list(build_eks_statements(_load_clusters(settings).values()))
 
-    def run_doctor_option(self, settings: Settings, options: DoctorOptions) -> bool | None:
+    def run_doctor_option(self, settings: Settings, options: DoctorOptions) -> bool:
         if not options.kubernetes:
-            return None
+            return False
         from .doctor import print_roles
 
         print_roles(settings, options.cluster, options.service_account)

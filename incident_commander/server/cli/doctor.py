@@ -75,12 +75,6 @@ def doctor(
         has_role_options=bool(cluster or service_account),
     )
     settings = read_settings()
-    if aws:
-        settings = apply_saved_model(settings)
-    options = DoctorOptions(aws, record, report, kubernetes, cluster, service_account, as_json=json)
-    for platform in list_platforms(Platform):
-        if (passed := platform.run_doctor_option(settings, options)) is not None:
-            raise typer.Exit(0 if passed else 1)
     if iam:
         from .checks.iam import print_policy
 
@@ -90,6 +84,9 @@ def doctor(
         from .checks.coverage import print_coverage
 
         passed = print_coverage(settings, as_json=json)
+    elif aws or kubernetes:
+        options = DoctorOptions(aws, record, report, kubernetes, cluster, service_account, as_json=json)
+        passed = _run_platform_option(settings, options)
     else:
         rows = (run_model_test(settings),) if test_model else run_doctor_checks(settings, deliver=deliver)
         passed = _print_rows(settings, rows, as_json=json)
@@ -127,6 +124,13 @@ def _check_aws_outputs(record: str | None, report: str | None, *, aws: bool) -> 
         raise typer.BadParameter("--report describes the responses of AWS, so give --aws too", param_hint="--report")
     if record is not None and report is not None:
         raise typer.BadParameter("--record and --report make different calls; give one of them")
+
+
+def _run_platform_option(settings: Settings, options: DoctorOptions) -> bool:
+    """Let the platform that the options ask for print its results, and return whether they passed."""
+    if options.aws:
+        settings = apply_saved_model(settings)
+    return any(platform.run_doctor_option(settings, options) for platform in list_platforms(Platform))
 
 
 def _print_rows(settings: Settings, rows: Sequence[HealthRow], *, as_json: bool) -> bool:
