@@ -35,7 +35,7 @@ from incident_commander.fixes.policy.authority import explain_missing_approval
 from incident_commander.fixes.policy.former_targets import plan_as_listed
 from incident_commander.fixes.policy.gate import Gate
 from incident_commander.oncall.silences import is_silenced
-from incident_commander.platforms.hosts.actions.fixes import is_file_changed_again
+from incident_commander.platforms.hosts.actions.units import is_file_changed_again
 
 from .agent_runs import note_votes, run_and_record_agent
 from .collecting.observe import NO_TELEMETRY, collect_telemetry, find_wave_start, has_telemetry

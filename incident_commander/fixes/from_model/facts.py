@@ -30,7 +30,7 @@ from incident_commander.diagnosis.root_cause.resources import (
     measure_own_exhaustion,
 )
 from incident_commander.diagnosis.words import describe_deviation, format_rounded_amount
-from incident_commander.platforms.hosts.actions.fixes import find_failed_units, list_host_defects, list_host_units
+from incident_commander.platforms.hosts.actions.units import find_failed_units, list_host_defects, list_host_units
 
 from .first_hand import select_first_hand_telemetry
 

@@ -8,12 +8,12 @@ from incident_commander.core.diagnosis.findings import Defect, FaultKind, Hypoth
 from incident_commander.core.fixes.plan import Action, ActionName, Plan, is_same_fix
 from incident_commander.core.telemetry import Change
 from incident_commander.diagnosis.root_cause.incident_reading import build_incident_reading
-from incident_commander.platforms.hosts.actions.fixes import (
+from incident_commander.platforms.hosts.actions.plans import HostPlanner
+from incident_commander.platforms.hosts.actions.units import (
     describe_suspect_configuration,
     list_edits_before_problem,
     list_host_defects,
 )
-from incident_commander.platforms.hosts.actions.plans import HostPlanner
 
 from ..agents.plan_warnings import add_plan_warnings
 from ..agents.resolution.action_plans import find_later_aws_release

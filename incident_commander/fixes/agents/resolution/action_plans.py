@@ -12,7 +12,7 @@ from incident_commander.diagnosis.root_cause.incident_reading import IncidentRea
 from incident_commander.diagnosis.root_cause.lead_rules.releases import find_blamed_release
 from incident_commander.fixes.catalogue import ActionSpec, OutOfBounds
 from incident_commander.fixes.verification import build_action_checks
-from incident_commander.platforms.hosts.actions.fixes import describe_suspect_configuration, find_failed_units
+from incident_commander.platforms.hosts.actions.units import describe_suspect_configuration, find_failed_units
 
 from ..cures import explain_useless_action
 from ..plan_warnings import add_plan_warnings, find_overwritten_releases

@@ -17,8 +17,8 @@ from incident_commander.fixes.agents.preference import Rating
 from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.platforms.aws.actions.opinions import score_alert_relief
 
-from . import fixes
-from .fixes import HostFileEdit
+from . import units as fixes
+from .units import HostFileEdit
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,8 +16,8 @@ from incident_commander.fixes.agents.workloads import find_running_workload
 from incident_commander.fixes.catalogue import Catalogue, OutOfBounds
 from incident_commander.fixes.verification.host_checks import build_host_action_checks
 
-from . import fixes
-from .fixes import HostFileEdit, HostUnit
+from . import units as fixes
+from .units import HostFileEdit, HostUnit
 
 
 @dataclass(frozen=True, slots=True)
