@@ -9,6 +9,7 @@ from typing import Annotated, Literal, NamedTuple
 from pydantic import BeforeValidator, ConfigDict, Field
 
 from .base import ServiceName, UtcDatetime, Value
+from .fixes.action_names import HostActionName
 from .privacy.redaction import MaskedDiff, MaskedText
 
 MAX_ITEMS = 1000
@@ -40,7 +41,6 @@ Amount = Annotated[float, Field(ge=0, lt=2**63)]
 Seconds = Annotated[float, Field(ge=0, lt=2**33)]
 """A time in seconds since the epoch."""
 Port = Annotated[int, Field(ge=0, le=65_535)]
-HostAction = Literal["restart", "restore_file", "runbook"]
 
 
 class Reported(Value):
@@ -102,7 +102,7 @@ class HostService(Reported):
     blocked_processes: Count = 0
     paused_processes: Count = 0
     is_listed: bool = False
-    allows: tuple[HostAction, ...] = Field(default=(), max_length=MAX_ITEMS)
+    allows: tuple[HostActionName, ...] = Field(default=(), max_length=MAX_ITEMS)
     has_check: bool = False
     runbooks: tuple[Name, ...] = Field(default=(), max_length=MAX_ITEMS)
     samples: tuple[ServiceSample, ...] = Field(default=(), max_length=MAX_ITEMS)

@@ -3,7 +3,7 @@
 import math
 from functools import cache
 from pathlib import Path
-from typing import Annotated, Literal, Self, get_args
+from typing import Annotated, Literal, Protocol, Self, cast
 
 from pydantic import Field, StringConstraints, ValidationError, model_validator
 
@@ -11,9 +11,10 @@ from incident_commander.core.base import ServiceName, Value
 from incident_commander.core.diagnosis.findings import Cure, FaultKind, Remediation
 from incident_commander.core.diagnosis.risk import RiskKind
 from incident_commander.core.files.toml import TomlFile, explain_validation_error
+from incident_commander.core.fixes.action_classes import find_action_class
+from incident_commander.core.fixes.action_names import ACTION_NAMES, ACTIONS_FILE, GENERAL_ACTIONS
 from incident_commander.core.fixes.plan import Action, ActionName, Argument, Plan
 from incident_commander.core.telemetry import ServiceKind
-from incident_commander.core.texts.wording import ACTIONS_FILE
 
 MetricKind = Literal["latency", "errors", "traffic", "saturation", "availability"]
 Direction = Literal["up", "down"]
@@ -138,6 +139,7 @@ class ActionSpec(Value):
         remediation: The name that the benchmark uses for this action, or None if the benchmark has no name for it.
         addresses: The kinds of fault that the action can fix. If empty, the action is never proposed, and only a person
             can request it.
+        cures: A sentence for the manual about the defects that the action fixes, if it addresses no kind of fault.
         reversible: Whether `Catalogue.undo` returns an action that restores the previous state.
         prevents: The kinds of risk that the action removes ahead of time.
         effects: The changes expected at the target afterwards.
@@ -164,6 +166,7 @@ class ActionSpec(Value):
     summary: str
     remediation: Remediation | None = None
     addresses: tuple[FaultKind, ...]
+    cures: str = ""
     prevents: tuple[RiskKind, ...] = ()
     target_kinds: tuple[ServiceKind, ...] = Field(min_length=1)
     arguments: dict[str, ArgumentSpec] = {}
@@ -200,6 +203,14 @@ class ActionSpec(Value):
         return self
 
 
+class _CataloguedClass(Protocol):
+    """What the catalogue needs from the class of an action."""
+
+    entry: ActionSpec
+
+    def build_undo(self, action: Action, catalogue: "Catalogue") -> Action | None: ...
+
+
 class Catalogue(Value):
     """All actions by name."""
 
@@ -207,7 +218,7 @@ class Catalogue(Value):
 
     @model_validator(mode="after")
     def _complete(self) -> Self:
-        missing = [name for name in get_args(ActionName) if name not in self.actions]
+        missing = [name for name in ACTION_NAMES if name not in self.actions]
         if missing:
             raise ValueError(f"no table for {', '.join(missing)}")
         return self
@@ -217,13 +228,13 @@ class Catalogue(Value):
 
     @property
     def proposed(self) -> dict[ActionName, ActionSpec]:
-        """The actions that can be proposed for a fault. All other actions run only at a person's request."""
-        return {name: spec for name, spec in self.actions.items() if spec.addresses}
+        """The actions that can be proposed for a fault of any service. A platform plans its own actions itself."""
+        return {name: spec for name, spec in self.actions.items() if spec.addresses and name in GENERAL_ACTIONS}
 
     def for_fault(self, fault: FaultKind, kind: ServiceKind) -> tuple[ActionName, ...]:
         """Return the actions that can fix the given fault in the given kind of service, in catalogue order."""
         return tuple(
-            name for name, spec in self.actions.items() if fault in spec.addresses and kind in spec.target_kinds
+            name for name, spec in self.proposed.items() if fault in spec.addresses and kind in spec.target_kinds
         )
 
     def action(self, name: ActionName, target: ServiceName, arguments: dict[str, Argument] | None = None) -> Action:
@@ -241,7 +252,7 @@ class Catalogue(Value):
 
     def restoring(self, target: ServiceName, cure: Cure) -> Action:
         """Create the action that restores the setting of a cure. Raises OutOfBounds if a value is not allowed."""
-        return self._filled("restore_setting", target, cure.model_dump(include=set(self["restore_setting"].arguments)))
+        return self._filled(cure.action, target, cure.model_dump(include=set(self[cure.action].arguments)))
 
     def _filled(self, name: ActionName, target: ServiceName, arguments: dict[str, Argument] | None) -> Action:
         given = dict(arguments or {})
@@ -254,13 +265,15 @@ class Catalogue(Value):
 
     def undo(self, action: Action) -> Action | None:
         """Return the action that undoes this one, or None if the catalogue has none."""
+        action_class = cast("_CataloguedClass", find_action_class(action.name, action.hosts))
+        return action_class.build_undo(action, self) if self.actions[action.name].reversible else None
+
+    def reverse_arguments(self, action: Action) -> Action:
+        """Return the action with each argument changed as its `undo` key specifies."""
         spec = self.actions[action.name]
-        if not spec.reversible:
-            return None
         given = {key: argument for key, argument in spec.arguments.items() if key in action.arguments}
         undone = {key: _undone(argument, action.arguments[key]) for key, argument in given.items()}
-        steps = tuple(step.reversed() for step in reversed(action.hosts))
-        return self._filled(action.name, action.target, undone).updated({"listed_as": action.listed_as, "hosts": steps})
+        return self._filled(action.name, action.target, undone).updated({"listed_as": action.listed_as})
 
     def takes_back(self, plan: Plan) -> bool:
         """Return whether a plan's undo step reverses the plan's action, according to the catalogue.
@@ -297,7 +310,7 @@ class Catalogue(Value):
 
 
 def load_catalogue(path: Path = ACTIONS_FILE) -> Catalogue:
-    """Read and validate the catalogue.
+    """Read and validate the catalogue, and add the entries that the classes of actions carry.
 
     Raises:
         CatalogueError: the file is not TOML, or a value in it is wrong; the message names the file and the key.
@@ -313,7 +326,9 @@ def _load_built_in_catalogue() -> Catalogue:
 
 def _read(path: Path) -> Catalogue:
     file = TomlFile.read(path, CatalogueError)
-    content = {"actions": file.content}
+    names = (name for name in ACTION_NAMES if name not in GENERAL_ACTIONS)
+    own_entries = {name: cast("_CataloguedClass", find_action_class(name)).entry for name in names}
+    content = {"actions": file.content | own_entries}
     try:
         return Catalogue.model_validate(content)
     except ValidationError as error:

@@ -19,7 +19,7 @@ from uuid import UUID, uuid5
 
 from incident_commander.core.base import JsonObject, Value
 from incident_commander.core.fixes.execution import Execution
-from incident_commander.core.fixes.plan import Action, Ended, Receipt
+from incident_commander.core.fixes.plan import Action, Argument, Ended, Receipt
 from incident_commander.core.ports import ActionFailed, CallFailed, Clock, OutcomeUnknown
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.store import Database
@@ -420,3 +420,37 @@ def _build_repeated_receipt(execution: Execution | None) -> Receipt | None:
     if execution is None or execution.receipt is None:
         return None
     return execution.receipt.model_copy(update={"repeated": True})
+
+
+def get_numeric_argument(action: Action, name: str) -> float:
+    """Return the value of a numeric argument.
+
+    Raises:
+        Impossible: The argument is missing or is not a number.
+    """
+    value: Argument | None = action.arguments.get(name)
+    if value is None or isinstance(value, str):
+        raise Impossible(f"{action.name}: {name} = {value!r} is not a number")
+    return float(value)
+
+
+def refuse_forward(action: Action) -> None:
+    """Reject a rollback action whose direction is `forward`.
+
+    That direction is valid only for undoing an earlier rollback.
+
+    Raises:
+        Impossible: the direction is forward.
+    """
+    if action.arguments.get("direction", "back") != "back":
+        raise Impossible("a release is rolled forward only to undo a rollback, and none is recorded for it")
+
+
+def require_action_mode(action: Action, wanted: str) -> None:
+    """Reject an action unless its mode is `wanted`. The other mode is reserved for undoing the action.
+
+    Raises:
+        Impossible: The action's mode is not `wanted`.
+    """
+    if action.arguments.get("mode", wanted) != wanted:
+        raise Impossible(f"{action.name} by {action.arguments['mode']!r} only undoes one, and none is recorded")

@@ -22,8 +22,8 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.diagnosis_texts import ONLY_A_TEST
-from incident_commander.core.texts.host_texts import FILE_CHANGED_AGAIN
 from incident_commander.core.texts.titles import NO_CAUSE_FOUND, format_hypothesis_title
+from incident_commander.fixes.actions.kind import get_action_kind
 from incident_commander.fixes.agents import detection, diagnosis, prediction, resolution
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.cures import needs_same_fix
@@ -35,7 +35,6 @@ from incident_commander.fixes.policy.authority import explain_missing_approval
 from incident_commander.fixes.policy.former_targets import plan_as_listed
 from incident_commander.fixes.policy.gate import Gate
 from incident_commander.oncall.silences import is_silenced
-from incident_commander.platforms.hosts.actions.units import is_file_changed_again
 
 from .agent_runs import note_votes, run_and_record_agent
 from .collecting.observe import NO_TELEMETRY, collect_telemetry, find_wave_start, has_telemetry
@@ -435,10 +434,9 @@ class Stages:
         cause = (await self.analysts.examine(diagnosis.examine, case)).value.diagnosis.cause
         await renew_snapshot(self.database, record, case, environment)
         self.summarise(case, record.diagnosis)
-        if record.chosen is not None and is_file_changed_again(record.chosen, case.observations):
-            change = FILE_CHANGED_AGAIN
-        else:
-            change = _change_of_cause(record.diagnosis.cause if record.diagnosis else None, cause)
+        action = record.chosen.action if record.chosen else None
+        outdated = get_action_kind(action).explain_outdated(action, case.observations) if action else ""
+        change = outdated or _change_of_cause(record.diagnosis.cause if record.diagnosis else None, cause)
         if not change:  # otherwise the check stays due, and starts the next investigation
             await note_check(self.database, record.incident.id, case.now)
         return change

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, cast
 
 from incident_commander.core.extensions.entry_points import load_built_in_entry_points
 from incident_commander.diagnosis.platform import DiagnosedPlatform
+from incident_commander.fixes.actions.platform_fixes import FixablePlatform
 from incident_commander.incidents.collecting.platform import CollectedPlatform
 from incident_commander.llm.investigation.platform import InvestigatedPlatform
 from incident_commander.telemetry.platform import RecordedPlatform
@@ -30,7 +31,7 @@ if TYPE_CHECKING:
     from .commands import DiagnoseOptions, DoctorOptions, PlatformReport
 
 
-class Platform(CollectedPlatform, RecordedPlatform, DiagnosedPlatform, InvestigatedPlatform):
+class Platform(CollectedPlatform, RecordedPlatform, DiagnosedPlatform, InvestigatedPlatform, FixablePlatform):
     """A kind of system that Incident Commander can read, diagnose and fix.
 
     A method that reads the platform's file raises PlatformFileError if the file is invalid. The checks return a row

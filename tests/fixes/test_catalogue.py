@@ -9,9 +9,9 @@ from hypothesis import strategies as st
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.fixes.action_names import ACTIONS_FILE
 from incident_commander.core.fixes.plan import Action, ActionName, Argument
 from incident_commander.core.telemetry import ServiceKind
-from incident_commander.core.texts.wording import ACTIONS_FILE
 from incident_commander.fixes.catalogue import CatalogueError, OutOfBounds, load_catalogue
 
 from ..loopback.aws.protocol import service_model

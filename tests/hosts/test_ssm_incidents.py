@@ -11,8 +11,9 @@ import pytest
 from incident_commander.core.base import get_utc_now
 from incident_commander.core.hosts import ActionStatus
 from incident_commander.core.settings import Settings
+from incident_commander.fixes.actions.platform_action import FixContext
+from incident_commander.fixes.actions.platform_fixes import plan_order_on_platform
 from incident_commander.fixes.catalogue import load_catalogue
-from incident_commander.platforms.hosts.actions.plans import HostPlanner
 from incident_commander.platforms.hosts.client.client import ProbeFailed, read_answer
 from incident_commander.platforms.hosts.client.fleet import load_fleet
 from incident_commander.platforms.hosts.telemetry.logs import MAX_LOGS_SECONDS
@@ -75,7 +76,7 @@ async def test_a_restore_runs_once_although_the_response_to_its_command_is_lost(
     ssm, host, fleet = site
     host.write(APP_CONFIGURATION, BAD)
     seen, catalogue = (await observed_case(fleet, "app", get_utc_now())).observations, load_catalogue()
-    plan = HostPlanner(seen, catalogue, ()).for_order(catalogue.action("restore_file", "app"))
+    plan = plan_order_on_platform(catalogue.action("restore_file", "app"), FixContext(seen, catalogue, ()))
     answer, lost = ssm.answer, []
 
     def lose_the_start(operation, request):

@@ -7,6 +7,7 @@ from pydantic import Field
 
 from ..aws.late_records import LateRecords
 from ..base import Digest, ServiceName, UtcDatetime, Value
+from ..fixes.action_names import ActionName
 from ..provenance import Provenance
 from ..telemetry import Change, Gap, Signal
 from .fault_kinds import FaultKind as FaultKind
@@ -83,7 +84,7 @@ class Cure(Value):
         current: The value that the setting has now.
     """
 
-    action: Literal["rollback", "restart", "scale_out", "grow_storage", "rate_limit", "restore_setting", "restore_file"]
+    action: ActionName
     resource: str
     setting: str = ""
     previous: str = ""

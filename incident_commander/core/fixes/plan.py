@@ -8,13 +8,9 @@ from ..base import Digest, ServiceName, UtcDatetime, Value
 from ..diagnosis.findings import Cure, FaultKind
 from ..hosts import Permissions
 from ..provenance import Provenance
+from .action_names import ActionName as ActionName
 from .ballot import Voter
 
-ActionName = Literal[
-    "rollback", "restart", "scale_out", "failover", "raise_pool", "rate_limit",
-    "block_sources", "free_storage", "grow_storage", "revoke_credentials", "redrive", "pause", "runbook",
-    "cordon", "raise_memory", "restore_setting", "restore_file",
-]  # fmt: skip
 Argument = int | float | str
 TrustLevel = Literal["observe", "advise", "approve", "auto"]
 TRUST_LEVELS: tuple[TrustLevel, ...] = ("observe", "advise", "approve", "auto")
@@ -72,10 +68,6 @@ class HostStep(Value):
     file: FileVersions | None = Field(default=None, exclude_if=lambda file: file is None)
     runbook: str = Field(default="", exclude_if=lambda name: not name)
 
-    def reversed(self) -> "HostStep":
-        """Return the step that undoes this one."""
-        return self.updated({"file": self.file and self.file.reversed()})
-
 
 class Action(Value):
     """An action from the catalogue, with its target service and arguments.
@@ -97,6 +89,11 @@ class Action(Value):
     def host_names(self) -> tuple[str, ...]:
         """The hosts that the action runs on."""
         return tuple(dict.fromkeys(step.host for step in self.hosts))
+
+    @property
+    def restored_files(self) -> tuple[tuple[str, FileVersions], ...]:
+        """The host and the versions of each file that the action puts back."""
+        return tuple((step.host, step.file) for step in self.hosts if step.file)
 
     @property
     def listed_target(self) -> ServiceName:

@@ -1,22 +1,20 @@
 """Formats domain values as text with units, for pages and messages."""
 
+import logging
 import math
 import re
 from collections.abc import Callable, Sequence
 from datetime import datetime, timedelta
 from decimal import Decimal
-from pathlib import Path
 
 from ..base import Digest
-from ..files.toml import read_toml
+from ..fixes.action_classes import find_action_class
 from ..fixes.ballot import Judgement
 from ..fixes.plan import Action, Check, Plan, WatchedWorkload
 from ..incident import Incident
 from ..utilities.shortening import flatten_text, shorten_text
 
-ACTIONS_FILE = Path(__file__).parents[1] / "fixes" / "actions.toml"
-"""The file that defines all actions. This module reads only their verbs, and `fixes/catalogue.py` reads the rest."""
-_ACTION_VERBS: dict[str, str] = {name: action["verb"] for name, action in read_toml(ACTIONS_FILE).items()}
+_log = logging.getLogger(__name__)
 _ACRONYM = re.compile(r"\b(?:cpu|db|dns|gc|http|io|iops|jvm|oom|rss|tcp|tls)\b")
 NO_ACTION_HELPS = "No available action would help."
 AGENT_WORK = {
@@ -27,13 +25,6 @@ AGENT_WORK = {
     "communication": "Notifies people and writes the postmortem",
     "verification": "Defines checks before an action and evaluates them after it",
 }
-_REVERSE_VERBS = {
-    "forward": "Roll forward",
-    "lift": "Unblock the sources at",
-    "resume": "Resume the trigger of",
-    "uncordon": "Uncordon a node of",
-}
-"""The verbs for actions that undo other actions, keyed by the `direction` or `mode` argument."""
 
 
 def format_identifier(identifier: str) -> str:
@@ -229,50 +220,16 @@ def describe_action(action: Action | None) -> str:
     """Describe an action and its arguments. If `action` is None, the text says that no action is taken."""
     if action is None:
         return "Take no action and notify a person"
-    if action.hosts:
-        return _host_action_text(action)
-    arguments = dict(action.arguments)
-    if action.name == "restore_setting" and arguments:
-        previous, current = (format_aws_setting_value(str(arguments[name])) for name in ("previous", "current"))
-        if arguments["mode"] == "revert":
-            return f"Change {arguments['setting']} of {action.target} back from {previous} to {current}"
-        return f"Restore {arguments['setting']} of {action.target} from {current} to {previous}"
-    verb = _ACTION_VERBS[action.name]
-    for name in ("direction", "mode"):
-        verb = _REVERSE_VERBS.get(str(arguments.pop(name, "")), verb)
-    given = ", ".join(_argument_text(name, value) for name, value in sorted(arguments.items()))
-    return f"{verb} {action.target}" + (f" ({given})" if given else "")
-
-
-def _host_action_text(action: Action) -> str:
-    first = action.hosts[0]
-    where = f"on {join_with_and(action.host_names)}" + (", one host at a time" if len(action.host_names) > 1 else "")
-    if first.file is not None:
-        verb = "Put back the newer version of" if first.file.is_undo else "Restore"
-        return f"{verb} {first.file.path} {where}"
-    if first.runbook:
-        return f"Run the runbook {first.runbook} of {action.target} {where}"
-    units = list(dict.fromkeys(step.unit for step in action.hosts))
-    name_on_host = "" if units == [action.target] else f" ({join_with_and(units)})"
-    return f"Restart {action.target}{name_on_host} {where}"
+    try:
+        return find_action_class(action.name, action.hosts).describe(action)
+    except (ImportError, LookupError):  # A page must go out even if the class is missing.
+        _log.exception("action=<%s> | the class of an action cannot be loaded", action.name)
+        return f"Run the action {action.name} on {action.target}"
 
 
 def format_aws_setting_value(value: str) -> str:
     """Format the value of a setting of an AWS resource. An empty value means that the setting is not set."""
     return value or "unset"
-
-
-def _argument_text(name: str, value: object) -> str:
-    match name, value:
-        case "reference", _:
-            return f"deployment {value}"
-        case "factor", int() | float() as factor:
-            return f"by a factor of {factor:g}"
-        case "admit", int() | float() as admitted:
-            return f"accept {100 * admitted:g}% of requests"
-        case "per_second", int() | float() as rate:
-            return f"{rate:g} messages per second"
-    return f"{format_identifier(name)} {value}"
 
 
 def plan_text(plan: Plan | None) -> str:

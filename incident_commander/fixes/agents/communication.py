@@ -17,10 +17,8 @@ from incident_commander.diagnosis.forecast.limits import forecast_time_to_limit
 from incident_commander.diagnosis.meaning.metric_kinds import infer_metric_meaning
 from incident_commander.diagnosis.root_cause.incident_reading import build_incident_reading
 from incident_commander.diagnosis.root_cause.resources import is_symptom
-from incident_commander.platforms.aws.actions.opinions import score_aws_alert_relief
-from incident_commander.platforms.hosts.actions.opinions import score_host_alert_relief
-from incident_commander.platforms.kubernetes.actions.opinions import score_workload_impact
 
+from ..actions.kind import get_action_kind
 from ..catalogue import load_catalogue
 from .case import Case
 from .customer_paths import (
@@ -128,7 +126,7 @@ def examine(case: Case) -> CommunicationFindings:
     onset = min((symptom.onset for symptom in symptoms), default=until - RECENT_SECONDS)
     paths = find_failing_paths(telemetry.traces, onset, until)
     leads = find_leads_without_changes(telemetry)
-    defect_opinions = score_defect_fixes(case, score_workload_impact, score_aws_alert_relief, score_host_alert_relief)
+    defect_opinions = score_defect_fixes(case, lambda action: action.rate_relief)
     return CommunicationFindings(
         customer_impact=_customer_impact(failed_share, visible_symptoms),
         running_out=_leaking(leads) | _running_out(harmful),
@@ -181,7 +179,7 @@ def _benefit(action: Action, findings: CommunicationFindings) -> Rating:
     """Return the greatest of the ways in which an action would help customers, now or soon."""
     target = action.target
     reach = _reach(target, findings)
-    if action.name == "block_sources":
+    if get_action_kind(action).stops_attack:
         reason = f"Attack traffic at {target} is crowding out customers."
         reach = select_best_rating(reach, Rating(findings.attacked.get(target, 0.0), reason))
     benefits = [
@@ -195,7 +193,7 @@ def _benefit(action: Action, findings: CommunicationFindings) -> Rating:
             f"Customers are waiting for the background work of {target}.",
         ),
     ]
-    if action.name == "revoke_credentials":
+    if get_action_kind(action).ends_credential_misuse:
         reason = f"Customer data is at risk, because the credentials of {target} are being misused."
         benefits.append(Rating(findings.compromised.get(target, 0.0), reason))
     return select_best_rating(*benefits)

@@ -8,31 +8,18 @@ from incident_commander.core.aws.account import Resource
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Cure, Defect
 from incident_commander.core.fixes.plan import ActionName, Plan
-from incident_commander.core.kubernetes import Autoscaler
 from incident_commander.core.kubernetes.revisions import parse_rollback_reference
 from incident_commander.core.telemetry import Observations
 from incident_commander.diagnosis.call_graph import CallGraph
 from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
 
-SHOWN = 0.9
-"""The score of a fix that the current state confirms. It is below 1, because any action can fail."""
-PLAUSIBLE = 0.7
-"""The score of a fix that is consistent with the current state. It is enough to prefer the fix to doing nothing."""
-DOUBTFUL = 0.3
-"""The score of a fix that the current state contradicts. Doing nothing then scores higher."""
+from ..actions.kind import get_action_kind, get_named_kind
+from ..actions.platform_fixes import list_defect_cures
+
 MAX_DEFECT_AGE = timedelta(days=1)
 """A defect that began more than this long before an incident is not blamed for the alerts of other services."""
-MORE_MEMORY = 2.0
-"""The factor by which a plan raises a memory limit.
-
-The factor is a constant, because an OOM kill does not show how much memory the container needed.
-"""
 _VARYING = re.compile(r"(?<=-)[a-z0-9]{5}\b|\d+")
 """Matches numbers and the random suffix of a pod's name."""
-_OVERRIDE_TEMPLATES = ("VerticalPodAutoscaler", "LimitRange", "Pod")
-"""The objects to correct if a pod's memory limit does not come from its template, which `raise_memory` changes."""
-_RESTORE = ("restore_setting", "restore_file")
-_NEED_NEW_INSTANCES: frozenset[ActionName] = frozenset(("restart", "scale_out", "failover"))
 
 
 def list_defects_with_impact(telemetry: Observations) -> tuple[Defect, ...]:
@@ -45,14 +32,7 @@ def list_defects_with_impact(telemetry: Observations) -> tuple[Defect, ...]:
 
 def choose_action_for_defect(defect: Defect) -> ActionName | None:
     """Return the action that fixes a defect, or None if a person has to fix it."""
-    if defect.account or defect.host:
-        return defect.cures[0].action if defect.cures else None
-    if defect.rollout:
-        return "rollback"
-    if defect.fault == "out_of_memory":
-        return None if defect.object.partition(" ")[0] in _OVERRIDE_TEMPLATES else "raise_memory"
-    is_autoscaler_at_limit = defect.fault == "overload" and defect.object.startswith(f"{Autoscaler.kind} ")
-    return "scale_out" if is_autoscaler_at_limit else None
+    return next((action.name for action, _ in list_defect_cures(defect)), None)
 
 
 def fixes_defect(plan: Plan, defect: Defect) -> bool:
@@ -60,9 +40,8 @@ def fixes_defect(plan: Plan, defect: Defect) -> bool:
     action = plan.action
     if action is None:
         return False
-    if action.name == "rollback" and not _is_rollout_of(
-        defect, parse_rollback_reference(str(action.arguments.get("reference")))[0]
-    ):
+    release = get_action_kind(action).get_undone_release(action)
+    if release is not None and not _is_rollout_of(defect, parse_rollback_reference(release)[0]):
         return False
     if defect.account or defect.host:
         return plan.cure in defect.cures
@@ -79,12 +58,6 @@ def find_cure_resource(cure: Cure, telemetry: Observations) -> Resource | None:
     return None
 
 
-def find_cure_target(cure: Cure, defect: Defect, telemetry: Observations) -> ServiceName:
-    """Return the service that a cure acts on. It is not always the service that has the defect."""
-    resource = find_cure_resource(cure, telemetry)
-    return resource.service if resource is not None and resource.service else defect.service
-
-
 def build_defect_key(defect: Defect | None) -> tuple[str, ...]:
     """Return a stable key for a defect.
 
@@ -92,7 +65,7 @@ def build_defect_key(defect: Defect | None) -> tuple[str, ...]:
     """
     if defect is None:
         return ()
-    values = (f"{each.current} {each.previous}" for each in defect.cures if each.action in _RESTORE)
+    values = (f"{cure.current} {cure.previous}" for cure in defect.cures if get_named_kind(cure.action).restores_value)
     return defect.check, defect.object, defect.rollout, _VARYING.sub("#", defect.fix), *values
 
 
@@ -118,10 +91,11 @@ def explain_useless_action(name: ActionName, target: ServiceName, defects: Seque
 
     For example, new instances would have the same defect as the old ones, or would wait for the same broken dependency.
     """
-    if name not in _NEED_NEW_INSTANCES:
+    kind = get_named_kind(name)
+    if not kind.replaces_instances and not kind.adds_instances:
         return ""
     for defect in defects:
-        if choose_action_for_defect(defect) == "scale_out":
+        if (cure := choose_action_for_defect(defect)) and get_named_kind(cure).adds_instances:
             continue
         failing = {defect.service, *defect.affected}
         if target in failing:

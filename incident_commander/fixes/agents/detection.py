@@ -19,10 +19,8 @@ from incident_commander.diagnosis.root_cause.resources import (
     measure_own_exhaustion,
     measure_wait_for_callee,
 )
-from incident_commander.platforms.aws.actions.opinions import is_still_failing
-from incident_commander.platforms.hosts.actions.opinions import is_failing_on_host
-from incident_commander.platforms.kubernetes.actions.opinions import score_workload_failure
 
+from ..actions.kind import get_action_kind
 from ..catalogue import load_catalogue
 from .case import Case
 from .coverage import measure_metric_coverage
@@ -102,7 +100,7 @@ def examine(case: Case) -> DetectionFindings:
     deviations = find_significant_deviations(telemetry)
     reported = deviations[:_MAX_ANOMALIES]
     leads = _leads(telemetry)
-    defect_opinions = score_defect_fixes(case, score_workload_failure, is_still_failing, is_failing_on_host)
+    defect_opinions = score_defect_fixes(case, lambda action: action.rate_problem)
     metric_confidence = max((each.excursion.score for each in deviations), default=measure_metric_coverage(telemetry))
     return DetectionFindings(
         anomalies=tuple(deviation.anomaly() for deviation in reported),
@@ -246,7 +244,7 @@ def _rate_by_problems(plan: Plan, action: Action, findings: DetectionFindings) -
     problems = {each.fault: each for each in findings.problems if each.service == action.target}
     fixable = [problems[fault] for fault in _faults_fixed(plan, action, spec.addresses) if fault in problems]
     fit = max((each.strength * math.exp(-each.lag_seconds / _LAG_DECAY_SECONDS) for each in fixable), default=0.0)
-    if "attack_traffic" in problems and action.name != "block_sources":
+    if "attack_traffic" in problems and not get_action_kind(action).stops_attack:
         fit *= 1.0 - _UNBLOCKED_ATTACK_PENALTY * problems["attack_traffic"].strength
     if fit > _MIN_FIT_TO_RECOMMEND:
         return Rating(findings.ongoing * fit, f"{spec.noun} can fix the kind of anomaly found in {action.target}.")
@@ -260,7 +258,7 @@ def _faults_fixed(plan: Plan, action: Action, addresses: tuple[FaultKind, ...]) 
     """
     if "bad_deploy" in addresses:
         return (*addresses, "unknown", "service_down")
-    if action.name == "restart" and plan.addresses in PROCESS_FAULTS:
+    if get_action_kind(action).restarts_processes and plan.addresses in PROCESS_FAULTS:
         return (*addresses, "unknown")
     return addresses
 

@@ -3,6 +3,7 @@
 from incident_commander.core.diagnosis.findings import Hypothesis
 from incident_commander.core.fixes.plan import Action, Plan
 
+from ..actions.kind import get_action_kind
 from ..catalogue import load_catalogue
 from .cures import fixes_defect
 
@@ -25,26 +26,27 @@ def estimate_fix_chance(plan: Plan, hypothesis: Hypothesis) -> float:
         return 0.0
     if hypothesis.defect is not None and not hypothesis.defect.only_advises:
         return _REMOVES_CAUSE if fixes_defect(plan, hypothesis.defect) else 0.0
-    if any(step.file and step.file.change == hypothesis.change for step in action.hosts):
+    if any(file.change == hypothesis.change for _, file in action.restored_files):
         return _REMOVES_CAUSE
-    if action.target == hypothesis.service:
+    is_on_faulty_host = hypothesis.defect is not None and hypothesis.defect.host in action.host_names
+    if action.target == hypothesis.service or (is_on_faulty_host and get_action_kind(action).frees_shared_resource):
         return _chance_at_faulty_service(action, hypothesis)
     # Hostile requests can be blocked wherever they pass.
-    blocks_attack = action.name == "block_sources" and plan.addresses == hypothesis.fault
+    blocks_attack = get_action_kind(action).stops_attack and plan.addresses == hypothesis.fault
     return _FITS_FAULT if blocks_attack and _is_meant_for(action, hypothesis) else 0.0
 
 
 def _chance_at_faulty_service(action: Action, hypothesis: Hypothesis) -> float:
-    if action.name == "raise_memory" and hypothesis.fault == "memory_leak":
+    kind = get_action_kind(action)
+    if kind.describe_mere_delay(hypothesis.fault):
         return _BUYS_TIME
-    is_rollback = action.name == "rollback"
-    if is_rollback and hypothesis.change is not None and action.arguments.get("reference") == hypothesis.change:
+    if hypothesis.change is not None and kind.get_undone_release(action) == hypothesis.change:
         return _REMOVES_CAUSE
     if not _is_meant_for(action, hypothesis):
         return 0.0
-    if is_rollback:
+    if kind.undoes_release:
         return _UNDOES_OTHER_CHANGE
-    if hypothesis.fault == "attack_traffic" and action.name != "block_sources":
+    if hypothesis.fault == "attack_traffic" and not kind.stops_attack:
         return _BUYS_TIME
     return _FITS_FAULT if hypothesis.change is None else _LEAVES_CHANGE
 

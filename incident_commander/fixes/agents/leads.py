@@ -17,11 +17,6 @@ PROCESS_FAULTS: frozenset[FaultKind] = frozenset(
 
 Few metrics reveal these faults.
 """
-RESTART_SUCCESS_PROBABILITY = 0.7
-"""The probability that a restart fixes high CPU usage or a full pool.
-
-A restart ends a runaway loop or a leak, but does not reduce the resources that each request needs.
-"""
 _MIN_LEAK_GROWTH_FACTOR = 2.0
 """A leak is confirmed if memory usage has grown by this factor, after adjusting for traffic growth."""
 _LEAK_CONCERN = 0.8

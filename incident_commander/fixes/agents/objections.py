@@ -12,6 +12,7 @@ from incident_commander.diagnosis.meaning.observation_kinds import BLOCKED
 from incident_commander.diagnosis.observations import Observation, get_observation_kind
 from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading, build_incident_reading
 
+from ..actions.kind import get_named_kind, select_action_names
 from ..catalogue import load_catalogue
 from .preference import Rating
 
@@ -21,9 +22,6 @@ _MIN_BLOCKED_STRENGTH = 0.8 * _MIN_CLEAR_STRENGTH
 """The same for a blocked component. It is lower, because more load would make that problem worse."""
 _OBJECTION_FACTOR = 0.2
 """The share of its score that a plan keeps after an objection. Doing nothing then scores higher than the plan."""
-_ADD_LOAD: tuple[ActionName, ...] = ("raise_pool", "scale_out")
-_INDEPENDENT_OF_FAULT: tuple[ActionName, ...] = ("rollback", "revoke_credentials", "block_sources", "raise_memory")
-"""The actions that remove what led to a fault, whatever its kind is."""
 
 
 class Objection(Value):
@@ -57,7 +55,7 @@ def object_to_wrong_target(observation: Observation, reading: IncidentReading) -
         return []
     failing = {each.about for each in reading.observations if _is_clear(each)}
     callers = set(reading.graph.dependents(observation.about)) - failing
-    actions: tuple[ActionName, ...] = ("restart", "failover", *_ADD_LOAD)
+    actions = select_action_names(lambda kind: kind.replaces_instances or kind.adds_load)
     reason = f"The problem starts elsewhere: {observation.claim}."
     return [Objection(target=caller, actions=actions, reason=reason) for caller in sorted(callers)]
 
@@ -68,7 +66,8 @@ def object_to_added_load(observation: Observation, reading: IncidentReading) -> 
         return []
     targets = (observation.about, *reading.graph.dependents(observation.about))
     reason = f"More requests would only wait too: {observation.claim}."
-    return [Objection(target=target, actions=_ADD_LOAD, reason=reason) for target in targets]
+    actions = select_action_names(lambda kind: kind.adds_load)
+    return [Objection(target=target, actions=actions, reason=reason) for target in targets]
 
 
 def object_to_useless_actions(observation: Observation, reading: IncidentReading) -> Iterable[Objection]:
@@ -82,7 +81,7 @@ def object_to_useless_actions(observation: Observation, reading: IncidentReading
     useless = tuple(
         name
         for name, spec in load_catalogue().proposed.items()
-        if name not in _INDEPENDENT_OF_FAULT and faults.isdisjoint(spec.addresses)
+        if not get_named_kind(name).removes_trigger and faults.isdisjoint(spec.addresses)
     )
     reason = f"This would not remove the fault: {observation.claim}."
     return [Objection(target=observation.about, actions=useless, reason=reason)]
@@ -93,7 +92,8 @@ def object_to_needless_disruption(observation: Observation, _: IncidentReading) 
     if observation.kind != "unmonitored":
         return []
     reason = f"Users are not affected: {observation.claim}."
-    return [Objection(target=observation.about, actions=("restart", "failover"), reason=reason)]
+    actions = select_action_names(lambda kind: kind.replaces_instances)
+    return [Objection(target=observation.about, actions=actions, reason=reason)]
 
 
 def _is_clear(observation: Observation) -> bool:

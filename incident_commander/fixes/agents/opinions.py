@@ -3,32 +3,31 @@
 The agents share the list of defects. They do not see the diagnosis, which ranks the defects against other causes.
 """
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from datetime import datetime
-
-from pydantic import Field
+from typing import Any
 
 from incident_commander.core.base import ServiceName, Value
 from incident_commander.core.diagnosis.findings import Cure, Defect, Evidence
-from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.fixes.plan import ActionName, Argument, Plan
 from incident_commander.core.telemetry import Observations, Signal
+from incident_commander.core.texts.wording import join_with_and
 from incident_commander.diagnosis.call_graph import build_call_graph
-from incident_commander.platforms.hosts.actions.opinions import HostFix, HostQuestion, list_host_fixes
 
+from ..actions.platform_action import AnyAction
+from ..actions.platform_fixes import list_defect_cures, list_platform_fixes
 from .case import Case
-from .cures import DOUBTFUL, SHOWN, choose_action_for_defect, fixes_defect, list_defects_with_impact
-from .preference import EVEN_ODDS, Rating
-from .workloads import RunningWorkload, find_running_workload
+from .cures import choose_action_for_defect, fixes_defect, list_defects_with_impact
+from .preference import DOUBTFUL, EVEN_ODDS, PLAUSIBLE, SHOWN, Rating
 
 _MAX_DEFECTS = 20
 """The maximum number of defects to assess. Defects in alerting services and their dependencies come first."""
 _WEIGHT_PER_SCORE = 4.0
 """Converts a score to an evidence weight, so that a certain answer weighs as much as a clearly abnormal metric."""
 
-Question = Callable[[Defect, RunningWorkload, Case], Rating]
-"""A function that returns the score of a Kubernetes defect's fix and a sentence that explains the score."""
-AccountQuestion = Callable[[Defect, Cure, Case], Rating]
-"""The same for one cure of a defect in an AWS account."""
+
+Question = Callable[[AnyAction], Callable[[Any, Case], Rating]]
+"""Selects the method of an action that answers an agent's question."""
 
 
 class Opinion(Value):
@@ -46,14 +45,12 @@ class Opinion(Value):
     cure: Cure | None = None
 
 
-class HostOpinion(Value):
-    """An agent's score for a restart or a restore on hosts. The other attributes are those of `Opinion`.
+class CandidateOpinion(Value):
+    """An agent's score for a platform's candidate. The attributes are those of `Opinion` and `FixCandidate`."""
 
-    Attributes:
-        restores: The host, the path and the version that a restore puts back. None for a restart.
-    """
-
+    action: ActionName
     service: ServiceName
+    arguments: dict[str, Argument]
     restores: tuple[str, str, str] | None
     score: float
     evidence: Evidence
@@ -62,10 +59,11 @@ class HostOpinion(Value):
     def is_about(self, plan: Plan) -> bool:
         """Return whether a plan carries out the fix. AWS may run a restart that a host's report calls for."""
         action = plan.action
-        if action is None or plan.cure is None or action.target != self.service:
+        if action is None or plan.cure is None or (action.name, action.target) != (self.action, self.service):
             return False
-        restored = [(step.host, step.file.path, step.file.version) for step in action.hosts if step.file]
-        return self.restores in restored if self.restores else action.name == "restart"
+        if self.restores:
+            return any((host, file.path, file.version) == self.restores for host, file in action.restored_files)
+        return self.arguments.items() <= action.arguments.items()
 
 
 class Opinions(Value):
@@ -73,18 +71,18 @@ class Opinions(Value):
 
     read: bool = False
     every: tuple[Opinion, ...] = ()
-    on_hosts: tuple[HostOpinion, ...] = Field(default=(), exclude_if=lambda opinions: not opinions)
+    candidates: tuple[CandidateOpinion, ...] = ()
 
     @property
     def evidence(self) -> tuple[Evidence, ...]:
         """The evidence for the scores, excluding services that are unrelated to the incident."""
         of_defects = (each.evidence for each in self.every if each.is_near)
-        return *of_defects, *dict.fromkeys(each.evidence for each in self.on_hosts if each.is_near)
+        return *of_defects, *dict.fromkeys(each.evidence for each in self.candidates if each.is_near)
 
     @property
     def confidence(self) -> float:
         """The agent's confidence when that state is its only evidence."""
-        return SHOWN if self.every or self.on_hosts else 0.0
+        return SHOWN if self.every or self.candidates else 0.0
 
     def rating_of(self, plan: Plan) -> Rating | None:
         """Return the agent's rating of a plan that fixes a defect, or None if the plan does not fix any.
@@ -94,7 +92,7 @@ class Opinions(Value):
         for opinion in self.every:
             if opinion.cure == plan.cure and fixes_defect(plan, opinion.defect):
                 return Rating(opinion.score, opinion.evidence.what)
-        return next((Rating(each.score, each.evidence.what) for each in self.on_hosts if each.is_about(plan)), None)
+        return next((Rating(each.score, each.evidence.what) for each in self.candidates if each.is_about(plan)), None)
 
     def objection(self, plans: Iterable[Plan]) -> str:
         """Return evidence against a proposed fix, to justify doing nothing. Return an empty string if there is none."""
@@ -105,46 +103,52 @@ class Opinions(Value):
         return ""
 
 
-def score_defect_fixes(
-    case: Case, of_cluster: Question, of_account: AccountQuestion, of_host: HostQuestion
-) -> Opinions:
-    """Score each defect that an action can fix, using the given questions."""
+def score_defect_fixes(case: Case, question: Question) -> Opinions:
+    """Put an agent's question to the action of each fixable defect, and of each of the platforms' other candidates."""
     telemetry = case.observations
     if not telemetry.clusters and not telemetry.accounts and not telemetry.hosts:
         return Opinions()
     graph = build_call_graph(telemetry)
-    nearby = {each for service in case.incident.services for each in (service, *graph.dependencies(service))}
+    nearby = {name for service in case.incident.services for name in (service, *graph.dependencies(service))}
 
-    def is_near(defect: Defect) -> bool:
-        return not nearby.isdisjoint((defect.service, *defect.affected))
+    def is_near(service: ServiceName, defect: Defect | None) -> bool:
+        return not nearby.isdisjoint((service, *(defect.affected if defect else ())))
 
-    def opinion(defect: Defect, cure: Cure | None, rating: Rating) -> Opinion:
-        signal: Signal = "account" if cure else "cluster"
-        evidence = build_rating_evidence(rating, telemetry, signal=signal, service=defect.service, when=defect.since)
-        return Opinion(defect=defect, cure=cure, score=rating.score, evidence=evidence, is_near=is_near(defect))
-
-    fixable = dict.fromkeys(
-        defect for defect in list_defects_with_impact(telemetry) if choose_action_for_defect(defect)
-    )
+    fixable = dict.fromkeys(filter(choose_action_for_defect, list_defects_with_impact(telemetry)))
+    nearest = sorted(fixable, key=lambda defect: is_near(defect.service, defect), reverse=True)[:_MAX_DEFECTS]
     every: list[Opinion] = []
-    for defect in sorted(fixable, key=is_near, reverse=True)[:_MAX_DEFECTS]:
-        if defect.account:
-            every += [opinion(defect, cure, of_account(defect, cure, case)) for cure in defect.cures]
-        elif target := find_running_workload(telemetry.clusters, defect.service):
-            every.append(opinion(defect, None, of_cluster(defect, target, case)))
-    on_hosts = (_host_opinion(fix, of_host(fix, case), telemetry, nearby) for fix in list_host_fixes(telemetry))
-    return Opinions(read=True, every=tuple(every), on_hosts=tuple(on_hosts))
+    for defect in nearest:
+        every += _score_cures(defect, question, case, is_near=is_near(defect.service, defect))
+    candidates: list[CandidateOpinion] = []
+    for platform in list_platform_fixes():
+        for action, fix in platform.list_candidates(telemetry):
+            rating = question(action)(fix, case)
+            candidates.append(
+                CandidateOpinion(
+                    action=action.name,
+                    service=fix.service,
+                    arguments=fix.arguments,
+                    restores=fix.restores,
+                    score=rating.score,
+                    evidence=build_rating_evidence(
+                        rating, telemetry, signal=action.signal, service=fix.service, when=fix.since
+                    ),
+                    is_near=is_near(fix.service, fix.defect),
+                )
+            )
+    return Opinions(read=True, every=tuple(every), candidates=tuple(candidates))
 
 
-def _host_opinion(fix: HostFix, rating: Rating, telemetry: Observations, nearby: set[ServiceName]) -> HostOpinion:
-    edit = fix.edit
-    return HostOpinion(
-        service=fix.service,
-        restores=(edit.unit.host.name, edit.change.subject, edit.change.previous_version) if edit else None,
-        score=rating.score,
-        evidence=build_rating_evidence(rating, telemetry, signal="host", service=fix.service, when=fix.since),
-        is_near=fix.service in nearby or (fix.defect is not None and not nearby.isdisjoint(fix.defect.affected)),
-    )
+def _score_cures(defect: Defect, question: Question, case: Case, *, is_near: bool) -> Iterator[Opinion]:
+    telemetry = case.observations
+    for action, cure in list_defect_cures(defect):
+        if fix := action.find_candidate(defect, cure, telemetry):
+            rating = question(action)(fix, case)
+            evidence = build_rating_evidence(
+                rating, telemetry, signal=action.signal, service=defect.service, when=defect.since
+            )
+            stored_cure = cure if cure in defect.cures else None
+            yield Opinion(defect=defect, cure=stored_cure, score=rating.score, evidence=evidence, is_near=is_near)
 
 
 def build_rating_evidence(
@@ -159,3 +163,21 @@ def build_rating_evidence(
         weight=_WEIGHT_PER_SCORE * (rating.score - EVEN_ODDS),
         provenance=telemetry.provenance_of(signal, service),
     )
+
+
+def rate_alert_relief(name: ServiceName, defect: Defect | None, case: Case) -> Rating:
+    """Rate whether the alerting services are among, or depend on, those that the fix of a service's defect helps."""
+    failing = {name, defect.service, *defect.affected} if defect else {name}
+    graph = build_call_graph(case.observations)
+    alerting = set(case.incident.services)
+    dependents = {dependent for service in failing for dependent in graph.dependents(service)}
+    if helped := sorted(alerting & (failing | dependents)):
+        return Rating(SHOWN, f"Fixing {name} would help the users of {join_with_and(helped)}.")
+    queues = (
+        service for service in graph.callees.get(name, ()) if case.observations.topology.kind_of(service) == "queue"
+    )
+    if waiting := sorted(alerting.intersection(queues)):
+        return Rating(PLAUSIBLE, f"The messages in {join_with_and(waiting)} are waiting for {name}.")
+    if not any(service in graph.callees or service in graph.callers for service in alerting):
+        return Rating(PLAUSIBLE, f"The dependencies of the alerting services are unknown, so they may include {name}.")
+    return Rating(DOUBTFUL, f"None of the alerting services depends on {name}.")

@@ -4,10 +4,9 @@ from incident_commander.core.diagnosis.findings import Diagnosis, Hypothesis
 from incident_commander.core.fixes.plan import Action, Plan
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.fault_texts import format_fault_phrase, format_hypothesis_phrase
-from incident_commander.core.texts.host_texts import describe_restored_file
 from incident_commander.core.texts.titles import format_diagnosis_title
 
-from ..catalogue import load_catalogue
+from ..actions.kind import get_action_kind
 
 
 def plan_reason(plan: Plan, diagnosis: Diagnosis | None) -> str:
@@ -23,15 +22,10 @@ def _purpose(plan: Plan, diagnosis: Diagnosis | None) -> str:
         return "This is the right choice if nothing is wrong, or if no available action would help."
     if plan.addresses is None:
         return text.format_clause_as_sentence(plan.rationale)
-    description = text.join_sentences(
-        load_catalogue()[plan.action.name].description, describe_restored_file(plan.action)
-    )
-    target = plan.action.target
-    if plan.cure is not None and not plan.action.hosts:
-        description += f" The resource is {plan.cure.resource}."
+    kind, target = get_action_kind(plan.action), plan.action.target
     cause = _find_addressed_hypothesis(plan, plan.action, diagnosis)
-    if cause and plan.action.name == "raise_memory" and cause.fault == "memory_leak":
-        description += " That only delays the next OOM kill."
+    delay = kind.describe_mere_delay(cause.fault) if cause else ""
+    description = text.join_sentences(kind.spec.description, kind.describe_details(plan.action, plan), delay)
     if diagnosis and cause and cause == diagnosis.cause:
         suspected = f"that {format_diagnosis_title(diagnosis)} ({text.format_probability(cause.probability)} likely)"
     elif plan.addresses == "unknown" and plan.cure is None:
@@ -47,5 +41,5 @@ def _find_addressed_hypothesis(plan: Plan, action: Action, diagnosis: Diagnosis 
     """Return the hypothesis that a plan should fix, if the diagnosis has it."""
     causes = [each for each in (diagnosis.hypotheses if diagnosis else ()) if each.fault == plan.addresses]
     # An attack is blocked at the edge, and a cure may act on a neighbour, so the target is not always at fault.
-    elsewhere = causes[0] if causes and (action.name == "block_sources" or plan.cure) else None
+    elsewhere = causes[0] if causes and (get_action_kind(action).stops_attack or plan.cure) else None
     return next((each for each in causes if each.service == action.target), elsewhere)

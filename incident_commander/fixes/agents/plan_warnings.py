@@ -3,8 +3,8 @@
 from collections.abc import Iterable, Iterator
 
 from incident_commander.core.aws.account import Resource
-from incident_commander.core.diagnosis.findings import Defect
-from incident_commander.core.fixes.plan import Action, ActionName, Plan
+from incident_commander.core.diagnosis.findings import Cure, Defect
+from incident_commander.core.fixes.plan import Action, Plan
 from incident_commander.core.fixes.restore_diffs import CUT_NOTE
 from incident_commander.core.kubernetes.revisions import parse_rollback_reference
 from incident_commander.core.privacy.secret_patterns import HIDDEN
@@ -23,38 +23,32 @@ from incident_commander.diagnosis.changes.overwriting import (
     find_later_releases,
 )
 
+from ..actions.kind import get_action_kind
 from .cures import find_cure_resource
 from .workloads import find_running_workload
 
-_CHANGE_CONFIGURATION: frozenset[ActionName] = frozenset(
-    (
-        "rollback",
-        "restore_setting",
-        "scale_out",
-        "raise_memory",
-        "raise_pool",
-        "rate_limit",
-        "block_sources",
-        "grow_storage",
-        "pause",
-    )
-)
-"""The actions whose result a deployment tool can undo. It cannot undo a restart, for example."""
 MAX_NAMED_FIELDS = 10
 _TEMPLATE_HUNK = "@@ template.yaml "
 
 
 def add_plan_warnings(plan: Plan, telemetry: Observations, defect: Defect | None = None) -> Plan:
     """Return a plan with its warnings. `defect` is the one that the plan fixes, if there is one."""
-    action = plan.action
-    if action is None or action.name not in _CHANGE_CONFIGURATION:
-        return plan
+    warnings = list_plan_warnings(plan.action, plan.cure, telemetry, defect) if plan.action else ()
+    return plan.updated({"warnings": warnings}) if warnings else plan
+
+
+def list_plan_warnings(
+    action: Action, cure: Cure | None, telemetry: Observations, defect: Defect | None
+) -> tuple[str, ...]:
+    """Return the warnings for an action that carries out a cure, or for one that has none."""
+    if not get_action_kind(action).changes_configuration:
+        return ()
     warnings = (
         *_template_warnings(action, telemetry),
-        _overwritten(plan, action, telemetry, defect),
-        next(_drift(plan, action, telemetry), ""),
+        _overwritten(cure, action, telemetry, defect),
+        next(_drift(cure, action, telemetry), ""),
     )
-    return plan.updated({"warnings": tuple(filter(None, warnings))})
+    return tuple(filter(None, warnings))
 
 
 def find_overwritten_releases(action: Action, telemetry: Observations) -> list[Change]:
@@ -69,7 +63,7 @@ def find_overwritten_releases(action: Action, telemetry: Observations) -> list[C
 
 def _template_warnings(action: Action, telemetry: Observations) -> Iterator[str]:
     """Yield what a rollback changes in a pod template besides its images, and what cannot be shown of that."""
-    if action.name != "rollback" or not find_running_workload(telemetry.clusters, action.target):
+    if not get_action_kind(action).undoes_release or not find_running_workload(telemetry.clusters, action.target):
         return
     first, _ = parse_rollback_reference(str(action.arguments["reference"]))
     releases = [change for change in telemetry.changes if (change.service, change.reference) == (action.target, first)]
@@ -92,35 +86,33 @@ def _name_fields(lines: Iterable[str]) -> str:
     return format_shortened_list(list(unique), MAX_NAMED_FIELDS)
 
 
-def _overwritten(plan: Plan, action: Action, telemetry: Observations, defect: Defect | None) -> str:
-    if action.name == "rollback":
+def _overwritten(cure: Cure | None, action: Action, telemetry: Observations, defect: Defect | None) -> str:
+    if get_action_kind(action).undoes_release:
         first, last = parse_rollback_reference(str(action.arguments["reference"]))
         unreported = f"This also undoes the later deployment {last}." if last != first else ""
         return describe_overwritten_releases(find_overwritten_releases(action, telemetry)) or unreported
-    if action.name != "restore_setting" or plan.cure is None or defect is None:
+    if not get_action_kind(action).reverts_setting or cure is None or defect is None:
         return ""
-    resource = find_cure_resource(plan.cure, telemetry)
+    resource = find_cure_resource(cure, telemetry)
     undone = next((each for each in telemetry.changes if each.reference == defect.change), None)
     return (
-        describe_overwritten_setting(resource, plan.cure.setting, undone, telemetry.changes)
-        if resource and undone
-        else ""
+        describe_overwritten_setting(resource, cure.setting, undone, telemetry.changes) if resource and undone else ""
     )
 
 
-def _drift(plan: Plan, action: Action, telemetry: Observations) -> Iterator[str]:
+def _drift(cure: Cure | None, action: Action, telemetry: Observations) -> Iterator[str]:
     """Yield a warning for each tool that manages what a plan changes."""
-    target = find_running_workload(telemetry.clusters, action.target) if plan.cure is None else None
+    target = find_running_workload(telemetry.clusters, action.target) if cure is None else None
     if target and (manager := find_workload_manager(target.workload)):
         yield format_drift_warning(manager, action.target)
-    for resource in _resources(plan, action, telemetry):
+    for resource in _resources(cure, action, telemetry):
         if manager := find_resource_manager(resource, telemetry.changes):
             yield format_drift_warning(manager, action.target)
 
 
-def _resources(plan: Plan, action: Action, telemetry: Observations) -> list[Resource]:
+def _resources(cure: Cure | None, action: Action, telemetry: Observations) -> list[Resource]:
     """Return the AWS resource that a plan changes or, if it names none, those of its target."""
-    if plan.cure is not None:
-        resource = find_cure_resource(plan.cure, telemetry)
+    if cure is not None:
+        resource = find_cure_resource(cure, telemetry)
         return [resource] if resource else []
     return [each for state in telemetry.accounts for each in state.resources if each.service == action.target]

@@ -15,6 +15,12 @@ The agents' scores are rough estimates, so a small difference should not split t
 """
 EVEN_ODDS = 0.5
 """The probability above which something is more likely than not."""
+SHOWN = 0.9
+"""The score of a fix that the current state confirms. It is below 1, because any action can fail."""
+PLAUSIBLE = 0.7
+"""The score of a fix that is consistent with the current state. It is enough to prefer the fix to doing nothing."""
+DOUBTFUL = 0.3
+"""The score of a fix that the current state contradicts. Doing nothing then scores higher."""
 
 
 class Rating(NamedTuple):

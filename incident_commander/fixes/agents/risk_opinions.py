@@ -13,12 +13,13 @@ from incident_commander.core.telemetry import Signal
 from incident_commander.diagnosis.call_graph import build_call_graph
 from incident_commander.diagnosis.risks import assess_capacity_risk, build_defect_risk
 
+from ..actions.kind import get_action_kind
 from ..catalogue import load_catalogue
 from ..verification import compute_current_value
 from .case import Case
-from .cures import DOUBTFUL, PLAUSIBLE, SHOWN, build_defect_key, explain_useless_action, list_defects_with_impact
+from .cures import build_defect_key, explain_useless_action, list_defects_with_impact
 from .opinions import build_rating_evidence
-from .preference import Rating, rate_and_choose_plan
+from .preference import DOUBTFUL, PLAUSIBLE, SHOWN, Rating, rate_and_choose_plan
 from .workloads import find_running_workload
 
 _MIN_OUTAGE_PROBABILITY = 0.5
@@ -131,7 +132,7 @@ def _current_risk(risk: Risk, case: Case) -> Risk | None:
 
 def _takes_down(case: Case, action: Action) -> bool:
     count = _instances(case, action)
-    return action.name == "restart" and count is not None and count < 2
+    return get_action_kind(action).restarts_processes and count is not None and count < 2
 
 
 def _instances(case: Case, action: Action) -> float | None:

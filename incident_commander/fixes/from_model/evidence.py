@@ -5,10 +5,10 @@ from incident_commander.core.telemetry import Change
 from incident_commander.diagnosis.first_symptoms import is_clearly_after
 from incident_commander.diagnosis.root_cause.incident_reading import MAX_ALERT_DELAY_SECONDS
 
+from ..actions.platform_action import CandidatePlan
 from ..agents.cures import fixes_defect
 from ..catalogue import ActionSpec
 from .facts import ComponentFact, ComponentFacts
-from .plans import CandidatePlan
 
 MAX_SECONDS_AFTER_CHANGE = MAX_ALERT_DELAY_SECONDS
 """A problem that begins later than this after a change is not attributed to that change by its timing alone."""
@@ -29,7 +29,11 @@ def is_evidence_for_plan(
     change. Any other action needs a fact that shows both the named fault and a fault that the action addresses.
     """
     if fact.defect is not None:
-        return fixes_defect(candidate.plan, fact.defect) and _fits_defect(named, fact.defect, candidate, spec)
+        # A defect without a cure is evidence for the actions that its platform offers for it.
+        is_offered = fact.defect.only_advises and fact.defect == candidate.defect
+        return (is_offered or fixes_defect(candidate.plan, fact.defect)) and _fits_defect(
+            named, fact.defect, candidate, spec
+        )
     if fact.change is not None:
         fits = candidate.defect is None or _fits_defect(named, candidate.defect, candidate, spec)
         return fits and _began_with_change(fact.change, candidate, facts)

@@ -30,8 +30,11 @@ from incident_commander.diagnosis.root_cause.resources import (
     measure_own_exhaustion,
 )
 from incident_commander.diagnosis.words import describe_deviation, format_rounded_amount
-from incident_commander.platforms.hosts.actions.units import find_failed_units, list_host_defects, list_host_units
 
+from ..actions.platform_fixes import (
+    list_platform_defects,
+    list_platform_fixes,
+)
 from .first_hand import select_first_hand_telemetry
 
 MAX_FACTS_PER_SIGN = 2
@@ -98,7 +101,7 @@ class ComponentFacts:
         self._running = {each.about for each in everything.observations if each.kind == "unmonitored"}
         self._harmful_defects = [each.stored for each in everything.defects if not each.is_latent]
         measured = [*self._observations(), *self._leads(), *self._metrics()]
-        self._all = [*self._defects(), *self._host_states(), *measured, *self._changes()]
+        self._all = [*self._defects(), *self._platform_states(), *measured, *self._changes()]
 
     def about(self, service: ServiceName) -> list[ComponentFact]:
         """Return the facts about a component, with the clearest of each sort first."""
@@ -123,14 +126,12 @@ class ComponentFacts:
     def _defects(self) -> Iterator[ComponentFact]:
         return (_of_defect(each) for each in self.reading.defects if not each.is_latent)
 
-    def _host_states(self) -> Iterator[ComponentFact]:
-        for defect in list_host_defects(self.reading):
+    def _platform_states(self) -> Iterator[ComponentFact]:
+        for defect in list_platform_defects(self.reading):
             yield ComponentFact(defect.service, defect.what, "defect", defect.since.timestamp(), defect=defect)
-        telemetry = self.reading.telemetry
-        listed = dict.fromkeys(each.service for each in list_host_units(telemetry) if each.reported.is_listed)
-        for unit in (each for service in listed for each in find_failed_units(service, telemetry)):
-            since = (unit.down_since or telemetry.window.start).timestamp()
-            yield ComponentFact(unit.service, unit.state_text, "down on its host", since, _NAMES_OF_A_STOP)
+        for platform in list_platform_fixes():
+            for service, text, since in platform.list_outages(self.reading.telemetry):
+                yield ComponentFact(service, text, "down on its host", since.timestamp(), _NAMES_OF_A_STOP)
 
     def _observations(self) -> Iterator[ComponentFact]:
         for each in self.reading.observations:

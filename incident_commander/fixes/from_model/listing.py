@@ -16,6 +16,8 @@ from incident_commander.core.texts.wording import (
     join_with_and,
 )
 
+from ..actions.kind import get_action_kind
+from ..actions.platform_action import CandidatePlan
 from ..agents.case import Case
 from ..agents.diagnosis import find_first_alert_times
 from ..agents.resolution.planning import PlanningContext
@@ -23,7 +25,7 @@ from ..agents.supported import is_supported
 from ..catalogue import ActionSpec, Catalogue
 from .evidence import is_evidence_for_plan
 from .facts import ComponentFacts
-from .plans import CandidatePlan, build_candidate_plans
+from .plans import build_candidate_plans
 
 
 def list_possible_fixes(
@@ -78,12 +80,12 @@ def _applies(
     """
     action = candidate.action
     is_workload = spec.any_workload and any(check.workload for check in candidate.plan.checks)
-    if candidate.defect is not None or action.hosts or is_workload:
+    if candidate.defect is not None or get_action_kind(action).is_allowed_by_target or is_workload:
         return True
     stated_kind = telemetry.topology.established().kind_of(action.target)
     if has_executor:
         return stated_kind in (*spec.target_kinds, "unknown")
-    if action.name == "failover" and stated_kind == "unknown":
+    if get_action_kind(action).switches_to_standby and stated_kind == "unknown":
         return False  # No standby is known.
     kind = telemetry.topology.kind_of(action.target)
     is_usual = ("api" in spec.target_kinds or is_justified) if kind == "unknown" else kind in spec.target_kinds

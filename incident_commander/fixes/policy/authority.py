@@ -17,6 +17,7 @@ from incident_commander.core.texts.wording import (
     format_utc_date_time,
 )
 
+from ..actions.kind import get_action_kind
 from ..catalogue import ActionSpec, Catalogue
 from .policy import select_strictest_decision
 from .rules import HOUR, format_rate_limit_end, select_recent_actions
@@ -193,6 +194,6 @@ def covers_plan(approval: ApprovalAnswer, plan: Plan) -> bool:
     """Return whether an approval is for this plan, or for its class of actions. A plan for hosts needs its own."""
     if approval.plan == plan.digest:
         return True
-    if plan.action is None or plan.action.hosts:
+    if plan.action is None or get_action_kind(plan.action).has_fixed_steps:
         return False
     return approval.scope == "class" and approval.action == plan.action.name

@@ -8,6 +8,8 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.ports import Environment
 from incident_commander.core.telemetry import Topology
 
+from ..actions.kind import get_action_kind
+
 
 def plan_as_listed(plan: Plan, incident: Incident, topology: Topology, environment: Environment) -> Plan:
     """Return the plan for the resource that it would have changed before its target was split or joined.
@@ -16,7 +18,7 @@ def plan_as_listed(plan: Plan, incident: Incident, topology: Topology, environme
     """
     if plan.action is None:
         return plan
-    if plan.action.hosts:
+    if get_action_kind(plan.action).has_fixed_steps:
         in_aws = plan_as_listed(_without_hosts(plan, plan.action), incident, topology, environment)
         return in_aws if in_aws.action and is_listed(in_aws.action, environment) else plan
     target = plan.action.target

@@ -85,9 +85,10 @@ class Rule(Value):
 
     def _names_units(self, action: Action) -> bool:
         """Return whether the rule selects by name alone, and has the name of the service on each of its hosts."""
-        if not action.hosts or self.kinds is not None or self.tiers is not None:
+        units = [step.unit for step in action.hosts]
+        if not units or self.kinds is not None or self.tiers is not None:
             return False
-        return all(any(fnmatchcase(step.unit, pattern) for pattern in self.services) for step in action.hosts)
+        return all(any(fnmatchcase(unit, pattern) for pattern in self.services) for unit in units)
 
     def _speaks_of_service(
         self, service: ServiceName, incident: Incident, topology: Topology, related: Set[str]

@@ -13,8 +13,8 @@ from incident_commander.core.diagnosis.findings import Defect
 from incident_commander.core.fixes.plan import Check, CheckOutcome, Registered, WatchedWorkload
 from incident_commander.core.kubernetes import ClusterState, Pod
 from incident_commander.core.texts.wording import format_count, format_duration
-from incident_commander.platforms.kubernetes.defects import find_cluster_defects
 
+from ..actions.platform_fixes import list_platform_fixes
 from ..agents.workloads import RunningWorkload, find_last_pod_change, find_running_workload
 from ..catalogue import ActionSpec
 from .timing import GUARD_SECONDS, HOLD_SECONDS, RECOVERY_SECONDS
@@ -190,8 +190,11 @@ def _remaining_problem(check: Check, target: RunningWorkload, now: datetime) -> 
 
 def _defect(check: Check, target: RunningWorkload, *, latent: bool = False) -> Defect | None:
     fault = check.workload.fault if check.workload else None
-    defects = find_cluster_defects(target.state, latent=latent) if fault else ()
-    return next((each for each in defects if (each.service, each.fault) == (check.service, fault)), None)
+    for platform in list_platform_fixes() if fault else ():
+        for defect in platform.list_remaining_defects(target.state, latent=latent):
+            if (defect.service, defect.fault) == (check.service, fault):
+                return defect
+    return None
 
 
 def _half_of_serving(target: RunningWorkload) -> int:

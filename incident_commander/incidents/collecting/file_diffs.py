@@ -100,8 +100,8 @@ def _is_of_own_service(diff: FileDiff, record: IncidentRecord, access: LogAccess
     services = [
         action.listed_target
         for action in actions
-        for step in action.hosts
-        if step.file and (step.host, step.file.path) == diff.file
+        for host, file in action.restored_files
+        if (host, file.path) == diff.file
     ]
     if record.diagnosis and (cause := record.diagnosis.cause) and diff.is_blamed_by(record.diagnosis):
         services += record.incident.names_of(cause.service)
@@ -123,8 +123,8 @@ def _undone_by(plans: list[Plan], stored: tuple[FileDiff, ...]) -> list[FileDiff
     """Return the changes that some plans undo. The oldest one of each restore has the diff of that whole restore."""
     known = {(*diff.file, diff.change.version): diff for diff in stored}
     undone: dict[tuple[str, str, str], FileDiff] = {}
-    steps = ((plan, step) for plan in plans if plan.action for step in plan.action.hosts)
-    for plan, host, file in ((plan, step.host, step.file) for plan, step in steps if step.file):
+    restores = ((plan, *restored) for plan in plans if plan.action for restored in plan.action.restored_files)
+    for plan, host, file in restores:
         keys = [key for version in file.undone if (key := (host, file.path, version)) in known]
         undone = {key: known[key] for key in keys} | undone
         if keys:

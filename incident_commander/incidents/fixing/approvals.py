@@ -20,6 +20,7 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.manual_changes import NotPossible
 from incident_commander.core.texts import wording as text
+from incident_commander.fixes.actions.kind import get_action_kind
 from incident_commander.fixes.catalogue import Catalogue, OutOfBounds
 from incident_commander.fixes.policy.authority import covers_plan
 from incident_commander.oncall.decisions.teams import Responder, load_responder_share
@@ -61,7 +62,7 @@ def apply_plan_edits(plan: Plan, answer: ApprovalAnswer, catalogue: Catalogue) -
     """
     if plan.action is None or not answer.arguments or answer.arguments.items() <= plan.action.arguments.items():
         return plan
-    if plan.action.hosts:
+    if get_action_kind(plan.action).has_fixed_steps:
         raise OutOfBounds("a plan for hosts cannot be changed; deny it, and order the action that you want")
     action = catalogue.action(plan.action.name, plan.action.target, {**plan.action.arguments, **answer.arguments})
     action = action.updated({"listed_as": plan.action.listed_as})

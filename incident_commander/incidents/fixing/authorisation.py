@@ -8,6 +8,7 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.diagnosis_texts import describe_failing_service
 from incident_commander.core.texts.host_texts import FILE_CHANGED_AGAIN
+from incident_commander.fixes.actions.kind import get_action_kind
 from incident_commander.fixes.agents import diagnosis
 from incident_commander.fixes.policy.authority import TRUST_RULE
 
@@ -43,8 +44,8 @@ def explain_ruled_out_plan(plan: Plan, record: IncidentRecord) -> str:
                 f"This action was already tried and did not help: {text.plan_text(plan)}. "
                 f"{text.format_clause_as_sentence(attempt.unmet)}"
             )
-        raised = attempt.action.name == "raise_memory" and attempt.action.target == plan.action.target
-        if attempt.unmet and raised and plan.action.name == "rollback":
+        raised = get_action_kind(attempt.action).counts_as_release and attempt.action.target == plan.action.target
+        if attempt.unmet and raised and get_action_kind(plan.action).undoes_release:
             # Taking the higher limit back was a rollout too, and undoing that one would raise it without approval.
             return f"A rollback of {plan.action.target} would restore a memory limit that was tried and did not help."
     return ""

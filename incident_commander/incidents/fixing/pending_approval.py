@@ -26,6 +26,7 @@ from incident_commander.core.texts.proposal_texts import (
     describe_agent_support,
     describe_objections,
 )
+from incident_commander.fixes.actions.kind import get_action_kind
 from incident_commander.fixes.agents.plan_reason import plan_reason
 from incident_commander.fixes.catalogue import ArgumentSpec, Catalogue, ChoiceArgument, NumberArgument
 
@@ -229,7 +230,7 @@ def _services_text(affected: Sequence[str]) -> str:
 
 def _fields(plan: Plan, catalogue: Catalogue) -> tuple[ArgumentField, ...]:
     action = plan.action
-    if action is None or action.hosts or catalogue[action.name].cure_only:
+    if action is None or get_action_kind(action).has_fixed_steps or catalogue[action.name].cure_only:
         return ()
     specs = catalogue[action.name].arguments
     return tuple(_field(name, spec, action.arguments[name]) for name, spec in specs.items() if name in action.arguments)

@@ -4,12 +4,11 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import get_args
 
 from incident_commander.core.base import Digest, IncidentId, ServiceName
+from incident_commander.core.fixes.action_names import HOST_ACTIONS
 from incident_commander.core.fixes.manual import Order
 from incident_commander.core.fixes.plan import Action, ApprovalAnswer, Authorisation, Check, Plan
-from incident_commander.core.hosts import HostAction
 from incident_commander.core.incident import Incident
 from incident_commander.core.ports import Environment, Environments
 from incident_commander.core.record import IncidentRecord
@@ -18,13 +17,16 @@ from incident_commander.core.store.manual_changes import NotPossible, record_man
 from incident_commander.core.telemetry import Observations
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.unseen_changes import find_unseen_warnings
+from incident_commander.fixes.actions.platform_action import (
+    FixContext,
+)
+from incident_commander.fixes.actions.platform_fixes import plan_order_on_platform
 from incident_commander.fixes.agents.cures import list_defects_with_impact
 from incident_commander.fixes.catalogue import ActionSpec, Catalogue
 from incident_commander.fixes.policy.authority import explain_missing_approval
 from incident_commander.fixes.policy.former_targets import is_listed
 from incident_commander.fixes.policy.gate import Gate
 from incident_commander.fixes.verification import build_order_checks
-from incident_commander.platforms.hosts.actions.plans import HostPlanner
 
 from ..collecting.observe import collect_telemetry, find_wave_start
 from ..fixing.authorisation import explain_policy_refusal
@@ -95,8 +97,8 @@ class Orders:
         seen, _ = await collect_telemetry(
             environment, find_wave_start(incident, alerts), await environment.clock.now(), alerts
         )
-        planner = HostPlanner(seen, self.catalogue, incident.services)
-        if may_run_on_hosts and (plan := await asyncio.to_thread(planner.for_order, action)):
+        context = FixContext(seen, self.catalogue, incident.services)
+        if may_run_on_hosts and (plan := await asyncio.to_thread(plan_order_on_platform, action, context)):
             if not plan.checks:
                 raise NotPossible(_UNVERIFIABLE)
             return plan.updated({"rationale": rationale})
@@ -113,7 +115,7 @@ class Orders:
 
 def runs_on_hosts(action: Action, environment: Environment) -> bool:
     """Return whether the target's hosts are asked for an action, because the resources file does not list it."""
-    is_host_action = environment.host_services is not None and action.name in get_args(HostAction)
+    is_host_action = environment.host_services is not None and action.name in HOST_ACTIONS
     return is_host_action and not is_listed(action, environment)
 
 

@@ -7,13 +7,14 @@ from typing import Self
 from incident_commander.core.diagnosis.findings import Cure
 from incident_commander.core.diagnosis.risk import Risk
 from incident_commander.core.fixes.ballot import Round, Tally
-from incident_commander.core.fixes.plan import ActionName, Argument, Plan
+from incident_commander.core.fixes.plan import ActionName, Plan
 from incident_commander.core.incident import Incident
 from incident_commander.core.ports import Environment, SourceUnavailable
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
 from incident_commander.core.store.repositories.risks import open_risk, put_risk
-from incident_commander.fixes.agents.cures import MORE_MEMORY, choose_action_for_defect
+from incident_commander.fixes.actions.kind import get_named_kind
+from incident_commander.fixes.agents.cures import choose_action_for_defect
 from incident_commander.fixes.agents.plan_warnings import add_plan_warnings
 from incident_commander.fixes.agents.resolution import build_escalation_plan
 from incident_commander.fixes.catalogue import Catalogue, OutOfBounds
@@ -131,14 +132,9 @@ async def explain_settled_risk(database: Database, incident: Incident) -> str:
 async def plan_for(risk: Risk, environment: Environment, catalogue: Catalogue) -> Plan | None:
     """Return the plan of the first action that removes a risk and can run, without its safety checks."""
     for name, cure in _remedies(risk, catalogue) if environment.executor else ():
-        spec, rollout = catalogue[name], risk.defect.rollout if risk.defect else ""
-        arguments: dict[str, Argument] = {"reference": rollout} if name == "rollback" else {}
-        arguments |= {"factor": MORE_MEMORY} if name == "raise_memory" else {}
+        spec = catalogue[name]
         try:
-            if cure and spec.cure_only:
-                action = catalogue.restoring(risk.service, cure)
-            else:
-                action = catalogue.action(name, risk.service, arguments)
+            action = get_named_kind(name).build_action(risk.service, risk.defect, cure, catalogue)
         except OutOfBounds:
             continue
         action = retarget_to_listed_name(action, (risk.original_service, risk.service), environment)

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from incident_commander.diagnosis.defects.detected import DetectedDefect
     from incident_commander.diagnosis.observations import IncidentPeriod, Observation
     from incident_commander.diagnosis.platform import DiagnosedIncident
+    from incident_commander.fixes.actions.platform_fixes import PlatformFixes
     from incident_commander.fixes.catalogue import Catalogue
     from incident_commander.fixes.journal import JournalExecutor
     from incident_commander.incidents.collecting.platform import Collect, CollectedTelemetry
@@ -76,6 +77,11 @@ class HostsPlatform(Platform):
         from .telemetry.source import HostsSource
 
         return add_host_sources(sources, HostsSource(fleet))
+
+    def load_fixes(self) -> PlatformFixes:
+        from .actions.fixes import HostFixes
+
+        return HostFixes()
 
     def create_executor(
         self, settings: Settings, catalogue: Catalogue, database: Database, clock: Clock

@@ -221,14 +221,32 @@ OPERATIONS: dict[str, dict[str, dict[str, Callable[[object], bool]]]] = {
         "report": {"since": _is_time, "max_characters": _is_size},
         "logs": {"logs": _are_names, "start": _is_time, "end": _is_time, "max_characters": _is_size},
     },
-    "act": {
-        "status": {"token": _is_token},
-        "restart": _ACTION_FIELDS,
-        "restore_file": {**_ACTION_FIELDS, "path": _is_name, "version": _is_name, "current": _is_name},
-        "runbook": {**_ACTION_FIELDS, "runbook": _is_name},
-    },
+    "act": {"status": {"token": _is_token}},  # `probe_action` adds the actions.
 }
 """The operations of each mode, with the test of each field. A request has `operation` and exactly these fields."""
+Planner = Callable[["Policy", Json, Json], Callable[[], tuple[str, str]]]
+PLANNERS: dict[str, Planner] = {}
+"""For each action, the function that raises Refused or returns the work. The work returns a state and a sentence."""
+ALLOWABLE_ACTIONS: list[str] = []
+"""The actions that a service's `allow` key can list."""
+
+
+def probe_action(
+    name: str, needs_allow: bool = True, **fields: Callable[[object], bool]
+) -> Callable[[Planner], Planner]:
+    """Register the planner of an action, with the test of each field that the action adds to a request.
+
+    The planner must refuse what the policy file does not allow, for example by calling `_allowed_service`.
+    """
+
+    def register(planner: Planner) -> Planner:
+        OPERATIONS["act"][name] = {**_ACTION_FIELDS, **fields}
+        PLANNERS[name] = planner
+        if needs_allow:
+            ALLOWABLE_ACTIONS.append(name)
+        return planner
+
+    return register
 
 
 def parse_request(mode: str, line: str) -> Json:
@@ -363,8 +381,8 @@ POLICY_KEYS = {
     "service": {"files", "logs", "pidfile", "allow", "check", "reload", "restart"},
     "runbook": {"service", "command"},
 }
-ALLOWABLE_ACTIONS = ("restart", "restore_file")
-ACTIONS_OF_COMMAND = {"check": ALLOWABLE_ACTIONS, "reload": ("restore_file",), "restart": ALLOWABLE_ACTIONS}
+_STARTING_ACTIONS = ("restart", "restore_file")
+ACTIONS_OF_COMMAND = {"check": _STARTING_ACTIONS, "reload": ("restore_file",), "restart": _STARTING_ACTIONS}
 """The actions that may run each command. A restore restarts a service that is stopped."""
 
 
@@ -3252,11 +3270,12 @@ def _allowed_service(policy: Policy, request: Json) -> ServicePolicy:
         raise Refused(service.turned_off[request["operation"]])
     if service is None or request["operation"] not in service.allow:
         raise Refused(f"{policy.path} does not allow {request['operation']} for this service.")
-    if not (service.restart or has_systemd()):
+    if request["operation"] in ACTIONS_OF_COMMAND["restart"] and not (service.restart or has_systemd()):
         raise Refused(f"This host has no systemd, so the service needs a `restart` command in {policy.path}.")
     return service
 
 
+@probe_action("restart")
 def plan_restart(policy: Policy, state: Json, request: Json) -> Callable[[], tuple[str, str]]:
     """Return the work of a restart. It begins with the syntax check, because a bad file would keep the service down."""
     name, service = request["service"], _allowed_service(policy, request)
@@ -3273,20 +3292,7 @@ def plan_restart(policy: Policy, state: Json, request: Json) -> Callable[[], tup
     return work
 
 
-def plan_runbook(policy: Policy, state: Json, request: Json) -> Callable[[], tuple[str, str]]:
-    runbook = policy.runbooks.get(request["runbook"])
-    if runbook is None or runbook.service != request["service"]:
-        raise Refused(f"{policy.path} has no such runbook for this service.")
-    if runbook.warning:
-        raise Refused(runbook.warning)
-
-    def work() -> tuple[str, str]:
-        run_command(runbook.command)
-        return "done", f"The runbook {request['runbook']} has run."
-
-    return work
-
-
+@probe_action("restore_file", path=_is_name, version=_is_name, current=_is_name)
 def plan_restore(policy: Policy, state: Json, request: Json) -> Callable[[], tuple[str, str]]:
     """Return the work of putting back `version` of a file, which must still be at the version `current`."""
     name, service, path = request["service"], _allowed_service(policy, request), request["path"]
@@ -3322,8 +3328,19 @@ def plan_restore(policy: Policy, state: Json, request: Json) -> Callable[[], tup
     return work
 
 
-PLANNERS = {"restart": plan_restart, "runbook": plan_runbook, "restore_file": plan_restore}
-"""For each action, the function that raises Refused or returns the work. The work returns a state and a sentence."""
+@probe_action("runbook", needs_allow=False, runbook=_is_name)
+def plan_runbook(policy: Policy, state: Json, request: Json) -> Callable[[], tuple[str, str]]:
+    runbook = policy.runbooks.get(request["runbook"])
+    if runbook is None or runbook.service != request["service"]:
+        raise Refused(f"{policy.path} has no such runbook for this service.")
+    if runbook.warning:
+        raise Refused(runbook.warning)
+
+    def work() -> tuple[str, str]:
+        run_command(runbook.command)
+        return "done", f"The runbook {request['runbook']} has run."
+
+    return work
 
 
 def obstacle_to_restoring(policy: Policy, path: str, wanted: Json, current: Json) -> str:

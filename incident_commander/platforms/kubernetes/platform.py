@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from incident_commander.diagnosis.defects.detected import DetectedDefect
     from incident_commander.diagnosis.observations import IncidentPeriod, Observation
     from incident_commander.diagnosis.platform import DiagnosedIncident
+    from incident_commander.fixes.actions.platform_fixes import PlatformFixes
     from incident_commander.fixes.catalogue import Catalogue
     from incident_commander.fixes.journal import JournalExecutor
     from incident_commander.incidents.collecting.platform import Collect, CollectedTelemetry
@@ -81,6 +82,11 @@ class KubernetesPlatform(Platform):
         from .telemetry import KubernetesSource
 
         return add_kubernetes_sources(sources, [KubernetesSource(Kube(*named)) for named in clusters.items()])
+
+    def load_fixes(self) -> PlatformFixes:
+        from .actions.fixes import KubernetesFixes
+
+        return KubernetesFixes()
 
     def create_executor(
         self, settings: Settings, catalogue: Catalogue, database: Database, clock: Clock

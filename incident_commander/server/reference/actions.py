@@ -27,18 +27,12 @@ _PRECONDITIONS: dict[Precondition, str] = {
     "carries_traffic": "The service has a request rate metric.",
 }
 _YES = {True: "Yes", False: "No"}
-_CURES = {
-    "restore_setting": (
-        "A changed setting that the diagnosis found to be the cause. Nobody can choose or edit the arguments."
-    ),
-    "restore_file": "A change of a file on a host that the diagnosis found to be the cause.",
-}
 
 
 def format_action_overview() -> str:
     """Return a table with one row for each action."""
     rows = (
-        (_link(name, ""), spec.description, _YES[spec.reversible], _YES[_is_proposed(name, spec)])
+        (_link(name, ""), spec.description, _YES[spec.reversible], _YES[bool(spec.addresses or spec.cures)])
         for name, spec in load_catalogue().actions.items()
     )
     return format_markdown_table(("Action", "What it does", "Can be undone", "Proposed by the agents"), rows)
@@ -64,10 +58,6 @@ def format_fault_kinds() -> str:
     return format_markdown_table(("Kind", "Meaning", "Reported service", "Actions that can fix it"), rows)
 
 
-def _is_proposed(name: str, spec: ActionSpec) -> bool:
-    return bool(spec.addresses) or name in _CURES
-
-
 def _link(action: str, page: str) -> str:
     return f"[`{action}`]({page}#{action})"
 
@@ -76,7 +66,8 @@ def _section(name: str, spec: ActionSpec) -> str:
     others = " With a person's approval, it can run on any other Kubernetes workload." if spec.any_workload else ""
     facts = {
         "Can fix": format_code_list(spec.addresses)
-        or _CURES.get(name, "None. The action runs only when a person orders it."),
+        or spec.cures
+        or "None. The action runs only when a person orders it.",
         "Kinds of service": f"{format_code_list(spec.target_kinds)}.{others}",
         "Proposed only if": " ".join(_PRECONDITIONS[each] for each in spec.preconditions),
         "Approval": "Always required." if spec.approval_only or not spec.reversible else "",
@@ -96,7 +87,7 @@ def _section(name: str, spec: ActionSpec) -> str:
             for kind, means in spec.on.items()
         )
         parts.append(format_markdown_table(("AWS resource type", "Call", "Can be undone", "IAM permissions"), calls))
-    if name == "restore_setting":
+    if spec.cure_only:
         parts.append(_settings())
     return "\n\n".join(parts)
 

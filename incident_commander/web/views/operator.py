@@ -11,10 +11,10 @@ from incident_commander.core.fixes.voter_faults import VoterFault
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.proposal_texts import describe_proposer
 from incident_commander.core.texts.reader_zone import format_local_date_time
+from incident_commander.fixes.actions.kind import get_named_kind
 from incident_commander.fixes.policy.trust import DEFAULT_LEVEL
 from incident_commander.incidents.fixing.pending_approval import ArgumentField, PendingApproval
 
-from .incident.decision import describe_side_effect
 from .local_times import VERBATIM, Verbatim
 
 SHOWN_CHANGES = 6
@@ -140,9 +140,9 @@ def build_approval_rows(asked: PendingApproval) -> tuple[ApprovalRow, ...]:
 
 def approval_row(asked: PendingApproval, *, has_alternative: bool = False) -> ApprovalRow:
     """Return one option, formatted for display. Its warnings move to `effect`, which is always in view."""
-    warnings = " ".join(asked.warnings)
+    warnings, kind = " ".join(asked.warnings), get_named_kind(asked.action, asked.hosts)
     return ApprovalRow(
-        effect=f"{warnings} {_disruption(asked)}".strip(),
+        effect=f"{warnings} {kind.describe_disruption(asked.target, asked.hosts)}".strip(),
         agreement=text.add_full_stop(asked.votes.partition(":")[0]),
         incident_id=asked.incident_id,
         title=asked.title,
@@ -154,7 +154,7 @@ def approval_row(asked: PendingApproval, *, has_alternative: bool = False) -> Ap
         rationale=asked.rationale.removesuffix(warnings).strip(),
         undo=asked.undo,
         irreversible=asked.irreversible,
-        may_cover_class=asked.action != "restore_setting" and asked.proposed_by != "model" and not asked.hosts,
+        may_cover_class=not kind.reverts_setting and not kind.has_fixed_steps and asked.proposed_by != "model",
         source=describe_proposer(asked.proposed_by, has_alternative=has_alternative),
         is_proposal=asked.proposed_by == "model",
         model_cause=asked.cause if asked.proposed_by == "model" else "",
@@ -170,12 +170,6 @@ def approval_row(asked: PendingApproval, *, has_alternative: bool = False) -> Ap
         requested=format_local_date_time(asked.requested_at),
         expires=format_local_date_time(asked.expires_at),
     )
-
-
-def _disruption(asked: PendingApproval) -> str:
-    if asked.hosts and asked.action == "restart":
-        return f"{asked.target} will be down on {text.join_with_and(asked.hosts)} while it restarts there."
-    return "" if asked.hosts else describe_side_effect(asked.action, asked.target)
 
 
 def build_kill_switch_view(switch: KillSwitch | None) -> KillSwitchView:

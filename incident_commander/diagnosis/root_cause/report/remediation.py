@@ -8,6 +8,7 @@ to blame, the remediation depends on the kind of fault.
 import re
 
 from incident_commander.core.diagnosis.findings import Defect, FaultKind, Hypothesis, Remediation
+from incident_commander.core.fixes.action_classes import find_action_class
 from incident_commander.core.telemetry import Change, ServiceKind
 
 _REMEDY_BY_FAULT: dict[FaultKind, Remediation] = {
@@ -97,7 +98,7 @@ def changes_only_settings(change: Change) -> bool:
 def _remedy_for_defect(defect: Defect, fault: FaultKind) -> Remediation | None:
     if defect.rollout:
         return "rollback"
-    if defect.cures and defect.cures[0].action == "restore_setting":
+    if defect.cures and find_action_class(defect.cures[0].action).reverts_setting:
         return "config-revert"
     if fault == "quota_exhaustion":
         return "scale"  # the team's own quota or capacity

@@ -2,9 +2,7 @@
 
 from collections.abc import Sequence
 
-from pydantic import Field
-
-from incident_commander.core.base import ServiceName, Value
+from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Evidence, Prediction
 from incident_commander.core.telemetry import Observations
 from incident_commander.diagnosis.anomalies.deviations import Deviation, find_significant_deviations
@@ -20,9 +18,6 @@ from incident_commander.diagnosis.root_cause.resources import (
     is_symptom,
     measure_current_impact,
 )
-from incident_commander.platforms.aws.actions.opinions import score_aws_recovery
-from incident_commander.platforms.hosts.actions.opinions import score_host_recovery
-from incident_commander.platforms.kubernetes.actions.opinions import score_pod_recovery
 
 from ..case import Case
 from ..coverage import measure_metric_coverage
@@ -39,6 +34,7 @@ from ..opinions import Opinions, score_defect_fixes
 from ..signs import is_problem
 from .forecasts import build_predictions
 from .loads import ResourceLoad, measure_loads
+from .outlook import Outlook, TimedChange
 
 _MAX_PREDICTIONS = 6
 """How many of the most probable predictions are reported. A responder does not read a longer list."""
@@ -50,50 +46,9 @@ _TRANSIENT_PERSISTENCE = 0.3
 """The probability that a problem persists even though there is a reason to expect it to end by itself."""
 
 
-class TimedChange(Value):
-    """A change to a service.
+class PredictionFindings(Outlook):
+    """The outlook, with the evidence that the vote cites."""
 
-    Attributes:
-        seconds_before_onset: The time from the change to the start of the service's problem, or None if the service is
-            healthy.
-    """
-
-    service: ServiceName
-    reference: str
-    seconds_before_onset: float | None
-
-
-class PredictionFindings(Value):
-    """The forecast of what happens if nobody acts, and the data needed to score plans.
-
-    Attributes:
-        persists: The probability that customers are still affected in ten minutes if nobody acts.
-        traffic_growth: For each unhealthy service, the ratio of its current request rate to its usual rate.
-        in_retry_storm: The services that are in a retry storm, which ends when the service accepts fewer requests.
-        attacked: For each service, the strength of an attack on it, in [0, 1].
-        stalled: For each service, how strongly its volumes have slowed down or its cache hits have dropped, in [0, 1].
-        compromised: For each service, the strength of the evidence that its credentials are misused, in [0, 1].
-        stopped: For each service, the confidence that it has no running instance, in [0, 1].
-        stuck: For each service, the confidence that its processes hang or leak until they are restarted, in [0, 1].
-        bad_releases: The confidence that a release causes the problem, in [0, 1], keyed by `service reference`.
-        calls: The (caller, callee) pairs, which are used to find the load that a plan adds downstream.
-        symptoms: For each service, how abnormal its latency, errors or availability are, in [0, 1].
-    """
-
-    predictions: tuple[Prediction, ...]
-    loads: tuple[ResourceLoad, ...]
-    changes: tuple[TimedChange, ...]
-    symptoms: dict[ServiceName, float]
-    calls: tuple[tuple[ServiceName, ServiceName], ...]
-    persists: float
-    traffic_growth: dict[ServiceName, float] = {}
-    in_retry_storm: tuple[ServiceName, ...]
-    attacked: dict[ServiceName, float]
-    stalled: dict[ServiceName, float]
-    compromised: dict[ServiceName, float]
-    stopped: dict[ServiceName, float] = {}
-    stuck: dict[ServiceName, float] = {}
-    bad_releases: dict[str, float] = Field(default={}, exclude_if=lambda releases: not releases)
     series_read: int
     evidence: tuple[Evidence, ...]
     confidence: float
@@ -113,7 +68,7 @@ def examine(case: Case) -> PredictionFindings:
     leads = find_actionable_leads(telemetry)
     graph = build_call_graph(telemetry)
     release = find_blamed_release(telemetry)
-    defect_opinions = score_defect_fixes(case, score_pod_recovery, score_aws_recovery, score_host_recovery)
+    defect_opinions = score_defect_fixes(case, lambda action: action.rate_recovery)
     metrics = [build_metric_evidence(each, telemetry) for each in deviations[:_MAX_EVIDENCE]]
     metric_confidence = max((each.score for each in deviations), default=measure_metric_coverage(telemetry))
     return PredictionFindings(

@@ -6,6 +6,7 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.fixes.ballot import Judgement
 from incident_commander.core.fixes.plan import Action, Plan
 from incident_commander.core.texts.wording import format_duration
+from incident_commander.fixes.actions.kind import get_action_kind
 from incident_commander.fixes.catalogue import ActionSpec, load_catalogue
 
 from ..objections import apply_objections
@@ -55,10 +56,10 @@ def judge(plans: tuple[Plan, ...], findings: PredictionFindings) -> Judgement:
 def _rate_by_forecast(plan: Plan, action: Action, findings: PredictionFindings) -> Rating:
     spec = load_catalogue()[action.name]
     rating = estimate_action_benefit(action, spec, findings)
-    if action.name != "block_sources":
+    if not get_action_kind(action).stops_attack:
         rating = rating.scaled(1.0 - _UNBLOCKED_ATTACK_PENALTY * findings.attacked.get(action.target, 0.0))
     rating = rating.scaled(findings.persists)
-    if action.name == "restart":
+    if get_action_kind(action).restarts_processes:
         rating = select_best_rating(rating, estimate_restart_benefit(action.target, plan.addresses, findings))
     side_effect = _worst_side_effect(action, spec, findings)
     score = rating.score * (1.0 - _RISK_PENALTY * spec.risk) * (1.0 - min(1.0, side_effect.severity))
@@ -70,7 +71,7 @@ def _rate_by_forecast(plan: Plan, action: Action, findings: PredictionFindings) 
 def _worst_side_effect(action: Action, spec: ActionSpec, findings: PredictionFindings) -> _SideEffect:
     """Return the disruption of the target or, if that is worse, the overload of a busy dependency."""
     side_effects = [_SideEffect(_DISRUPTION_PENALTY * spec.disturbs, action.target)]
-    if action.name in ("scale_out", "raise_pool"):
+    if get_action_kind(action).adds_load:
         callees = [callee for caller, callee in findings.calls if caller == action.target]
         side_effects += [_overload_of(callee, findings) for callee in callees]
     return max(side_effects, key=lambda each: each.severity)

@@ -10,20 +10,26 @@ from incident_commander.core.texts.titles import format_hypothesis_title
 from incident_commander.diagnosis.anomalies.deviations import find_significant_deviations
 from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading, build_incident_reading
 from incident_commander.diagnosis.root_cause.lead_rules.releases import find_blamed_release
+from incident_commander.fixes.actions.kind import ActionKind, get_action_kind, get_named_kind, select_action_names
+from incident_commander.fixes.actions.platform_action import (
+    PlanOrReason,
+)
+from incident_commander.fixes.actions.platform_fixes import (
+    describe_suspect_configuration,
+    list_platform_fixes,
+)
 from incident_commander.fixes.catalogue import ActionSpec, OutOfBounds
 from incident_commander.fixes.verification import build_action_checks
-from incident_commander.platforms.hosts.actions.units import describe_suspect_configuration, find_failed_units
 
 from ..cures import explain_useless_action
 from ..plan_warnings import add_plan_warnings, find_overwritten_releases
 from ..signs import Signs
-from .planning import PlanningContext, PlanOrReason
+from .planning import PlanningContext
 from .suitability import (
     MAX_NORMAL_TRAFFIC_GROWTH,
     WAITING_FAULTS,
     describe_unmet_precondition,
     outgrows_scaling,
-    suits_filler,
 )
 
 _LOAD_FAULTS: frozenset[FaultKind] = frozenset(("overload", "connection_pool_exhaustion", "queue_backlog"))
@@ -38,20 +44,21 @@ def build_plans_for_cause(cause: Hypothesis, context: PlanningContext) -> Iterat
     """Yield a plan for each action that could fix a cause, best first, or the reason why it was ruled out."""
     actions = sorted(_actions_for(cause, context), key=lambda name: _rank(name, cause, context))
     for name in actions:
-        if name == "restart" and (reason := _why_no_restart(cause, context)):
+        if get_named_kind(name).restarts_processes and (reason := _why_no_restart(cause, context)):
             yield f"A restart of {cause.service} was ruled out. {reason}"
             continue
         for target in _targets(name, cause, context.telemetry):
             yield plan_action(name, target, cause, context)
 
 
-def build_host_plans_for_cause(cause: Hypothesis, context: PlanningContext) -> Iterator[PlanOrReason]:
-    """Yield the restore or the restart that the hosts allow for a cause, or the reason why it was ruled out."""
-    for plan in context.on_hosts(cause.fault).for_cause(cause):
-        is_restart = isinstance(plan, Plan) and plan.action is not None and plan.action.name == "restart"
-        may_be_useless = is_restart and not find_failed_units(cause.service, context.telemetry)
-        reason = _why_no_restart(cause, context) if may_be_useless else ""
-        yield f"A restart of {cause.service} was ruled out. {reason}" if reason else plan
+def build_platform_plans_for_cause(cause: Hypothesis, context: PlanningContext) -> Iterator[PlanOrReason]:
+    """Yield the platforms' own plans for a cause, or the reasons why they were ruled out."""
+    for platform in list_platform_fixes():
+        for plan in platform.plan_for_cause(cause, context.for_fault(cause.fault)):
+            is_restart = isinstance(plan, Plan) and plan.action and get_action_kind(plan.action).restarts_processes
+            may_be_useless = is_restart and not platform.is_service_down(cause.service, context.telemetry)
+            reason = _why_no_restart(cause, context) if may_be_useless else ""
+            yield f"A restart of {cause.service} was ruled out. {reason}" if reason else plan
 
 
 def plan_action(name: ActionName, target: ServiceName, cause: Hypothesis, context: PlanningContext) -> PlanOrReason:
@@ -63,7 +70,8 @@ def plan_action(name: ActionName, target: ServiceName, cause: Hypothesis, contex
     spec = catalogue[name]
     signs = context.signs[target]
     arguments: dict[str, Argument] = {}
-    if name == "rollback":
+    undoes_release = get_named_kind(name).undoes_release
+    if undoes_release:
         arguments["reference"] = _change_to_roll_back(signs, cause, telemetry)
         if not arguments["reference"]:
             return f"{spec.noun} was ruled out. No change to the configuration of {target} is suspected."
@@ -73,7 +81,7 @@ def plan_action(name: ActionName, target: ServiceName, cause: Hypothesis, contex
         undo = catalogue.undo(action)
     except OutOfBounds as error:
         return str(error)
-    if name == "rollback" and (later := find_later_aws_release(action, telemetry)):
+    if undoes_release and (later := find_later_aws_release(action, telemetry)):
         return f"{spec.noun} was ruled out. It would undo the later deployment {later.reference} instead of the cause."
     checks = build_action_checks(
         target, spec, find_significant_deviations(telemetry), telemetry, _services_relieved(action, cause, context)
@@ -92,18 +100,21 @@ def plan_action(name: ActionName, target: ServiceName, cause: Hypothesis, contex
 
 
 def _actions_for(cause: Hypothesis, context: PlanningContext) -> list[ActionName]:
-    kind = context.telemetry.topology.kind_of(cause.service)
-    # A higher memory limit needs the OOM kills that only a defect shows.
-    usual_actions = context.catalogue.for_fault(cause.fault, kind)
-    names: list[ActionName] = [name for name in usual_actions if name != "raise_memory"]
-    if cause.fault == "attack_traffic" and "block_sources" not in names:
-        names.append("block_sources")  # at the entry point, whatever the target of the attack
+    service_kind = context.telemetry.topology.kind_of(cause.service)
+    usual_actions = context.catalogue.for_fault(cause.fault, service_kind)
     began_with_change = cause.change is not None or _was_stopped_by_change(cause, context)
-    if began_with_change and "rollback" not in names and kind in context.catalogue["rollback"].target_kinds:
-        names.append("rollback")  # rolling back a change removes its effects, whatever they are
-    if any(change.failure and change.reference == cause.change for change in context.telemetry.changes):
-        return [name for name in names if name == "rollback"]  # new instances of this release would fail too
-    return names
+    release_fails = any(change.failure and change.reference == cause.change for change in context.telemetry.changes)
+
+    def could_help(kind: ActionKind) -> bool:
+        is_usual = kind.name in usual_actions and not kind.needs_defect
+        if kind.undoes_release:  # Rolling back a change removes its effects, whatever they are.
+            return is_usual or (began_with_change and service_kind in context.catalogue[kind.name].target_kinds)
+        if release_fails:  # New instances of this release would fail too.
+            return False
+        # An attack is blocked at the entry point, whatever its target is.
+        return is_usual or (kind.stops_attack and cause.fault == "attack_traffic")
+
+    return list(select_action_names(could_help))
 
 
 def _was_stopped_by_change(cause: Hypothesis, context: PlanningContext) -> bool:
@@ -114,14 +125,15 @@ def _was_stopped_by_change(cause: Hypothesis, context: PlanningContext) -> bool:
 def _rank(name: ActionName, cause: Hypothesis, context: PlanningContext) -> tuple[bool | float, ...]:
     """Return the key that sorts the best action first: by its drawbacks, from the most serious, and then by risk."""
     signs = context.signs.get(cause.service)
+    kind = get_named_kind(name)
     is_change_suspected = signs is not None and bool(signs.suspected_changes)
-    keeps_suspected_change = is_change_suspected and name != "rollback"
-    undoes_innocent_change = not is_change_suspected and name == "rollback"
-    lets_attack_continue = name != "block_sources"
-    is_last_resort = name == "restart" and cause.fault in _RESTART_IS_LAST_RESORT
-    standby_would_fill_too = name == "failover" and cause.fault == "disk_full"
-    is_wrong_for_data = signs is not None and not suits_filler(name, signs.filler)
-    adds_too_little = name == "scale_out" and signs is not None and outgrows_scaling(signs)
+    keeps_suspected_change = is_change_suspected and not kind.undoes_release
+    undoes_innocent_change = not is_change_suspected and kind.undoes_release
+    lets_attack_continue = not kind.stops_attack
+    is_last_resort = kind.restarts_processes and cause.fault in _RESTART_IS_LAST_RESORT
+    standby_would_fill_too = kind.switches_to_standby and cause.fault == "disk_full"
+    is_wrong_for_data = signs is not None and not kind.suits_filler(signs.filler)
+    adds_too_little = kind.adds_instances and signs is not None and outgrows_scaling(signs)
     return (
         keeps_suspected_change,
         undoes_innocent_change,
@@ -174,7 +186,7 @@ def _targets(name: ActionName, cause: Hypothesis, telemetry: Observations) -> li
     Most actions apply only to the suspected service. For `block_sources`, the edge services come first, because attack
     traffic is best blocked at the edge.
     """
-    if name != "block_sources":
+    if not get_named_kind(name).stops_attack:
         return [cause.service]
     edges = [each.name for each in telemetry.topology.services if each.kind == "edge" and each.name != cause.service]
     return [*sorted(edges), cause.service]
@@ -187,9 +199,14 @@ def _why_not_applicable(name: ActionName, target: ServiceName, context: Planning
     defects = [each for each in context.defects if each.service == target or each.object not in unrelated]
     if reason := explain_useless_action(name, target, defects, context.graph):
         return f"{spec.noun} was ruled out for {target}. {reason}"
-    if name == "restart" and (reason := describe_suspect_configuration(target, context.telemetry)):
+    if get_named_kind(name).restarts_processes and (
+        reason := describe_suspect_configuration(target, context.telemetry)
+    ):
         return f"A restart of {target} was ruled out. {reason}"
-    if name == "failover" and context.telemetry.topology.established().kind_of(target) == "unknown":
+    if (
+        get_named_kind(name).switches_to_standby
+        and context.telemetry.topology.established().kind_of(target) == "unknown"
+    ):
         return f"{spec.noun} was ruled out. No standby of {target} is known."
     if target not in context.signs:
         return f"{spec.noun} was ruled out. There is no data about {target}."
@@ -226,7 +243,7 @@ def find_later_aws_release(rollback: Action, telemetry: Observations) -> Change 
 def _services_relieved(action: Action, cause: Hypothesis, context: PlanningContext) -> tuple[ServiceName, ...]:
     """Return the services whose metrics can show that the action worked."""
     services = (cause.service, *_queues_of(cause, context.telemetry))
-    release = find_blamed_release(context.telemetry) if action.name == "rollback" else None
+    release = find_blamed_release(context.telemetry) if get_action_kind(action).undoes_release else None
     if release and release.service == action.target:
         # A bad release may affect only its callers.
         return (*services, *context.graph.dependents(action.target))
@@ -241,8 +258,7 @@ def _rationale(spec: ActionSpec, action: Action, cause: Hypothesis, signs: Signs
         purpose += f", because of {fault} of {cause.service} with probability {cause.probability:.0%}"
     else:
         purpose += ": the trouble shows there, but no cause was found"
-    if action.name == "rollback":
-        reference = action.arguments["reference"]
+    if reference := get_action_kind(action).get_undone_release(action):
         reasons = [review.reason for review in signs.suspected_changes if review.change.reference == reference]
         suspicion = reasons[0] if reasons else "nothing but its time speaks against it"
         purpose += f"; deploy {reference}: {suspicion}"

@@ -10,9 +10,6 @@ from incident_commander.core.telemetry import Observations, convert_epoch_to_utc
 from incident_commander.core.texts.wording import add_full_stop
 from incident_commander.diagnosis.root_cause.lead_rules.volumes import Filler
 from incident_commander.fixes.catalogue import load_catalogue
-from incident_commander.platforms.aws.actions.opinions import score_aws_fix_feasibility
-from incident_commander.platforms.hosts.actions.opinions import is_safe_on_host
-from incident_commander.platforms.kubernetes.actions.opinions import can_be_applied
 
 from ..case import Case
 from ..coverage import measure_metric_coverage
@@ -117,7 +114,7 @@ def examine(case: Case) -> ResolutionFindings:
         for each in signs.values()
         if each.deviations or each.deploys or each.leads
     }
-    defect_opinions = score_defect_fixes(case, can_be_applied, score_aws_fix_feasibility, is_safe_on_host)
+    defect_opinions = score_defect_fixes(case, lambda action: action.rate_feasibility)
     confirmed_faults = (max(state.faults.values(), default=0.0) * state.support for state in states.values())
     return ResolutionFindings(
         states=states,

@@ -4,15 +4,19 @@ from collections.abc import Callable, Iterable, Iterator
 
 from incident_commander.core.base import ServiceName, Value
 from incident_commander.core.diagnosis.findings import Diagnosis, Hypothesis
-from incident_commander.core.fixes.plan import Action, ActionName, Plan
+from incident_commander.core.fixes.plan import Action, Plan
 from incident_commander.core.telemetry import Observations
+from incident_commander.fixes.actions.kind import get_action_kind, select_action_names
+from incident_commander.fixes.actions.platform_action import (
+    PlanOrReason,
+)
 from incident_commander.fixes.catalogue import Catalogue
 
 from ..case import Case
 from ..signs import Signs
-from .action_plans import build_host_plans_for_cause, build_plans_for_cause, plan_action
-from .defect_plans import build_plans_for_defect, plan_cluster_fix
-from .planning import PlanningContext, PlanOrReason
+from .action_plans import build_plans_for_cause, build_platform_plans_for_cause, plan_action
+from .defect_plans import build_plans_for_defect
+from .planning import PlanningContext
 
 MAX_PLANS = 6
 """The maximum number of plans to propose, including the plan to do nothing. A person must be able to compare them."""
@@ -22,8 +26,6 @@ _MIN_CAUSE_PROBABILITY = 0.04
 """A cause that is less likely than this gets no plan, because no voter would choose that plan."""
 _MAX_FALLBACK_PLANS = 2
 """How many plans to propose if none fits a cause. Two are enough to give the voters a choice."""
-_NEED_A_CAUSE: tuple[ActionName, ...] = ("restart", "raise_memory")
-"""The actions that are never proposed without a cause. A restart cannot be undone and destroys evidence."""
 
 
 class RankedPlans(Value):
@@ -110,26 +112,28 @@ def _causes_to_address(diagnosis: Diagnosis) -> list[Hypothesis]:
 
 def _candidates(cause: Hypothesis, context: PlanningContext) -> Iterator[PlanOrReason]:
     if cause.defect is not None and not cause.defect.only_advises:
-        yield from build_plans_for_defect(cause.defect, cause, context)
+        yield from build_plans_for_defect(cause.defect, cause.fault, context)
         return
     if cause.rank == 1:  # A second fix on a host would only split the vote.
-        yield from build_host_plans_for_cause(cause, context)
+        yield from build_platform_plans_for_cause(cause, context)
     yield from build_plans_for_cause(cause, context)
     if cause.fault == "memory_leak" and cause.change is None:
         # There is no release to roll back, but a higher memory limit delays the next OOM kill.
         for defect in context.defects:
             if (defect.service, defect.fault) == (cause.service, "out_of_memory") and not defect.account:
-                yield plan_cluster_fix(defect, cause, context)
+                yield from build_plans_for_defect(defect, cause.fault, context)
 
 
 def _add_fallbacks(shortlist: _Shortlist, causes: list[Hypothesis], context: PlanningContext) -> None:
     """Add whatever is possible in the services with symptoms, so that the voters have something to reject."""
+    # A restart cannot be undone and destroys evidence, so it needs a cause.
+    need_a_cause = select_action_names(lambda action: action.restarts_processes or action.needs_defect)
     for suspect in (*causes, *_most_abnormal_first(context.signs.values())):
         kind = context.telemetry.topology.kind_of(suspect.service)
         for name, spec in context.catalogue.proposed.items():
             if len(shortlist.plans) >= _MAX_FALLBACK_PLANS:
                 return
-            if kind in spec.target_kinds and name not in _NEED_A_CAUSE:
+            if kind in spec.target_kinds and name not in need_a_cause:
                 shortlist.add(plan_action(name, suspect.service, suspect, context))
 
 
@@ -153,5 +157,5 @@ def _services_fixed(plan: Plan, telemetry: Observations) -> tuple[ServiceName, .
     if plan.action is None:
         return ()
     target = plan.action.target
-    behind = telemetry.topology.callees(target) if plan.action.name == "block_sources" else ()
+    behind = telemetry.topology.callees(target) if get_action_kind(plan.action).stops_attack else ()
     return (target, *behind)

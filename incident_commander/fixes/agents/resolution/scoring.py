@@ -4,13 +4,13 @@ from incident_commander.core.diagnosis.memory import Experience, Tried
 from incident_commander.core.fixes.ballot import Judgement
 from incident_commander.core.fixes.plan import Action, Plan
 from incident_commander.core.texts.wording import NO_ACTION_HELPS
+from incident_commander.fixes.actions.kind import get_action_kind, get_named_kind
+from incident_commander.fixes.actions.kinds import RESTART_SUCCESS_PROBABILITY
 from incident_commander.fixes.catalogue import ActionSpec, load_catalogue
 
-from ..leads import RESTART_SUCCESS_PROBABILITY
 from ..objections import apply_objections
 from ..preference import EVEN_ODDS, Rating, build_abstention, rate_and_choose_plan
 from .findings import ResolutionFindings, ServiceScoringData
-from .suitability import suits_filler
 
 _INSUFFICIENT_SCALING_FACTOR = 0.7
 """The share of its score that scaling out keeps if the load would still be too high. It helps, but not enough."""
@@ -69,13 +69,13 @@ def _rate_by_state(plan: Plan, action: Action, findings: ResolutionFindings) -> 
 
 def _rate_as_fix(action: Action, spec: ActionSpec, state: ServiceScoringData) -> Rating:
     """Rate how likely the action is to remove the cause of its target's problem."""
-    target = action.target
+    target, kind = action.target, get_action_kind(action)
     score = _fit(action, spec, state) * state.support * (1.0 - state.waiting_share)
-    if action.name == "rollback" and not _undoes_suspected_change(action, state):
+    if kind.undoes_release and not _undoes_suspected_change(action, state):
         reason = f"The deployment of {target} does not match the problem in time or content."
         return Rating(_UNSUSPECTED_ROLLBACK_FACTOR * score, reason)
-    could_roll_back = bool(state.suspected_changes) and "rollback" not in state.unmet_preconditions
-    if action.name != "rollback" and could_roll_back:
+    has_no_rollback = any(get_named_kind(name).undoes_release for name in state.unmet_preconditions)
+    if state.suspected_changes and not kind.undoes_release and not has_no_rollback:
         reason = f"The problem may return, because a deployment of {target} may have caused it."
         return Rating(_KEEPS_SUSPECTED_CHANGE_FACTOR * score, reason)
     if state.waiting_share > EVEN_ODDS:
@@ -86,22 +86,23 @@ def _rate_as_fix(action: Action, spec: ActionSpec, state: ServiceScoringData) ->
 def _fit(action: Action, spec: ActionSpec, state: ServiceScoringData) -> float:
     """Return how well an action matches the faults that its target shows, in [0, 1]."""
     addressed = {fault: strength for fault, strength in state.faults.items() if fault in spec.addresses}
-    if action.name == "restart" and "overload" in addressed:
+    kind = get_action_kind(action)
+    if kind.restarts_processes and "overload" in addressed:
         addressed["overload"] *= RESTART_SUCCESS_PROBABILITY
     fit = max(addressed.values(), default=0.0)
     if _undoes_suspected_change(action, state):
         fit = max(fit, state.symptom, state.faults.get("service_down", 0.0))
-    if action.name == "scale_out" and state.outgrows_scaling:
+    if kind.adds_instances and state.outgrows_scaling:
         fit *= _INSUFFICIENT_SCALING_FACTOR
-    if not suits_filler(action.name, state.filler):
+    if not kind.suits_filler(state.filler):
         fit *= _WRONG_STORAGE_ACTION_FACTOR
-    if action.name != "block_sources" and "attack_traffic" in state.faults:
+    if not kind.stops_attack and "attack_traffic" in state.faults:
         fit *= _UNBLOCKED_ATTACK_FACTOR
     return fit
 
 
 def _undoes_suspected_change(action: Action, state: ServiceScoringData) -> bool:
-    return action.name == "rollback" and action.arguments.get("reference") in state.suspected_changes
+    return get_action_kind(action).get_undone_release(action) in state.suspected_changes
 
 
 def _cost_of_mistake(plan: Plan, spec: ActionSpec, dependent_share: float) -> float:

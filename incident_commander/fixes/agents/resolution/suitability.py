@@ -1,9 +1,7 @@
 """Decides whether an action suits the state of a service. Both the proposal and the vote use these rules."""
 
 from incident_commander.core.diagnosis.findings import FaultKind
-from incident_commander.core.fixes.plan import ActionName
 from incident_commander.diagnosis.anomalies.deviations import Deviation
-from incident_commander.diagnosis.root_cause.lead_rules.volumes import Filler
 from incident_commander.fixes.catalogue import Precondition
 
 from ..signs import SIMULTANEOUS_SECONDS, Signs
@@ -29,18 +27,6 @@ def describe_unmet_precondition(signs: Signs, preconditions: tuple[Precondition,
         if not is_met:
             return problem
     return ""
-
-
-def suits_filler(name: ActionName, filler: Filler | None) -> bool:
-    """Return whether an action is appropriate for the kind of data that is filling the volume.
-
-    Temporary files can be deleted, but growing data needs more space.
-    """
-    if name == "free_storage":
-        return filler == "temporary"
-    if name == "grow_storage":
-        return filler != "temporary"
-    return True
 
 
 def outgrows_scaling(signs: Signs) -> bool:

@@ -17,10 +17,9 @@ from incident_commander.fixes.catalogue import Catalogue
 from incident_commander.fixes.journal import POLL, TRACE_WITHIN, UNDO, JournalExecutor, Prepared
 
 from .operation import Impossible, Task
-from .operations.settings import RestoreSetting
 from .resources import AnyResource
 from .resources_file import ResourcesFile
-from .tasks import NoSecret, create_aws_task, create_webhook_task
+from .tasks import NoSecret, create_webhook_task
 from .webhook import RunbookWebhook
 
 __all__ = ["POLL", "TRACE_WITHIN", "UNDO", "AwsExecutor"]
@@ -131,9 +130,13 @@ class AwsExecutor(JournalExecutor):
         if isinstance(resource, RunbookWebhook):
             return create_webhook_task(resource, self._http, self._secrets)
         aws = self._accounts.of(self._resources.account_of(resource))
-        if action.name == "restore_setting":
-            return RestoreSetting(aws, resource, action)
-        return create_aws_task(resource, action.name, self._catalogue[action.name].on[resource.type], aws)
+        # The resources file is loaded without the classes of the actions, which import the diagnosis.
+        from .base import AwsTarget
+        from .fixes import AwsFixes
+
+        return (
+            AwsFixes().list_actions()[action.name].create_operation(action, AwsTarget(resource, aws, self._catalogue))
+        )
 
     def _task_of(self, execution: Execution) -> Task:
         """Return the operation for a started execution, using the resource that the execution recorded."""

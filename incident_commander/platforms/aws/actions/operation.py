@@ -18,11 +18,11 @@ from incident_commander.core.aws.arn import get_arn_name
 from incident_commander.core.aws.sdk import Aws, NotFound
 from incident_commander.core.base import JsonObject, ServiceName, Value
 from incident_commander.core.diagnosis.findings import Cure
-from incident_commander.core.fixes.plan import Action, ActionName, Argument
+from incident_commander.core.fixes.plan import Action, ActionName
 from incident_commander.fixes.catalogue import Means
 from incident_commander.fixes.journal import Impossible as Impossible
 from incident_commander.fixes.journal import Progress as Progress
-from incident_commander.fixes.journal import RunningOperation
+from incident_commander.fixes.journal import RunningOperation, get_numeric_argument
 from incident_commander.fixes.settings import get_iam_permission, load_setting_groups
 
 Name = Annotated[str, StringConstraints(min_length=1, max_length=300)]
@@ -254,18 +254,6 @@ class AwsOperation(ABC, Generic[R, S, G]):
         return self.goal_type.model_validate(document)
 
 
-def get_numeric_argument(action: Action, name: str) -> float:
-    """Return the value of a numeric argument.
-
-    Raises:
-        Impossible: The argument is missing or is not a number.
-    """
-    value: Argument | None = action.arguments.get(name)
-    if value is None or isinstance(value, str):
-        raise Impossible(f"{action.name}: {name} = {value!r} is not a number")
-    return float(value)
-
-
 def multiply_by_factor(value: int, action: Action) -> int:
     """Return a value times the action's `factor`, rounded up."""
     return math.ceil(value * get_numeric_argument(action, "factor") - 1e-9)
@@ -284,28 +272,6 @@ def require_within_limits(what: str, wanted: int, now: int, lowest: int, highest
     if wanted == now:
         raise Impossible(f"{what} is already {now}; there is nothing to change")
     return wanted
-
-
-def refuse_forward(action: Action) -> None:
-    """Reject a rollback action whose direction is `forward`.
-
-    That direction is valid only for undoing an earlier rollback.
-
-    Raises:
-        Impossible: the direction is forward.
-    """
-    if action.arguments.get("direction", "back") != "back":
-        raise Impossible("a release is rolled forward only to undo a rollback, and none is recorded for it")
-
-
-def require_action_mode(action: Action, wanted: str) -> None:
-    """Reject an action unless its mode is `wanted`. The other mode is reserved for undoing the action.
-
-    Raises:
-        Impossible: The action's mode is not `wanted`.
-    """
-    if action.arguments.get("mode", wanted) != wanted:
-        raise Impossible(f"{action.name} by {action.arguments['mode']!r} only undoes one, and none is recorded")
 
 
 def build_not_found_error(call: str, resource: ActionResource) -> NotFound:

@@ -7,6 +7,7 @@ from incident_commander.core.aws.permission import IamStatement, Permission, Whe
 from incident_commander.core.base import Value
 from incident_commander.core.files.toml import load_toml
 from incident_commander.core.fixes.plan import ActionName
+from incident_commander.fixes.actions.kind import get_named_kind
 from incident_commander.fixes.catalogue import Catalogue, Means
 from incident_commander.fixes.settings import SettingGroup, load_setting_groups
 
@@ -79,7 +80,7 @@ def build_action_statements(resources: ResourcesFile, account: str, catalogue: C
         for action in resource.does:
             needed = _means(action, resource, catalogue)
             found += (IamStatement(sid="SeeWhatMayBeActedOn", actions=each.reads) for each in needed)
-            if action not in resources.live or action == "restore_setting":
+            if action not in resources.live or get_named_kind(action).reverts_setting:
                 continue
             (means,) = needed
             if isinstance(resource, ScalableTarget):
@@ -98,13 +99,13 @@ def build_action_statements(resources: ResourcesFile, account: str, catalogue: C
                     resources=_on(file.on[resource.type], resource, where),
                 )
             )
-    if "restore_setting" in resources.live:
+    if any(get_named_kind(action).reverts_setting for action in resources.live):
         found += _for_settings(resources.in_account(account), file.scaling, where)
     return merge_iam_statements(found)
 
 
 def _means(action: ActionName, resource: AnyResource, catalogue: Catalogue) -> list[Means]:
-    if action == "restore_setting":
+    if get_named_kind(action).reverts_setting:
         return [group.means for group in load_setting_groups().values() if _has(resource, group)]
     return [] if isinstance(resource, RunbookWebhook) else [catalogue[action].on[resource.type]]
 

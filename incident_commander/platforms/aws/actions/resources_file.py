@@ -19,6 +19,7 @@ from incident_commander.core.base import ServiceName, Value
 from incident_commander.core.diagnosis.findings import Cure
 from incident_commander.core.files.toml import TomlFile
 from incident_commander.core.fixes.plan import Action, ActionName
+from incident_commander.fixes.actions.kind import get_action_kind, get_named_kind
 from incident_commander.fixes.settings import find_restorable_setting
 from incident_commander.platforms.errors import PlatformFileError
 
@@ -56,7 +57,7 @@ class ResourcesFile(Value):
                 self.account_of(resource)
             for action in resource.does:
                 other = claimed.setdefault((resource.service, action), resource.id)
-                if other != resource.id and action != "restore_setting":
+                if other != resource.id and not get_named_kind(action).reverts_setting:
                     raise ValueError(
                         f"{action} of {resource.service!r} matches {other} and {resource.id}; "
                         "use 'actions' to choose one of them"
@@ -102,7 +103,8 @@ class ResourcesFile(Value):
         if action.hosts or "name" in action.arguments:  # Only hosts have runbooks with names.
             return ()
         own = (each for each in self.resources if each.service == action.listed_target and action.name in each.does)
-        return tuple(each for each in own if action.name != "restore_setting" or self._has_setting(each, action))
+        names_setting = get_action_kind(action).reverts_setting
+        return tuple(resource for resource in own if not names_setting or self._has_setting(resource, action))
 
     def types_of(self, service: ServiceName) -> frozenset[str]:
         """See the Listing port."""
@@ -114,9 +116,9 @@ class ResourcesFile(Value):
 
     def would_miss(self, action: Action, cure: Cure) -> bool:
         """See the Listing port."""
-        if cure.action == "restart" and not cure.resource.startswith("arn:"):
+        if get_named_kind(cure.action).restarts_processes and not cure.resource.startswith("arn:"):
             return False  # The cure names a host, for which the service's listed resource stands in.
-        resource = None if action.name == "restore_setting" else self.find(action.listed_target, action.name)
+        resource = None if get_action_kind(action).reverts_setting else self.find(action.listed_target, action.name)
         if resource is None or isinstance(resource, RunbookWebhook):
             return False
         account = self.account_of(resource)

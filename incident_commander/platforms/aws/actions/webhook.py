@@ -11,7 +11,7 @@ import hashlib
 import hmac
 import re
 import time
-from typing import Annotated, ClassVar, Literal, get_args
+from typing import Annotated, ClassVar, Literal
 
 import httpx
 from pydantic import AfterValidator, BaseModel, Field, SecretStr, ValidationError
@@ -30,6 +30,7 @@ from incident_commander.core.aws.sdk import (
 from incident_commander.core.base import JsonObject, encode_canonical_json
 from incident_commander.core.fixes.plan import Action, ActionName
 from incident_commander.core.utilities.http import HttpFailed, guard_http_call, read_limited_body
+from incident_commander.fixes.actions.kind import select_action_names
 
 from .operation import ActionResource, Impossible, MutatingCall, Name, Operations, Progress
 
@@ -66,7 +67,7 @@ class RunbookWebhook(ActionResource):
 
     @classmethod
     def operations(cls) -> Operations:
-        return {name: RunWebhook for name in get_args(ActionName) if name not in ("restore_setting", "restore_file")}
+        return dict.fromkeys(select_action_names(lambda kind: not kind.restores_value), RunWebhook)
 
 
 class BadSignature(ValueError):

@@ -6,6 +6,7 @@ from dataclasses import replace
 from incident_commander.core.aws.account import Resource
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Cure
+from incident_commander.core.fixes.action_classes import find_action_class
 from incident_commander.core.telemetry import convert_epoch_to_utc
 from incident_commander.core.texts.wording import add_full_stop
 from incident_commander.diagnosis.clues import Clue
@@ -123,7 +124,7 @@ def _other_cures(
     setting = ""
     if resource.kind == "table":  # a table has several capacities, so the cure has to name one
         setting = ".".join(values[key] for key in ("part", "setting") if values.get(key))
-    actions = (action for action in signature.cures if action != "restore_setting")
+    actions = (action for action in signature.cures if not find_action_class(action).reverts_setting)
     return tuple(Cure(action=action, resource=owner.id, setting=setting) for action in actions)
 
 
@@ -147,7 +148,7 @@ def _with_undoing(defect: DetectedDefect, undo: Undoing, signature: Signature) -
     if defect.fix and not signature.switch:
         fix += f" Alternatively, {defect.fix[0].lower()}{defect.fix[1:]}"
     undo_cures = (undo.cure,) if undo.cure else ()
-    is_last_resort = "restore_setting" in signature.cures and not undo.release
+    is_last_resort = any(find_action_class(action).reverts_setting for action in signature.cures) and not undo.release
     is_release = bool(undo.release) or undo.cure is None
     return replace(
         defect,

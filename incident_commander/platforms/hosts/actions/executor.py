@@ -1,11 +1,10 @@
 """Runs journaled actions on the hosts of the hosts file."""
 
 from datetime import timedelta
-from typing import get_args
 
+from incident_commander.core.fixes.action_names import HOST_ACTIONS
 from incident_commander.core.fixes.execution import Execution
 from incident_commander.core.fixes.plan import Action, Ended, Receipt
-from incident_commander.core.hosts import HostAction
 from incident_commander.core.ports import ActionFailed, CallFailed, Clock
 from incident_commander.core.store import Database
 from incident_commander.core.texts.wording import add_full_stop, describe_action
@@ -21,6 +20,7 @@ from incident_commander.fixes.journal import (
 from incident_commander.fixes.policy.kill_switch import describe_kill_switch_block, read_kill_switch
 
 from ..client.client import Fleet
+from .fixes import HostFixes
 from .operation import HostRollout, Statuses
 
 _PREFIX = "host "
@@ -39,7 +39,7 @@ class HostExecutor(JournalExecutor):
 
     def offers(self, action: Action) -> bool:
         """Return whether the action names its hosts. Each host decides for itself when the action runs."""
-        return bool(action.hosts) and action.name in get_args(HostAction)
+        return bool(action.hosts) and action.name in HOST_ACTIONS
 
     def owns(self, resource: str) -> bool:
         return resource.startswith(_PREFIX)
@@ -61,7 +61,7 @@ class HostExecutor(JournalExecutor):
     async def _prepare(self, action: Action, token: str, undone: Execution | None) -> Prepared:
         """Ask all hosts whether they would run the action, so that it does not begin if one of them refuses."""
         self._require_offered(action)
-        task = HostRollout(action, self._fleet)
+        task = self._create_rollout(action)
         try:
             is_live = all(action.name in host.live for host in await task.hosts())
             start = await task.observed(token, None)
@@ -75,7 +75,10 @@ class HostExecutor(JournalExecutor):
         return Prepared(_resource_of(action), task, start, {}, "" if is_live else dry_run)
 
     def _task_of(self, execution: Execution) -> HostRollout:
-        return HostRollout(execution.action, self._fleet)
+        return self._create_rollout(execution.action)
+
+    def _create_rollout(self, action: Action) -> HostRollout:
+        return HostFixes().list_actions()[action.name].create_operation(action, self._fleet)
 
     async def _progress(self, execution: Execution, task: RunningOperation, *, is_last_attempt: bool) -> Progress:
         """Read the action's progress, and go on to the next host once the previous one is done."""

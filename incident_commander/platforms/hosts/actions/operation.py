@@ -1,7 +1,7 @@
 """Runs the steps of one action on their hosts, one after another."""
 
 import asyncio
-from collections.abc import Awaitable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from datetime import timedelta
 from typing import TypeVar
 
@@ -51,9 +51,10 @@ class HostRollout:
 
     repeatable = True
 
-    def __init__(self, action: Action, fleet: Fleet) -> None:
+    def __init__(self, action: Action, fleet: Fleet, build_request: Callable[[Action, HostStep], JsonObject]) -> None:
         self._action = action
         self._fleet = fleet
+        self._build_request = build_request
 
     def longest_wait(self) -> float:
         return MAX_SECONDS_PER_HOST * len(self._action.hosts)
@@ -112,11 +113,8 @@ class HostRollout:
             "service": step.unit,
             "expires_at": (status.now + REQUEST_LIFE).timestamp(),  # on the host's clock, which may differ from ours
             "dry_run": dry_run,
+            **self._build_request(self._action, step),
         }
-        if step.file is not None:
-            request |= {"path": step.file.path, "version": step.file.version, "current": step.file.current}
-        if step.runbook:
-            request["runbook"] = step.runbook
         await _naming(host, host.probe.act(request))
 
 

@@ -1,28 +1,18 @@
 """Reads from the hosts' reports what can be restarted or restored. Each step rests on its own host's report."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.diagnosis.findings import Cure, Defect
-from incident_commander.core.fixes.plan import FileVersions, HostStep, Plan
+from incident_commander.core.fixes.plan import FileVersions, HostStep
 from incident_commander.core.fixes.restore_diffs import build_restore
 from incident_commander.core.hosts import FileChange, HostReport, HostService, HostState
 from incident_commander.core.privacy.secret_patterns import HIDDEN
-from incident_commander.core.telemetry import Observations, ServiceKind
-from incident_commander.diagnosis.meaning.observation_kinds import HOST_CHANGES, get_observation_kind
-from incident_commander.diagnosis.root_cause.host_defects import build_host_defect, gives_advice
-from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading, build_incident_reading
-
-from ..defects.diffs import is_only_comments
+from incident_commander.core.telemetry import Observations
 
 MAX_CHANGE_DELAY = timedelta(minutes=5)
 """A file that was changed at most this long before its service failed is suspected of having caused the failure."""
-CLOCK_SLACK = timedelta(seconds=5)
-"""Events that are this close may have happened in either order, because start times are exact only to a second."""
-DATA_STORES: tuple[ServiceKind, ...] = ("database", "queue", "storage")
-"""The kinds of service whose restart interrupts transactions, and may be followed by a long recovery."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -108,15 +98,6 @@ class HostFileEdit:
         return self.unit.step.updated({"file": file})
 
 
-def list_host_defects(reading: IncidentReading) -> Iterator[Defect]:
-    """Yield every defect that the hosts show, whether or not the diagnosis blames it."""
-    for each in filter(gives_advice, reading.observations):
-        if each.advice is not None:
-            yield build_host_defect(
-                each, each.advice, each.about, next(iter(get_observation_kind(each.kind).faults), "unknown")
-            )
-
-
 def list_host_units(telemetry: Observations) -> Iterator[HostUnit]:
     """Yield the services of all hosts that have reported."""
     for host in telemetry.hosts:
@@ -137,116 +118,15 @@ def find_failed_units(service: ServiceName, telemetry: Observations) -> list[Hos
     return [] if any(each.is_running for each in units) else units
 
 
-def select_units_to_restart(service: ServiceName, telemetry: Observations) -> list[HostUnit]:
-    """Return the instances that are down or, if there are none, the running ones. Each allows a restart."""
-    units = find_failed_units(service, telemetry) or [
-        each for each in list_service_units(service, telemetry) if each.is_running
-    ]
-    return [each for each in units if "restart" in each.reported.allows]
-
-
-def select_units_for_cure(cure: Cure, defect: Defect, telemetry: Observations) -> list[HostUnit]:
-    """Return the instances that a defect's restart applies to: those on its host, and any others that are down."""
-    failed = find_failed_units(defect.service, telemetry)
-    on_host = [
-        each for each in list_service_units(defect.service, telemetry) if each.host.name == defect.host == cure.resource
-    ]
-    elsewhere = [each for each in failed if each.host.name != defect.host]
-    units = [*([each for each in on_host if not each.is_running] or on_host), *elsewhere]
-    return [each for each in units if "restart" in each.reported.allows]
-
-
-def list_undoable_edits(telemetry: Observations) -> Iterator[HostFileEdit]:
+def list_undoable_edits(units: Iterable[HostUnit]) -> Iterator[HostFileEdit]:
     """Yield the changes that can be undone, oldest first for each service. The probe's own changes are left out."""
-    for unit in list_host_units(telemetry):
-        if "restore_file" in unit.reported.allows:
-            edits = (
-                HostFileEdit(unit, each) for each in unit.file_changes if each.is_restorable and not each.is_by_probe
-            )
-            yield from (each for each in edits if not _is_restored(each))
-
-
-def find_edit_for_cure(cure: Cure, defect: Defect, telemetry: Observations) -> HostFileEdit | None:
-    """Return the change that a defect's cure undoes, or None if the defect's own host cannot undo it."""
-    edits = (each for each in list_undoable_edits(telemetry) if each.unit.host.name == defect.host == cure.resource)
-    of_file = (each for each in edits if each.change.subject == cure.setting)
-    return _preferring(defect.service, [each for each in of_file if each.change.previous_version == cure.previous])
-
-
-def find_edit_by_reference(reference: str | None, service: ServiceName, telemetry: Observations) -> HostFileEdit | None:
-    """Return the change with a reference, or None if no host can undo it."""
-    return _preferring(service, [each for each in list_undoable_edits(telemetry) if each.reference == reference])
-
-
-def list_edits_before_problem(service: ServiceName, telemetry: Observations) -> list[HostFileEdit]:
-    """Return the last change of each of a service's files before the first symptoms, the latest one first."""
-    own = (each for each in list_undoable_edits(telemetry) if each.unit.service == service)
-    earlier = sorted((each for each in own if not is_response(each, telemetry)), key=lambda each: each.change.at)
-    last_of_file = {each.change.subject: each for each in earlier}
-    return sorted(last_of_file.values(), key=lambda each: each.change.at, reverse=True)
-
-
-def is_response(edit: HostFileEdit, telemetry: Observations) -> bool:
-    """Return whether the problem had clearly begun when a file was changed."""
-    symptoms = build_incident_reading(telemetry).alert_symptoms
-    return symptoms.before(edit.change.at.timestamp(), [edit.unit.service]) is not None
-
-
-def find_same_edits(edit: HostFileEdit, telemetry: Observations) -> list[HostFileEdit]:
-    """Return a change, followed by the same change of the same service on each other host."""
-    by_host = {each.unit.host.name: each for each in list_undoable_edits(telemetry) if _is_same_change(each, edit)}
-    return [edit, *(each for host, each in by_host.items() if host != edit.unit.host.name)]
-
-
-def is_file_changed_again(plan: Plan, telemetry: Observations) -> bool:
-    """Return whether a host has a newer version of a file than the one that a plan would replace."""
-    steps = plan.action.hosts if plan.action else ()
-    planned = {(step.host, step.file.path): step.file.current for step in steps if step.file}
-    changes = ((host.name, change) for host in telemetry.hosts if host.report for change in host.report.file_changes)
-    latest = {(host, change.subject): change.version for host, change in changes if change.version}
-    return any(latest.get(file, version) != version for file, version in planned.items())
-
-
-def describe_blamed_configuration(service: ServiceName, telemetry: Observations) -> str:
-    """Describe a harmful change on a service's host that a restart would keep, or return an empty string."""
-    defects = list_host_defects(build_incident_reading(telemetry)) if telemetry.hosts else ()
-    return next((each.what for each in defects if each.service == service and each.check in HOST_CHANGES), "")
-
-
-def describe_suspect_configuration(service: ServiceName, telemetry: Observations) -> str:
-    """Describe a change of a service's files that a defect blames or that came just before the failure.
-
-    Return an empty string if there is none.
-    """
-    if blamed := describe_blamed_configuration(service, telemetry):
-        return blamed
-    for unit in list_service_units(service, telemetry):
-        failed_at = unit.down_since or telemetry.onset_hint
-        for change in filter(_may_do_harm, unit.file_changes):
-            if -CLOCK_SLACK <= failed_at - change.at <= MAX_CHANGE_DELAY:
-                return f"{change.subject} was changed on {unit.host.name} just before the problem began."
-    return ""
-
-
-def _may_do_harm(change: FileChange) -> bool:
-    is_cosmetic = bool(change.diff) and is_only_comments(change.diff) and change.before == change.now
-    return not change.is_by_probe and not is_cosmetic
+    for unit in units:
+        edits = (HostFileEdit(unit, change) for change in unit.file_changes)
+        undoable = (edit for edit in edits if edit.change.is_restorable and not edit.change.is_by_probe)
+        yield from (edit for edit in undoable if not _is_restored(edit))
 
 
 def _is_restored(edit: HostFileEdit) -> bool:
     """Return whether the probe has put the file back since a change, and has not undone that."""
     by_probe = [each for each in edit.undone if each.is_by_probe]
     return edit.undone[-1].is_by_probe and len(by_probe) % 2 == 1
-
-
-def _preferring(service: ServiceName, edits: Sequence[HostFileEdit]) -> HostFileEdit | None:
-    """Choose among the services that share a changed file."""
-    return max(edits, key=lambda each: each.unit.service == service, default=None)
-
-
-def _is_same_change(one: HostFileEdit, other: HostFileEdit) -> bool:
-    if one.unit.service != other.unit.service or not (one.change.diff or one.change.what == "permissions"):
-        return False
-    compared = {"subject", "what", "diff", "before", "now"}
-    is_last_change = len(one.undone) == 1
-    return is_last_change and one.change.model_dump(include=compared) == other.change.model_dump(include=compared)

@@ -9,7 +9,7 @@ from pydantic import AfterValidator, Field, ValidationInfo, model_validator
 from incident_commander.core.aws.sdk.account import AwsAccount
 from incident_commander.core.base import Value
 from incident_commander.core.files.toml import TomlFile
-from incident_commander.core.hosts import HostAction
+from incident_commander.core.fixes.action_names import HostActionName
 from incident_commander.platforms.errors import PlatformFileError
 
 from .keys import derive_public_key, parse_public_key
@@ -84,7 +84,7 @@ class Ec2Selection(Value):
 class HostsFile(Value):
     """The contents of the hosts file."""
 
-    live: tuple[HostAction, ...] = ()
+    live: tuple[HostActionName, ...] = ()
     ssh: SshLogin | None = None
     hosts: dict[Address, SshHost] = {}
     ec2: tuple[Ec2Selection, ...] = ()

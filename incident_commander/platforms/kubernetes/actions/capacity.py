@@ -5,8 +5,7 @@ import math
 from incident_commander.core.base import JsonObject
 from incident_commander.core.fixes.plan import Action
 from incident_commander.core.kubernetes import Autoscaler, Node, Workload
-from incident_commander.fixes.journal import Impossible
-from incident_commander.platforms.aws.actions.operation import get_numeric_argument, require_action_mode
+from incident_commander.fixes.journal import Impossible, get_numeric_argument, require_action_mode
 
 from ..client.rights import WORKLOADS
 from .operation import KubernetesOperation, KubernetesTarget

@@ -3,11 +3,12 @@
 import asyncio
 from collections.abc import Iterable, Mapping
 from datetime import timedelta
+from typing import Any
 
 from incident_commander.core.base import JsonObject
 from incident_commander.core.fixes.execution import Execution
 from incident_commander.core.fixes.plan import Action, Ended, Receipt
-from incident_commander.core.kubernetes import Autoscaler, Object, Pod, Workload
+from incident_commander.core.kubernetes import Object
 from incident_commander.core.ports import ActionFailed, Clock, OutcomeUnknown
 from incident_commander.core.store import Database
 from incident_commander.fixes.catalogue import Catalogue
@@ -25,18 +26,9 @@ from ..client.client import Kube
 from ..client.clusters_file import ClusterSettings
 from ..client.errors import KubeError
 from ..client.rights import WORKLOADS
-from .capacity import Cordon, Scale, ScaleAutoscaler
-from .operation import KubernetesTarget
-from .templates import RaiseMemory, Restart, RollBack, TemplateRollout
-
-_Operation = TemplateRollout | Scale | ScaleAutoscaler | Cordon
-OPERATIONS: dict[str, type[_Operation]] = {
-    "rollback": RollBack,
-    "restart": Restart,
-    "scale_out": Scale,
-    "cordon": Cordon,
-    "raise_memory": RaiseMemory,
-}
+from .fixes import KubernetesFixes
+from .operation import KubernetesOperation, KubernetesTarget
+from .templates import Restart
 
 
 class KubernetesExecutor(JournalExecutor):
@@ -98,7 +90,7 @@ class KubernetesExecutor(JournalExecutor):
             task.target.id, task, start, goal, "" if action.name in task.target.kube.cluster.live else dry_run
         )
 
-    def _task_of(self, execution: Execution) -> _Operation:
+    def _task_of(self, execution: Execution) -> KubernetesOperation[Any]:
         kind, _, place = execution.resource.partition(" ")
         cluster, _, inside = place.partition(" ")
         if kind != "kubernetes" or cluster not in self._clusters:
@@ -132,8 +124,8 @@ class KubernetesExecutor(JournalExecutor):
         return "refused", "the restart was rolled back: the workload has its previous template again"
 
 
-def _operation(action: Action, target: KubernetesTarget) -> _Operation:
-    return ScaleAutoscaler(target) if target.resource == "horizontalpodautoscalers" else OPERATIONS[action.name](target)
+def _operation(action: Action, target: KubernetesTarget) -> KubernetesOperation[Any]:
+    return KubernetesFixes().list_actions()[action.name].create_operation(action, target)
 
 
 async def target_of(action: Action, clusters: Iterable[Kube]) -> KubernetesTarget:
@@ -148,17 +140,7 @@ async def target_of(action: Action, clusters: Iterable[Kube]) -> KubernetesTarge
     kube = target.kube
     if target.namespace not in kube.cluster.act_in or action.name not in kube.cluster.actions:
         raise Impossible(f"{action.name} of {target.id} is not allowed by act_in and actions in IC_KUBERNETES_FILE")
-    if action.name == "scale_out":
-        for each in (await kube.listed(Autoscaler, "horizontalpodautoscalers", target.namespace)).items:
-            scaled = each.spec.scale_target_ref
-            if (scaled.kind, scaled.name) == (WORKLOADS[target.resource], target.name):
-                return KubernetesTarget(kube, "horizontalpodautoscalers", target.namespace, each.metadata.name)
-    if action.name == "cordon":
-        node = str(action.arguments["node"])
-        if all(pod.spec.node_name != node for pod in await target.selected(Pod, "pods", await target.get(Workload))):
-            raise Impossible(f"no pod of {target.id} is on a node {node!r}; see `kubectl get pods -o wide`")
-        return KubernetesTarget(kube, "nodes", "", node)
-    return target
+    return await KubernetesFixes().list_actions()[action.name].find_target(action, target)
 
 
 async def _workload(action: Action, clusters: Iterable[Kube]) -> KubernetesTarget:

@@ -17,8 +17,7 @@ from incident_commander.core.kubernetes.revisions import (
     list_workload_revisions,
     parse_rollback_reference,
 )
-from incident_commander.fixes.journal import Impossible, Progress
-from incident_commander.platforms.aws.actions.operation import get_numeric_argument, refuse_forward
+from incident_commander.fixes.journal import Impossible, Progress, get_numeric_argument, refuse_forward
 
 from .operation import KubernetesOperation
 

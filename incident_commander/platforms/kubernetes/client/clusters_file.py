@@ -10,6 +10,7 @@ from pydantic import Field, StringConstraints, ValidationInfo, field_validator, 
 from incident_commander.core.aws.sdk import AwsAccount
 from incident_commander.core.base import ServiceName, Value
 from incident_commander.core.files.toml import TomlFile
+from incident_commander.core.fixes.action_names import ClusterActionName
 from incident_commander.core.kubernetes import map_workload_to_service
 from incident_commander.platforms.errors import PlatformFileError
 
@@ -17,7 +18,6 @@ from .rights import OPERATORS
 
 Namespace = Annotated[str, StringConstraints(pattern=r"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$")]
 ClusterName = Annotated[str, StringConstraints(pattern=r"^[\w.-]+$")]
-ClusterAction = Literal["rollback", "restart", "scale_out", "cordon", "raise_memory"]
 
 
 class ClustersError(PlatformFileError):
@@ -37,8 +37,8 @@ class ClusterSettings(Value):
     custom_resources: dict[str, Literal["Namespaced", "Cluster"]] = {}
     timeout_seconds: float = Field(default=20, gt=0)
     act_in: tuple[Namespace, ...] = ()
-    actions: tuple[ClusterAction, ...] = ("rollback", "restart", "scale_out")
-    live: tuple[ClusterAction, ...] = ()
+    actions: tuple[ClusterActionName, ...] = ("rollback", "restart", "scale_out")
+    live: tuple[ClusterActionName, ...] = ()
     max_replicas: int = Field(default=20, ge=1)
     max_memory_mib: int = Field(default=8192, ge=1)
     wait_seconds: float = Field(default=600, gt=0)

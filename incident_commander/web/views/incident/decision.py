@@ -7,14 +7,14 @@ from typing import Literal
 from incident_commander.core.base import Digest, Value
 from incident_commander.core.event import Event, Update
 from incident_commander.core.fixes.ballot import VOTERS, QuorumRule, SignedBallot, Tally, Voter
-from incident_commander.core.fixes.plan import Action, ActionName, Check, CheckOutcome, Plan, Receipt
+from incident_commander.core.fixes.plan import Action, Check, CheckOutcome, Plan, Receipt
 from incident_commander.core.incident import Incident
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.reader_zone import convert_to_reader_zone, format_local_date_time, format_local_time
 from incident_commander.core.texts.stored_reasons import update_stored_wording
+from incident_commander.fixes.actions.kind import get_named_kind
 from incident_commander.fixes.agents.plan_reason import plan_reason
-from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.fixes.consensus.certificate import list_certificate_supporters
 from incident_commander.incidents.collecting.observe import NO_TELEMETRY, lacked_telemetry
 from incident_commander.incidents.event_text.words import ENDED_WORDS
@@ -250,19 +250,14 @@ def _plan(plan: Plan, way_back: Action | None, votes: int, chosen: bool, why: st
         text=text.plan_text(plan),
         addresses=text.format_identifier(plan.addresses) if plan.addresses and plan.addresses != "unknown" else "",
         undo=undo,
-        rationale=f"{why} {describe_side_effect(plan.action.name, plan.action.target)}".strip() if plan.action else why,
+        rationale=f"{why} {get_named_kind(plan.action.name).describe_disruption(plan.action.target)}".strip()
+        if plan.action
+        else why,
         votes=votes,
         votes_text=f"{votes} vote{'' if votes == 1 else 's'}",
         chosen=chosen,
         acts=plan.action is not None,
     )
-
-
-def describe_side_effect(action: ActionName, target: str) -> str:
-    """Describe the disruption that an action causes while it runs. Return an empty string if it causes none."""
-    spec = load_catalogue()[action]
-    loses = "be down" if spec.disturbs == 1 else f"lose {text.format_probability(spec.disturbs)} of its capacity"
-    return f"{target} may {loses} for about {text.format_duration(spec.takes_seconds)}." if spec.disturbs else ""
 
 
 def build_action_view(record: IncidentRecord) -> ActionView:

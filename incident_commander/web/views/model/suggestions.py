@@ -14,8 +14,8 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.fault_texts import format_fault_phrase
 from incident_commander.core.texts.model_texts import describe_model_conclusion, format_suggested_cause_phrase
+from incident_commander.fixes.actions.kind import get_named_kind
 
-from ..incident.decision import describe_side_effect
 from ..local_times import ModelText, Verbatim
 from .progress import describe_model_activity, list_model_investigations, start_time
 from .steps import describe_citation_source
@@ -200,7 +200,7 @@ def _offers(record: IncidentRecord, cause: SuggestedCause) -> tuple[OfferedActio
             action=action.name,
             target=action.target,
             arguments=json.dumps(action.arguments),
-            effect=describe_side_effect(action.name, action.target),
+            effect=get_named_kind(action.name).describe_disruption(action.target),
             reason=f"The model suggested {format_fault_phrase(cause.fault, cause.service)}.",
         )
         for action in cause.actions

@@ -7,6 +7,7 @@ import pytest
 
 from incident_commander.core.aws.sdk import Aws
 from incident_commander.core.base import ServiceName
+from incident_commander.core.fixes.action_names import GENERAL_ACTIONS
 from incident_commander.core.fixes.plan import ActionName
 from incident_commander.fixes.catalogue import ResourceType, load_catalogue
 from incident_commander.platforms.aws.actions import ResourcesError, ResourcesFile, load_resources
@@ -179,4 +180,4 @@ def test_the_catalogue_and_the_types_name_the_same_actions() -> None:
     assert in_code == in_data
     assert {type_of(kind) for kind in types() if kind is not RunbookWebhook} == set(get_args(ResourceType))
     elsewhere = {"cordon", "raise_memory", "restore_setting", "restore_file"}  # Kubernetes, settings.toml and hosts
-    assert {name for _, name in in_data} == set(get_args(ActionName)) - elsewhere
+    assert {name for _, name in in_data} == set(GENERAL_ACTIONS) - elsewhere

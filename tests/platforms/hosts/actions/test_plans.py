@@ -27,6 +27,8 @@ from incident_commander.core.telemetry import (
     Window,
 )
 from incident_commander.core.texts.wording import check_text, describe_action
+from incident_commander.fixes.actions.platform_action import FixContext
+from incident_commander.fixes.actions.platform_fixes import plan_order_on_platform
 from incident_commander.fixes.agents import diagnosis, panel
 from incident_commander.fixes.agents.fix_chance import estimate_fix_chance
 from incident_commander.fixes.agents.plan_reason import plan_reason
@@ -36,7 +38,6 @@ from incident_commander.fixes.catalogue import OutOfBounds, load_catalogue
 from incident_commander.fixes.from_model import list_possible_fixes
 from incident_commander.fixes.policy.former_targets import plan_as_listed
 from incident_commander.platforms.aws.actions import ResourcesFile
-from incident_commander.platforms.hosts.actions.plans import HostPlanner
 from incident_commander.telemetry.unconfigured import build_live_environment
 from tests.conclusions import cause
 from tests.fixes.agents.cases import case_of
@@ -231,8 +232,8 @@ def test_a_restore_warns_if_it_puts_back_an_earlier_secret(lines, warns):
 @pytest.mark.parametrize(("metric", "unit"), [("probe_success_ratio", "ratio"), ("instances", "count")])
 def test_a_failed_probe_has_four_minutes_to_recover_although_no_alert_rule_reads_it(metric, unit):
     series = replace(probe_signal().series, service="app", metric=metric, unit=unit)
-    planner = HostPlanner(replace(observed(host()), alerts=(), metrics=(series,)), CATALOGUE, ())
-    checks = planner.for_order(CATALOGUE.action("restart", "app")).checks
+    context = FixContext(replace(observed(host()), alerts=(), metrics=(series,)), CATALOGUE, ())
+    checks = plan_order_on_platform(CATALOGUE.action("restart", "app"), context).checks
     assert {each.deadline_seconds for each in checks if each.metric == metric} == {240}
 
 
@@ -247,12 +248,12 @@ def test_a_resource_that_is_listed_for_a_restart_takes_precedence_over_the_hosts
 
 
 def test_an_order_names_its_runbook_if_the_host_has_several():
-    planner = HostPlanner(observed(host(runbooks=("flush", "reindex"))), CATALOGUE, ("edge",))
+    context = FixContext(observed(host(runbooks=("flush", "reindex"))), CATALOGUE, ("edge",))
     with pytest.raises(OutOfBounds, match="'name' must be one of flush and reindex"):
-        planner.for_order(Action(name="runbook", target="app"))
-    plan = planner.for_order(CATALOGUE.action("runbook", "app", {"name": "flush"}))
+        plan_order_on_platform(Action(name="runbook", target="app"), context)
+    plan = plan_order_on_platform(CATALOGUE.action("runbook", "app", {"name": "flush"}), context)
     assert describe_action(plan.action) == "Run the runbook flush of app on app-1"
-    assert planner.for_order(Action(name="restore_file", target="app")) is None
+    assert plan_order_on_platform(Action(name="restore_file", target="app"), context) is None
 
 
 def test_advice_without_a_cure_leaves_the_usual_actions_for_the_fault():

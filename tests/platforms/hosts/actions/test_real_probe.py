@@ -10,8 +10,9 @@ import pytest
 from incident_commander.core.hosts import HostState
 from incident_commander.core.ports import ActionFailed
 from incident_commander.core.telemetry import Observations, Window
+from incident_commander.fixes.actions.platform_action import FixContext
+from incident_commander.fixes.actions.platform_fixes import plan_order_on_platform
 from incident_commander.fixes.catalogue import load_catalogue
-from incident_commander.platforms.hosts.actions.plans import HostPlanner
 from incident_commander.platforms.hosts.actions.states import HostServices
 from incident_commander.platforms.hosts.client.fleet import FileFleet
 from incident_commander.platforms.hosts.client.hosts_file import load_hosts_file
@@ -64,8 +65,8 @@ async def planned(host, name):
     window = Window(start=datetime.now(UTC) - timedelta(hours=1), end=datetime.now(UTC))
     host.sample()
     state = HostState(name="web-1", report=await host.client().report(window.start))
-    planner = HostPlanner(Observations(window, window.end, hosts=(state,)), CATALOGUE, ())
-    return planner.for_order(CATALOGUE.action(name, "app"))
+    context = FixContext(Observations(window, window.end, hosts=(state,)), CATALOGUE, ())
+    return plan_order_on_platform(CATALOGUE.action(name, "app"), context)
 
 
 def file_on(host):

@@ -8,11 +8,11 @@ import yaml
 from typer.testing import CliRunner
 
 from incident_commander.core.aws.permission import Where
+from incident_commander.core.fixes.action_names import ClusterActionName
 from incident_commander.core.settings import Settings
 from incident_commander.fixes.catalogue import load_catalogue
-from incident_commander.platforms.kubernetes.actions.executor import OPERATIONS
+from incident_commander.platforms.kubernetes.actions.fixes import KubernetesFixes
 from incident_commander.platforms.kubernetes.client.clusters_file import (
-    ClusterAction,
     ClustersError,
     ClusterSettings,
     load_clusters,
@@ -116,4 +116,4 @@ def test_the_iam_policy_allows_finding_the_eks_cluster(tmp_path: Path) -> None:
 
 def test_the_catalogue_the_file_and_the_executor_name_the_same_actions() -> None:
     patching = {name for name, spec in load_catalogue().actions.items() if spec.patches}
-    assert patching == set(OPERATIONS) == set(get_args(ClusterAction))
+    assert patching == set(KubernetesFixes().list_actions()) == set(get_args(ClusterActionName))

@@ -5,17 +5,9 @@ from typing import Literal
 from incident_commander.core.aws.sdk import Camel
 from incident_commander.core.base import Value
 from incident_commander.core.fixes.plan import Action
+from incident_commander.fixes.journal import refuse_forward
 
-from ..operation import (
-    ActionResource,
-    AwsOperation,
-    Impossible,
-    MutatingCall,
-    Name,
-    Operations,
-    Progress,
-    refuse_forward,
-)
+from ..operation import ActionResource, AwsOperation, Impossible, MutatingCall, Name, Operations, Progress
 
 _UNDER_WAY = ("Created", "Queued", "InProgress", "Baking", "Ready")
 

@@ -9,6 +9,7 @@ from pydantic import Field
 from incident_commander.core.aws.sdk import Camel
 from incident_commander.core.base import Value
 from incident_commander.core.fixes.plan import Action
+from incident_commander.fixes.journal import refuse_forward
 
 from ..operation import (
     ActionResource,
@@ -20,7 +21,6 @@ from ..operation import (
     Progress,
     build_not_found_error,
     multiply_by_factor,
-    refuse_forward,
     require_within_limits,
 )
 

@@ -8,6 +8,7 @@ from pydantic import BaseModel, ConfigDict, Field, TypeAdapter
 from incident_commander.core.aws.sdk import Pascal, Rejected
 from incident_commander.core.base import JsonObject, Value
 from incident_commander.core.fixes.plan import Action
+from incident_commander.fixes.journal import get_numeric_argument, require_action_mode
 
 from ..operation import (
     ActionResource,
@@ -17,8 +18,6 @@ from ..operation import (
     Name,
     Operations,
     Progress,
-    get_numeric_argument,
-    require_action_mode,
     require_within_limits,
 )
 

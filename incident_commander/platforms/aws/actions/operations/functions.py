@@ -8,6 +8,7 @@ from pydantic import Field
 from incident_commander.core.aws.sdk import Pascal
 from incident_commander.core.base import Value
 from incident_commander.core.fixes.plan import Action
+from incident_commander.fixes.journal import get_numeric_argument, refuse_forward
 
 from ..operation import (
     ActionResource,
@@ -18,9 +19,7 @@ from ..operation import (
     Operations,
     Progress,
     WholeService,
-    get_numeric_argument,
     multiply_by_factor,
-    refuse_forward,
     require_within_limits,
 )
 

@@ -8,18 +8,9 @@ from incident_commander.core.aws.arn import parse_arn
 from incident_commander.core.aws.sdk import Pascal
 from incident_commander.core.base import Value
 from incident_commander.core.fixes.plan import Action
+from incident_commander.fixes.journal import get_numeric_argument, require_action_mode
 
-from ..operation import (
-    ActionResource,
-    AwsOperation,
-    Impossible,
-    MutatingCall,
-    Name,
-    Operations,
-    Progress,
-    get_numeric_argument,
-    require_action_mode,
-)
+from ..operation import ActionResource, AwsOperation, Impossible, MutatingCall, Name, Operations, Progress
 
 
 class DeadLetterQueue(ActionResource):

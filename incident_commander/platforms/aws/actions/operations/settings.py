@@ -11,6 +11,7 @@ from incident_commander.core.aws.sdk import Aws
 from incident_commander.core.base import Value
 from incident_commander.core.fixes.plan import Action
 from incident_commander.core.texts.wording import format_aws_setting_value
+from incident_commander.fixes.journal import require_action_mode
 from incident_commander.fixes.settings import find_restorable_setting
 
 from ..operation import (
@@ -21,7 +22,6 @@ from ..operation import (
     Progress,
     WholeService,
     build_not_found_error,
-    require_action_mode,
 )
 
 

@@ -7,6 +7,7 @@ from pydantic import Field, model_validator
 from incident_commander.core.aws.sdk import Pascal
 from incident_commander.core.base import JsonObject, Value
 from incident_commander.core.fixes.plan import Action, ActionName
+from incident_commander.fixes.journal import refuse_forward
 
 from ..operation import (
     ActionResource,
@@ -17,7 +18,6 @@ from ..operation import (
     Operations,
     Progress,
     multiply_by_factor,
-    refuse_forward,
     require_within_limits,
 )
 

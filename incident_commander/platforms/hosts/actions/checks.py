@@ -9,13 +9,12 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.fixes.plan import Action, Check
 from incident_commander.core.telemetry import MetricSeries, Observations
 from incident_commander.diagnosis.anomalies.deviations import find_significant_deviations
-
-from ..catalogue import ActionSpec
-from .alert_check import build_alert_check
-from .guards import MAX_GUARDS, build_error_guards
-from .recovery_checks import build_any_symptom_check, build_recovery_checks
-from .samples import compute_current_value, extend_period_for_samples
-from .timing import HOLD_SECONDS
+from incident_commander.fixes.catalogue import ActionSpec
+from incident_commander.fixes.verification.alert_check import build_alert_check
+from incident_commander.fixes.verification.guards import MAX_GUARDS, build_error_guards
+from incident_commander.fixes.verification.recovery_checks import build_any_symptom_check, build_recovery_checks
+from incident_commander.fixes.verification.samples import compute_current_value, extend_period_for_samples
+from incident_commander.fixes.verification.timing import HOLD_SECONDS
 
 MAX_START_SECONDS = 180.0
 """The time for a service to run and to answer probes. The action has already waited for its start command."""

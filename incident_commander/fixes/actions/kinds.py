@@ -1,0 +1,250 @@
+"""Defines the actions of `actions.toml`. They are the same on every platform, for plugins and in the demo."""
+
+from typing import TYPE_CHECKING, ClassVar
+
+from incident_commander.core.base import ServiceName
+from incident_commander.core.diagnosis.findings import Cure, Defect, FaultKind
+from incident_commander.core.fixes.plan import Action, Argument
+from incident_commander.core.texts.wording import format_aws_setting_value
+
+from ..agents.preference import Rating
+from ..catalogue import Catalogue
+from .kind import ActionKind
+
+if TYPE_CHECKING:
+    from incident_commander.diagnosis.root_cause.lead_rules.volumes import Filler
+
+    from ..agents.prediction.loads import ResourceLoad
+    from ..agents.prediction.outlook import Outlook
+
+MORE_MEMORY = 2.0
+"""The factor by which a plan raises a memory limit.
+
+The factor is a constant, because an OOM kill does not show how much memory the container needed.
+"""
+RESTART_SUCCESS_PROBABILITY = 0.7
+"""The probability that a restart fixes high CPU usage or a full pool.
+
+A restart ends a runaway loop or a leak, but does not reduce the resources that each request needs.
+"""
+_RETRY_STORM_LOAD_FACTOR = 0.75
+"""The factor by which added capacity changes a resource's utilisation when most requests are retries."""
+_DEFAULT_SCALING_FACTOR = 2.0
+"""The factor by which an action is assumed to multiply a capacity if its arguments do not say."""
+_MIN_SCALING_FACTOR = 0.1
+"""The lower bound of that factor, which prevents a division by zero."""
+_DEFAULT_ADMITTED_SHARE = 0.7
+"""The share of requests that a rate limit is assumed to admit if its arguments do not say."""
+
+
+class RollbackKind(ActionKind):
+    name = "rollback"
+    reverse_verb: ClassVar[dict[Argument, str]] = {"forward": "Roll forward"}
+    undoes_change = True
+    undoes_release = True
+    removes_trigger = True
+    changes_configuration = True
+
+    def build_action(
+        self, target: ServiceName, defect: Defect | None, cure: Cure | None, catalogue: Catalogue
+    ) -> Action:
+        return catalogue.action(self.name, target, {"reference": defect.rollout if defect else ""})
+
+    def get_undone_release(self, action: Action) -> str:
+        return str(action.arguments.get("reference"))
+
+    def predict_direct_benefit(self, action: Action, outlook: "Outlook") -> Rating | None:
+        target, release = action.target, self.get_undone_release(action)
+        if certainty := outlook.bad_releases.get(f"{target} {release}"):
+            return Rating(certainty, f"A rollback replaces the new instances of {target}, which cause the problem.")
+        if target in outlook.stopped and outlook.was_changed_just_before(target, release):
+            return Rating(outlook.stopped[target], f"A rollback undoes the change after which {target} stopped.")
+        return None
+
+    def predict_utilisation(self, action: Action, load: "ResourceLoad", outlook: "Outlook") -> float:
+        undoes_cause = outlook.was_changed_just_before(action.target, self.get_undone_release(action))
+        return load.usual if undoes_cause else load.now
+
+
+class RestartKind(ActionKind):
+    name = "restart"
+    restarts_processes = True
+
+    def predict_direct_benefit(self, action: Action, outlook: "Outlook") -> Rating | None:
+        return _rate_starting_again(action.target, outlook)
+
+    def predict_utilisation(self, action: Action, load: "ResourceLoad", outlook: "Outlook") -> float:
+        if load.fault not in ("overload", "connection_pool_exhaustion"):
+            return load.usual
+        needed_for_traffic = load.usual * outlook.traffic_growth.get(action.target, 1.0)
+        return load.now - RESTART_SUCCESS_PROBABILITY * max(0.0, load.now - needed_for_traffic)
+
+
+class ScaleOutKind(ActionKind):
+    name = "scale_out"
+    adds_instances = True
+    adds_load = True
+    changes_configuration = True
+
+    def predict_utilisation(self, action: Action, load: "ResourceLoad", outlook: "Outlook") -> float:
+        if action.target in outlook.in_retry_storm:
+            return load.now * _RETRY_STORM_LOAD_FACTOR
+        return _divide_by_factor(load.now, action)
+
+
+class FailoverKind(ActionKind):
+    name = "failover"
+    switches_to_standby = True
+
+    def predict_direct_benefit(self, action: Action, outlook: "Outlook") -> Rating | None:
+        target = action.target
+        if target in outlook.stalled and target not in outlook.stopped:
+            return Rating(outlook.stalled[target], f"The standby of {target} is not affected by the slowdown.")
+        return _rate_starting_again(target, outlook)
+
+    def predict_utilisation(self, action: Action, load: "ResourceLoad", outlook: "Outlook") -> float:
+        return load.usual
+
+
+class RaisePoolKind(ActionKind):
+    name = "raise_pool"
+    adds_load = True
+    changes_configuration = True
+
+    def predict_utilisation(self, action: Action, load: "ResourceLoad", outlook: "Outlook") -> float:
+        return _divide_by_factor(load.now, action)
+
+
+class RateLimitKind(ActionKind):
+    name = "rate_limit"
+    changes_configuration = True
+
+    def predict_utilisation(self, action: Action, load: "ResourceLoad", outlook: "Outlook") -> float:
+        if action.target in outlook.in_retry_storm:
+            return load.usual
+        return load.now * _get_number(action, "admit", _DEFAULT_ADMITTED_SHARE)
+
+
+class BlockSourcesKind(ActionKind):
+    name = "block_sources"
+    reverse_verb: ClassVar[dict[Argument, str]] = {"lift": "Unblock the sources at"}
+    stops_attack = True
+    removes_trigger = True
+    changes_configuration = True
+
+    def predict_direct_benefit(self, action: Action, outlook: "Outlook") -> Rating:
+        protected = outlook.find_reachable_services(action.target)
+        attacks = [(strength, service) for service, strength in outlook.attacked.items() if service in protected]
+        if not attacks:
+            return Rating(0.0, f"There is no attack on {action.target} or on the services behind it.")
+        strength, service = max(attacks)
+        return Rating(strength, f"With the attack blocked, {service} would serve only real customers.")
+
+
+class FreeStorageKind(ActionKind):
+    name = "free_storage"
+
+    def suits_filler(self, filler: "Filler | None") -> bool:
+        return filler == "temporary"
+
+    def predict_utilisation(self, action: Action, load: "ResourceLoad", outlook: "Outlook") -> float:
+        return load.usual
+
+
+class GrowStorageKind(ActionKind):
+    name = "grow_storage"
+    changes_configuration = True
+
+    def suits_filler(self, filler: "Filler | None") -> bool:
+        return filler != "temporary"  # Temporary files are better deleted.
+
+    def predict_utilisation(self, action: Action, load: "ResourceLoad", outlook: "Outlook") -> float:
+        return _divide_by_factor(load.now, action)
+
+
+class RevokeCredentialsKind(ActionKind):
+    name = "revoke_credentials"
+    ends_credential_misuse = True
+    removes_trigger = True
+
+    def predict_direct_benefit(self, action: Action, outlook: "Outlook") -> Rating:
+        target = action.target
+        if target not in outlook.compromised:
+            return Rating(0.0, f"There is no sign that the credentials of {target} are misused.")
+        return Rating(outlook.compromised[target], f"Revoking the credentials of {target} would stop their misuse.")
+
+
+class RedriveKind(ActionKind):
+    name = "redrive"
+
+
+class PauseKind(ActionKind):
+    name = "pause"
+    reverse_verb: ClassVar[dict[Argument, str]] = {"resume": "Resume the trigger of"}
+    changes_configuration = True
+
+
+class RunbookKind(ActionKind):
+    name = "runbook"
+
+
+class CordonKind(ActionKind):
+    name = "cordon"
+    reverse_verb: ClassVar[dict[Argument, str]] = {"uncordon": "Uncordon a node of"}
+
+
+class RaiseMemoryKind(ActionKind):
+    name = "raise_memory"
+    removes_trigger = True
+    changes_configuration = True
+    counts_as_release = True
+    needs_defect = True
+
+    def describe_mere_delay(self, fault: FaultKind) -> str:
+        return "That only delays the next OOM kill." if fault == "memory_leak" else ""
+
+    def build_action(
+        self, target: ServiceName, defect: Defect | None, cure: Cure | None, catalogue: Catalogue
+    ) -> Action:
+        return catalogue.action(self.name, target, {"factor": MORE_MEMORY})
+
+
+class RestoreSettingKind(ActionKind):
+    name = "restore_setting"
+    undoes_change = True
+    reverts_setting = True
+    changes_configuration = True
+
+    def describe(self, action: Action) -> str:
+        arguments = action.arguments
+        if not arguments:
+            return super().describe(action)
+        previous, current = (format_aws_setting_value(str(arguments[name])) for name in ("previous", "current"))
+        if arguments["mode"] == "revert":
+            return f"Change {arguments['setting']} of {action.target} back from {previous} to {current}"
+        return f"Restore {arguments['setting']} of {action.target} from {current} to {previous}"
+
+    def build_action(
+        self, target: ServiceName, defect: Defect | None, cure: Cure | None, catalogue: Catalogue
+    ) -> Action:
+        return catalogue.restoring(target, cure) if cure else super().build_action(target, defect, cure, catalogue)
+
+
+class RestoreFileKind(ActionKind):
+    name = "restore_file"
+    undoes_change = True
+
+
+def _rate_starting_again(target: ServiceName, outlook: "Outlook") -> Rating | None:
+    if target not in outlook.stopped:
+        return None
+    return Rating(outlook.stopped[target], f"This action would bring {target} back up.")
+
+
+def _divide_by_factor(utilisation: float, action: Action) -> float:
+    return utilisation / max(_get_number(action, "factor", _DEFAULT_SCALING_FACTOR), _MIN_SCALING_FACTOR)
+
+
+def _get_number(action: Action, name: str, default: float) -> float:
+    value = action.arguments.get(name, default)
+    return default if isinstance(value, str) else float(value)

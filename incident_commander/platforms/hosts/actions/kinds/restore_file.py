@@ -1,0 +1,191 @@
+"""Puts back the earlier version of a configuration file, on each host that has the same change."""
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+
+from incident_commander.core.base import JsonObject, ServiceName
+from incident_commander.core.diagnosis.findings import Cure, Defect, Hypothesis
+from incident_commander.core.fixes.plan import Action, HostStep, Plan
+from incident_commander.core.fixes.restore_diffs import Omission, find_omissions
+from incident_commander.core.telemetry import Observations
+from incident_commander.core.texts.host_texts import (
+    FILE_CHANGED_AGAIN,
+    format_file_permissions,
+    format_managed_file_warning,
+)
+from incident_commander.core.texts.unseen_changes import warn_of_unseen_file_change
+from incident_commander.core.texts.wording import format_utc_date_time
+from incident_commander.fixes.actions.kinds import RestoreFileKind
+from incident_commander.fixes.actions.platform_action import MAX_ROLLBACKS, CandidatePlan, FixContext
+from incident_commander.fixes.agents.case import Case
+from incident_commander.fixes.agents.preference import DOUBTFUL, PLAUSIBLE, SHOWN, Rating
+from incident_commander.fixes.catalogue import Catalogue
+
+from ..base import HostAction, HostFix
+from ..units import MAX_CHANGE_DELAY, HostFileEdit, HostUnit, list_host_units, list_service_units, list_undoable_edits
+
+
+@dataclass(frozen=True, kw_only=True)
+class FileFix(HostFix):
+    """The restore that undoes a change of a file."""
+
+    edit: HostFileEdit
+
+
+class HostRestoreFile(HostAction[FileFix], RestoreFileKind):
+    def list_candidates(self, units: Sequence[HostUnit], telemetry: Observations) -> Iterator[FileFix]:
+        return map(_build_fix, list_undoable_edits(units))
+
+    def list_service_fixes(self, service: ServiceName, telemetry: Observations) -> list[FileFix]:
+        from ..evidence import list_edits_before_problem
+
+        units = self.select_allowing(list_service_units(service, telemetry))
+        return [_build_fix(edit) for edit in list_edits_before_problem(units, telemetry)]
+
+    def find_candidate(self, defect: Defect, cure: Cure, telemetry: Observations) -> FileFix | None:
+        on_host = (edit for edit in self._list_edits(telemetry) if edit.unit.host.name == defect.host == cure.resource)
+        of_file = (edit for edit in on_host if edit.change.subject == cure.setting)
+        undone = _prefer_own_edit(
+            defect.service, [edit for edit in of_file if edit.change.previous_version == cure.previous]
+        )
+        return replace(_build_fix(undone), sign=defect.what, since=defect.since, defect=defect) if undone else None
+
+    def explain_refusal(self, defect: Defect, cure: Cure) -> str:
+        return f"Restoring {cure.setting} was ruled out. The probe on {defect.host} cannot restore it."
+
+    def plan_for_cause(self, cause: Hypothesis, context: FixContext) -> Iterator[Plan]:
+        blamed = [edit for edit in self._list_edits(context.telemetry) if edit.reference == cause.change]
+        if undone := _prefer_own_edit(cause.service, blamed):
+            yield self.plan_fix(_build_fix(undone), context)
+
+    def plan_for_model(self, service: ServiceName, context: FixContext) -> Iterator[CandidatePlan]:
+        changes = {change.reference: change for change in context.telemetry.changes}
+        for fix in self.list_service_fixes(service, context.telemetry)[:MAX_ROLLBACKS]:
+            if change := changes.get(fix.edit.reference):
+                yield CandidatePlan(self.plan_fix(fix, context), change)
+
+    def build_steps(self, fix: FileFix, telemetry: Observations) -> tuple[HostStep, ...]:
+        return tuple(edit.step for edit in self._find_same_edits(fix.edit, telemetry))
+
+    def build_cure(self, fix: FileFix) -> Cure:
+        edit = fix.edit
+        return Cure(
+            action=self.name,
+            resource=edit.unit.host.name,
+            setting=edit.change.subject,
+            previous=edit.change.previous_version,
+            current=edit.undone[-1].version,
+        )
+
+    def describe_step(self, action: Action, step: HostStep) -> str:
+        if step.file is None:
+            return f"{self.spec.verb} {action.target}"
+        return f"{'Put back the newer version of' if step.file.is_undo else 'Restore'} {step.file.path}"
+
+    def describe_details(self, action: Action, plan: Plan) -> str:
+        file = action.hosts[0].file
+        if file is None or file.permissions is None:
+            return ""
+        version = (
+            f"version from before {format_utc_date_time(file.changed_at)} UTC" if file.changed_at else "earlier version"
+        )
+        permissions = format_file_permissions(file.permissions)
+        return (
+            f"The file goes back to its {version}, with the owner and mode {permissions}. "
+            "The incident page shows its diff to people who are signed in."
+        )
+
+    def explain_outdated(self, action: Action, telemetry: Observations) -> str:
+        latest: dict[tuple[str, str], str] = {}
+        for host in telemetry.hosts:
+            changes = host.report.file_changes if host.report else ()
+            latest |= {(host.name, change.subject): change.version for change in changes if change.version}
+        is_newer = any(
+            latest.get((host, file.path), file.current) != file.current for host, file in action.restored_files
+        )
+        return FILE_CHANGED_AGAIN if is_newer else ""
+
+    def list_harms(self, action: Action, fix: FileFix, telemetry: Observations) -> Iterator[str]:
+        edits = self._find_same_edits(fix.edit, telemetry)
+        yield from _unseen_warnings(edits)
+        for edit in edits:
+            path, host = edit.change.subject, edit.unit.host.name
+            if later := [change for change in edit.undone[1:] if not change.is_by_probe]:
+                yield f"This also undoes the later change of {path} on {host} at {later[-1].at:%H:%M:%S} UTC."
+            if edit.restores_secret:
+                yield f"A hidden value in {path} was changed, so the restore also puts back an earlier secret."
+            if manager := edit.undone[-1].manager or edit.change.manager:
+                yield format_managed_file_warning(manager, path)
+            if not edit.unit.reported.has_check:
+                yield f"{host} has no command that checks the syntax of {path} before it is loaded."
+
+    def rate_problem(self, fix: FileFix, case: Case) -> Rating:
+        from ..evidence import is_response
+
+        rating = super().rate_problem(fix, case)
+        if rating.score > DOUBTFUL and fix.defect is None and is_response(fix.edit, case.observations):
+            return Rating(DOUBTFUL, f"The symptoms began before {fix.edit.change.subject} was changed.")
+        return rating
+
+    def rate_recovery(self, fix: FileFix, case: Case) -> Rating:
+        change, down_since = fix.edit.change, fix.edit.unit.down_since
+        if down_since is not None and down_since < change.at - MAX_CHANGE_DELAY:
+            return Rating(DOUBTFUL, f"{fix.service} had stopped well before {change.subject} was changed.")
+        return Rating(
+            SHOWN, f"{fix.service} should recover once it has loaded the earlier version of {change.subject}."
+        )
+
+    def rate_feasibility(self, fix: FileFix, case: Case) -> Rating:
+        path = fix.edit.change.subject
+        if fix.edit.change.manager:
+            return Rating(PLAUSIBLE, f"{path} can be restored, but a configuration manager may change it again.")
+        return Rating(SHOWN, f"{fix.edit.unit.host.name} has the earlier version of {path}, and can undo the restore.")
+
+    def build_request(self, action: Action, step: HostStep) -> JsonObject:
+        return step.file.model_dump(include={"path", "version", "current"}) if step.file else {}
+
+    def build_undo(self, action: Action, catalogue: Catalogue) -> Action:
+        steps = (step.updated({"file": step.file and step.file.reversed()}) for step in reversed(action.hosts))
+        return catalogue.reverse_arguments(action).updated({"hosts": tuple(steps)})
+
+    def _list_edits(self, telemetry: Observations) -> Iterator[HostFileEdit]:
+        return list_undoable_edits(self.select_allowing(list_host_units(telemetry)))
+
+    def _find_same_edits(self, edit: HostFileEdit, telemetry: Observations) -> list[HostFileEdit]:
+        """Return a change, followed by the same change of the same service on each other host."""
+        by_host = {other.unit.host.name: other for other in self._list_edits(telemetry) if _is_same_change(other, edit)}
+        return [edit, *(other for host, other in by_host.items() if host != edit.unit.host.name)]
+
+
+def _build_fix(edit: HostFileEdit) -> FileFix:
+    host, change = edit.unit.host.name, edit.change
+    return FileFix(
+        service=edit.unit.service,
+        sign=f"{change.subject} was changed on {host} at {change.at:%H:%M:%S} UTC.",
+        since=change.at,
+        arguments={"path": change.subject},
+        restores=(host, change.subject, change.previous_version),
+        edit=edit,
+    )
+
+
+def _prefer_own_edit(service: ServiceName, edits: Sequence[HostFileEdit]) -> HostFileEdit | None:
+    """Choose among the services that share a changed file."""
+    return max(edits, key=lambda edit: edit.unit.service == service, default=None)
+
+
+def _is_same_change(one: HostFileEdit, other: HostFileEdit) -> bool:
+    if one.unit.service != other.unit.service or not (one.change.diff or one.change.what == "permissions"):
+        return False
+    compared = {"subject", "what", "diff", "before", "now"}
+    is_last_change = len(one.undone) == 1
+    return is_last_change and one.change.model_dump(include=compared) == other.change.model_dump(include=compared)
+
+
+def _unseen_warnings(edits: Sequence[HostFileEdit]) -> list[str]:
+    hosts: defaultdict[Omission, list[str]] = defaultdict(list)
+    for edit in edits:
+        for omission in find_omissions(edit.diff):
+            hosts[omission].append(edit.unit.host.name)
+    return [warn_of_unseen_file_change(omission, edits[0].change.subject, names) for omission, names in hosts.items()]
