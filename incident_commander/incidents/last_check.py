@@ -12,6 +12,7 @@ from incident_commander.core.fixes.policy import Notice
 from incident_commander.core.incident import Incident
 from incident_commander.core.ports import Environment
 from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.keys import KeyFamily
 from incident_commander.oncall.silences import is_silenced
 
 
@@ -35,6 +36,9 @@ class LastCheck(Value):
     conditions: DecisionInputs
 
 
+_LAST_CHECKS = KeyFamily("checked/{}", LastCheck, is_masked=True, empty_is_missing=True)
+
+
 async def read_incident_conditions(
     unit: Unit, incident: Incident, environment: Environment, configuration: str, now: datetime
 ) -> DecisionInputs:
@@ -49,8 +53,7 @@ async def read_incident_conditions(
 
 async def read_last_check(unit: Unit, incident_id: IncidentId) -> LastCheck | None:
     """Return an incident's last check, or None if the incident is undiagnosed or from an earlier version."""
-    stored = await unit.values.get_masked(_name(incident_id))
-    return LastCheck.model_validate(stored) if stored else None
+    return await unit.values.get(_LAST_CHECKS.of(incident_id))
 
 
 async def read_late_check_time(unit: Unit, incident_id: IncidentId) -> datetime | None:
@@ -63,7 +66,7 @@ async def read_late_check_time(unit: Unit, incident_id: IncidentId) -> datetime 
 
 async def note_investigation(unit: Unit, incident_id: IncidentId, at: datetime, conditions: DecisionInputs) -> None:
     """Store the time and the conditions of an investigation."""
-    await unit.values.put(_name(incident_id), LastCheck(at=at, conditions=conditions).model_dump(mode="json"))
+    await unit.values.put(_LAST_CHECKS.of(incident_id), LastCheck(at=at, conditions=conditions))
 
 
 async def note_check(database: Database, incident_id: IncidentId, at: datetime) -> None:
@@ -71,7 +74,3 @@ async def note_check(database: Database, incident_id: IncidentId, at: datetime) 
     async with database.write() as unit:
         if last := await read_last_check(unit, incident_id):
             await note_investigation(unit, incident_id, at, last.conditions)
-
-
-def _name(incident_id: IncidentId) -> str:
-    return f"checked/{incident_id}"

@@ -8,8 +8,11 @@ from collections.abc import Mapping
 from datetime import datetime
 from types import MappingProxyType
 
-from incident_commander.core.base import JsonObject, UtcDatetime, Value
+from pydantic import OnErrorOmit
+
+from incident_commander.core.base import UtcDatetime, Value
 from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.keys import KeyFamily, ValueKey
 from incident_commander.core.texts.wording import join_with_and
 
 from .channels import Channel, Message
@@ -19,8 +22,6 @@ from .channels.twilio_errors import OPTED_OUT, DeliveryReport, explain_error
 from .delivery.publishing import build_installation_notice
 from .routes.routing import Routing
 
-_FAILURES = "phone failures"
-_RECOVERIES = "phone recoveries/"
 _DIGEST_CHARACTERS = 24
 
 
@@ -36,6 +37,11 @@ class _Recovery(Value):
     """The last proof that a phone works. It outdates late reports about earlier messages."""
 
     at: UtcDatetime
+
+
+# A damaged entry is left out, so that it cannot affect the pages to other phones.
+_FAILURES = ValueKey("phone failures", dict[str, OnErrorOmit[PhoneFailure]])
+_RECOVERIES = KeyFamily("phone recoveries/{}", _Recovery)
 
 
 PhoneFailures = Mapping[str, PhoneFailure]
@@ -114,26 +120,25 @@ class PhoneHealth:
         """End an opt-out, and return whether there was one. Any other failure remains."""
         return await self._end_failure(unit, self._key(line, number, of_opt_out=True), at)
 
-    def _find_failure(self, stored: JsonObject, line: TwilioLine, number: str) -> PhoneFailure | None:
-        found = stored.get(self._key(line, number, of_opt_out=True)) or stored.get(self._key(line, number))
-        return PhoneFailure.model_validate(found) if found else None
+    def _find_failure(self, stored: Mapping[str, PhoneFailure], line: TwilioLine, number: str) -> PhoneFailure | None:
+        return stored.get(self._key(line, number, of_opt_out=True)) or stored.get(self._key(line, number))
 
     async def _put_failure(self, unit: Unit, key: str, failure: PhoneFailure) -> bool:
         """Store a failure unless something later is known. Return whether the phone had no such failure before."""
         stored = await unit.values.get(_FAILURES) or {}
-        known_at = PhoneFailure.model_validate(stored[key]).at if key in stored else await _read_recovery(unit, key)
+        known_at = stored[key].at if key in stored else await _read_recovery(unit, key)
         if self._is_outdated(failure.at, known_at):
             return False
-        await unit.values.put(_FAILURES, {**stored, key: failure.model_dump(mode="json")})
+        await unit.values.put(_FAILURES, {**stored, key: failure})
         return key not in stored
 
     async def _end_failure(self, unit: Unit, key: str, at: datetime) -> bool:
         """Store that a phone worked at a time, unless something later is known. Return whether a failure ended."""
         stored = await unit.values.get(_FAILURES) or {}
-        known_at = PhoneFailure.model_validate(stored[key]).at if key in stored else await _read_recovery(unit, key)
+        known_at = stored[key].at if key in stored else await _read_recovery(unit, key)
         if self._is_outdated(at, known_at):
             return False
-        await unit.values.put_document(_RECOVERIES + key, _Recovery(at=at).model_dump_json())
+        await unit.values.put(_RECOVERIES.of(key), _Recovery(at=at))
         if stored.pop(key, None) is None:
             return False
         await unit.values.put(_FAILURES, stored)
@@ -176,5 +181,5 @@ def describe_failures(failures: PhoneFailures) -> list[str]:
 
 
 async def _read_recovery(unit: Unit, key: str) -> datetime | None:
-    document = await unit.values.document(_RECOVERIES + key)
-    return None if document is None else _Recovery.model_validate_json(document).at
+    recovery = await unit.values.get(_RECOVERIES.of(key))
+    return recovery.at if recovery else None

@@ -7,10 +7,13 @@ from collections.abc import Callable, Iterable
 from datetime import timedelta
 from pathlib import Path
 
+from pydantic import BaseModel, StrictFloat
+
 from incident_commander.core.alert import URGENT, Severity
 from incident_commander.core.health import HealthRow
 from incident_commander.core.oncall.message_text import MessageText
 from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.keys import KeyFamily, NoneIfDamaged
 from incident_commander.core.store.repositories.trial_mode import load_active_trial_mode
 
 from .decisions.fallback import list_admin_recipients
@@ -38,6 +41,13 @@ The loops that queue and deliver notifications normally poll several times withi
 """
 
 log = logging.getLogger(__name__)
+
+
+class _LastWarning(BaseModel):
+    at: NoneIfDamaged[StrictFloat] = None  # in seconds since the epoch
+
+
+_WARNINGS = KeyFamily("warned/{}", _LastWarning)
 
 
 class Notifications:
@@ -181,12 +191,12 @@ class Notifications:
 
         Return whether it was queued.
         """
-        name, now = f"warned/{topic}", self._database.now().timestamp()
+        key, now = _WARNINGS.of(topic), self._database.now().timestamp()
         async with self._database.write(urgent=True) as unit:
-            last = (await unit.values.get(name) or {}).get("at")
-            if isinstance(last, float) and abs(now - last) < quiet_seconds:
+            last = (await unit.values.get(key) or _LastWarning()).at
+            if last is not None and abs(now - last) < quiet_seconds:
                 return False
-            await unit.values.put(name, {"at": now})
+            await unit.values.put(key, _LastWarning(at=now))
             await self._notice(unit, subject, body, "critical")
         self.courier.wake()
         return True

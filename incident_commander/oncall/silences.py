@@ -5,7 +5,9 @@ from collections.abc import Collection
 from datetime import UTC, datetime
 from typing import Self
 
-from pydantic import model_validator
+from pydantic import (
+    model_validator,
+)
 
 from incident_commander.core.access.form_fields import Ahead, Line, Reason
 from incident_commander.core.alert import DECLARED_SOURCE
@@ -16,6 +18,7 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.oncall.matchers import Matchers, parse_matchers
 from incident_commander.core.privacy.redaction import redact_text
 from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.keys import ValueKey
 from incident_commander.core.store.manual_changes import NotPossible, record_manual_change, require_open_real_incident
 from incident_commander.core.store.repositories.incident_list import ListingMoment
 
@@ -23,7 +26,7 @@ from .matching import find_matcher_mistakes
 from .silenced import build_silence_matchers, count_covered_alerts, find_silenced_incidents
 
 MAX_SILENCES = 200
-_NAMES = {False: "silences", True: "silences with patterns"}
+_KEYS = {False: ValueKey("silences", dict[str, Silence]), True: ValueKey("silences with patterns", dict[str, Silence])}
 """The keys of the stored silences, by `Silence.patterns`.
 
 An earlier version cannot read silences with patterns, and must go on paging while workers are upgraded one at a time.
@@ -95,10 +98,10 @@ class IncidentSilenceAsked(Value):
 
 async def list_silences(unit: Unit, now: datetime) -> list[Silence]:
     """Return the active and scheduled silences, in the order in which they start."""
-    stored = [each for name in _NAMES.values() for each in (await unit.values.get(name) or {}).values()]
-    return sorted(
-        (each for each in map(Silence.model_validate, stored) if each.ends_at > now), key=lambda each: each.starts_at
-    )
+    stored: list[Silence] = []
+    for key in _KEYS.values():
+        stored += (await unit.values.get(key) or {}).values()
+    return sorted((silence for silence in stored if silence.ends_at > now), key=lambda silence: silence.starts_at)
 
 
 async def list_active_silences(unit: Unit, now: datetime) -> list[Silence]:
@@ -198,6 +201,5 @@ async def _add(unit: Unit, by: str, fields: dict[str, object]) -> Silence:
 
 
 async def _store(unit: Unit, current: Collection[Silence]) -> None:
-    for patterns, name in _NAMES.items():
-        own = (each for each in current if each.patterns == patterns)
-        await unit.values.put(name, {each.id: each.model_dump(mode="json") for each in own})
+    for patterns, key in _KEYS.items():
+        await unit.values.put(key, {silence.id: silence for silence in current if silence.patterns == patterns})

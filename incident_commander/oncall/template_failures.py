@@ -3,13 +3,14 @@
 from collections.abc import Collection, Mapping
 from datetime import datetime
 
+from pydantic import OnErrorOmit
+
 from incident_commander.core.base import UtcDatetime, Value
 from incident_commander.core.store import Unit
+from incident_commander.core.store.keys import ValueKey
 
 from .channels import Channel
 from .phone_health import PhoneFailures
-
-_NAME = "template failures"
 
 
 class TemplateFailure(Value):
@@ -19,9 +20,13 @@ class TemplateFailure(Value):
     at: UtcDatetime
 
 
+# A damaged entry is left out, because this value is updated while pages are delivered.
+_FAILURES = ValueKey("template failures", dict[str, OnErrorOmit[TemplateFailure]])
+
+
 async def read_template_failures(unit: Unit) -> dict[str, TemplateFailure]:
     """Return the failures by the name of their template."""
-    return {name: TemplateFailure.model_validate(each) for name, each in (await unit.values.get(_NAME) or {}).items()}
+    return await unit.values.get(_FAILURES) or {}
 
 
 def add_late_refusals(
@@ -43,12 +48,12 @@ async def note_result(unit: Unit, channel: Channel, failure: str, at: datetime) 
     if not failure:
         await forget_failures(unit, [channel.template])
         return
-    failed = TemplateFailure(reason=failure, at=at).model_dump(mode="json")
-    await unit.values.put(_NAME, {**(await unit.values.get(_NAME) or {}), channel.template: failed})
+    failed = TemplateFailure(reason=failure, at=at)
+    await unit.values.put(_FAILURES, {**await read_template_failures(unit), channel.template: failed})
 
 
 async def forget_failures(unit: Unit, templates: Collection[str]) -> None:
     """Delete the failures of these templates."""
-    stored = await unit.values.get(_NAME) or {}
+    stored = await read_template_failures(unit)
     if not stored.keys().isdisjoint(templates):
-        await unit.values.put(_NAME, {name: each for name, each in stored.items() if name not in templates})
+        await unit.values.put(_FAILURES, {name: failure for name, failure in stored.items() if name not in templates})

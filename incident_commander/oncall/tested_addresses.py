@@ -5,15 +5,17 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Literal, Self
 
-from incident_commander.core.base import JsonObject, UtcDatetime, Value
+from pydantic import OnErrorOmit
+
+from incident_commander.core.base import UtcDatetime, Value
 from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.keys import ValueKey
 
 from .channels.addresses import ContactAddress
 from .pager_testing import Tested
 from .routes.routing import Routing
 from .template_failures import note_result
 
-_NAME = "address tests"
 _DIGEST_CHARACTERS = 16
 _DELIVERED = "Twilio reported the delivery"
 
@@ -52,22 +54,25 @@ class LastTest(Value):
         return self.reason == _DELIVERED
 
 
+# A damaged entry is left out, so that it cannot affect other addresses.
+_TESTS = ValueKey("address tests", dict[str, OnErrorOmit[LastTest]])
+
+
 @dataclass(frozen=True, slots=True)
 class TestedAddresses:
     """The results of test pages, as they were stored at one time."""
 
     _database: Database
-    _results: JsonObject
+    _results: dict[str, LastTest]
 
     def last_test(self, address: ContactAddress) -> LastTest | None:
         """Return the result of the last test page to an address, or None if it has never had one."""
-        stored = self._results.get(_digest(self._database, address))
-        return None if stored is None else LastTest.model_validate(stored)
+        return self._results.get(_digest(self._database, address))
 
 
 async def read_tested(database: Database, unit: Unit) -> TestedAddresses:
     """Return the results of all test pages to addresses."""
-    return TestedAddresses(database, await unit.values.get(_NAME) or {})
+    return TestedAddresses(database, await unit.values.get(_TESTS) or {})
 
 
 async def record_tests(
@@ -89,10 +94,10 @@ async def record_channel_test(database: Database, unit: Unit, routing: Routing, 
 
 async def record_test(database: Database, unit: Unit, address: ContactAddress, test: LastTest) -> None:
     """Store the result of a test page, unless a later one is known. Twilio's reports can arrive in any order."""
-    results = await unit.values.get(_NAME) or {}
+    results = await unit.values.get(_TESTS) or {}
     known = TestedAddresses(database, results).last_test(address)
     if known is None or not test.at < known.at <= database.now():
-        await unit.values.put(_NAME, {**results, _digest(database, address): test.model_dump(mode="json")})
+        await unit.values.put(_TESTS, {**results, _digest(database, address): test})
 
 
 def _digest(database: Database, address: ContactAddress) -> str:

@@ -9,16 +9,13 @@ from collections.abc import Mapping
 from dataclasses import replace
 from datetime import datetime
 
-from pydantic import TypeAdapter
-
 from incident_commander.core.base import Fingerprint, Value
 from incident_commander.core.event import INSTALLATION
 from incident_commander.core.store import Heartbeat, Unit
+from incident_commander.core.store.keys import ValueKey
 from incident_commander.core.store.manual_changes import record_manual_change
 
 from .definitions import DEFINITION, Definition, read_heartbeat_definition
-
-_NAME = "imported heartbeats"
 
 
 class ImportedHeartbeat(Value):
@@ -28,12 +25,12 @@ class ImportedHeartbeat(Value):
     definition: Definition
 
 
-_BY_NAME = TypeAdapter(dict[str, ImportedHeartbeat])
+_HEARTBEATS = ValueKey("imported heartbeats", dict[str, ImportedHeartbeat], by_alias=True)
 
 
 async def load_imported_heartbeats(unit: Unit) -> dict[str, ImportedHeartbeat]:
     """Return the imported definitions by name."""
-    return _BY_NAME.validate_json(await unit.values.document(_NAME) or "{}")
+    return await unit.values.get(_HEARTBEATS) or {}
 
 
 async def store_imported_heartbeats(unit: Unit, imported: Mapping[str, ImportedHeartbeat]) -> None:
@@ -47,7 +44,7 @@ async def store_imported_heartbeats(unit: Unit, imported: Mapping[str, ImportedH
         for heartbeat in pinged.get(name, ()):
             if imported.get(name) != old and read_heartbeat_definition(heartbeat) == old.definition:
                 await unit.heartbeats.delete(heartbeat.alert.fingerprint)
-    await unit.values.put_document(_NAME, _BY_NAME.dump_json(dict(imported), by_alias=True).decode())
+    await unit.values.put(_HEARTBEATS, dict(imported))
 
 
 async def load_heartbeats_by_name(unit: Unit) -> dict[str, list[Heartbeat]]:

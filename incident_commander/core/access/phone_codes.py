@@ -6,6 +6,7 @@ from datetime import UTC, datetime, timedelta
 
 from ..base import Digest, UtcDatetime, Value
 from ..store import Database
+from ..store.keys import KeyFamily, ValueKey
 from ..store.repositories.accounts import Account, Credential
 from .accounts import BadAccount, record_access_change
 from .authenticator import Operator, Unauthenticated
@@ -23,6 +24,9 @@ class _StoredCode(Value):
     expires_at: UtcDatetime
 
 
+_CODES = KeyFamily("phone-code/{}", _StoredCode, empty_is_missing=True)
+
+
 async def create_code(database: Database, who: Operator) -> tuple[str, datetime]:
     """Return a new code, which replaces the account's earlier one, and the time at which the phone's session will end.
 
@@ -38,7 +42,7 @@ async def create_code(database: Database, who: Operator) -> tuple[str, datetime]
                 "open this site on the phone and sign in there"
             )
         stored = _StoredCode(digest=hash_token(code), session=session.digest, expires_at=now + CODE_LIFE)
-        await unit.values.put(_key(who.name), stored.model_dump(mode="json"))
+        await unit.values.put(_key(who.name), stored)
         await record_access_change(unit, who.name, who.name, "phone sign-in code created")
     return code, session.expires_at
 
@@ -53,8 +57,7 @@ async def redeem_phone_code(database: Database, name: str, code: str, client: st
     """
     async with database.write() as unit:
         now, account = datetime.now(UTC), await unit.accounts.get(name)
-        found = await unit.values.get(_key(account.name)) if account else None
-        stored = _StoredCode.model_validate(found) if found else None
+        stored = await unit.values.get(_key(account.name)) if account else None
         if account and stored and stored.expires_at > now and hmac.compare_digest(stored.digest, hash_token(code)):
             session = await unit.accounts.credential(stored.session, now)
             if session is not None:
@@ -66,5 +69,5 @@ async def redeem_phone_code(database: Database, name: str, code: str, client: st
     )
 
 
-def _key(name: str) -> str:
-    return f"phone-code/{hash_token(name.lower())}"
+def _key(name: str) -> ValueKey[_StoredCode]:
+    return _CODES.of(hash_token(name.lower()))

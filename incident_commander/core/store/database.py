@@ -9,7 +9,7 @@ from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from datetime import datetime
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple, TypeVar
 
 from cryptography.fernet import Fernet
 from sqlalchemy import func, select
@@ -24,7 +24,7 @@ from sqlalchemy.exc import (
 from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession
 from sqlmodel import col
 
-from ..base import IncidentId, JsonObject, get_utc_now
+from ..base import IncidentId, get_utc_now
 from .data_version import read_data_version, refuse_newer_version
 from .dialect import (
     WRITES,
@@ -33,6 +33,7 @@ from .dialect import (
     create_database_engine,
     open_database_snapshot,
 )
+from .keys import ValueKey
 from .ledger import Ledger, LedgerBroken
 from .ledger_key import LedgerKey, LedgerKeyUnusable
 from .ledger_verification import LedgerReport
@@ -66,6 +67,10 @@ from .upkeep.outage import is_outage
 from .url import SLOW_ANSWER_SECONDS, find_sqlite_file
 from .values import Values
 from .write_lock import WriteLock
+
+T = TypeVar("T")
+
+_READINESS = ValueKey("readiness", dict[str, str])
 
 READERS, URGENT_READERS = 12, 3
 """The maximum numbers of ordinary and urgent read connections per process. One more connection is used for writing."""
@@ -316,14 +321,15 @@ class Database:
         """
         return self._opened()[1].seal(message)
 
-    async def try_write(self, name: str = "readiness", value: JsonObject | None = None) -> None:
+    async def try_write(self, name: ValueKey[T] | None = None, value: T | None = None) -> None:
         """Commit a named value without notifying listeners. It raises the same errors as appending an event."""
         engines, key = self._opened()
+        written: ValueKey[Any] = name or _READINESS
         async with self._writing.held(urgent=True), AsyncSession(engines.writing) as session:
             await session.connection(execution_options={WRITES: True})
             unit = Unit(session, key)
             await unit.ledger.signed_head()
-            await unit.values.put(name, value or {"probe": secrets.token_hex(8)})
+            await unit.values.put(written, value or {"probe": secrets.token_hex(8)})
             await session.commit()
             self.committed_at = time.monotonic()
 

@@ -1,32 +1,37 @@
 """Stores small named JSON objects that belong to no other table."""
 
-from pydantic import TypeAdapter
+from typing import TypeVar, cast
+
 from sqlmodel import col, select
 
 from ..base import JsonObject
-from ..privacy.masking import mask_json
+from .keys import ReadableKey, ValueKey
 from .repository import Repository
 from .tables import ValueRow
 
-_OBJECT: TypeAdapter[JsonObject] = TypeAdapter(JsonObject)
+T = TypeVar("T")
+K = TypeVar("K")
 
 
 class Values(Repository):
-    """Provides access to the named values within one transaction."""
+    """Provides access to the named values within one transaction.
 
-    async def get(self, name: str) -> JsonObject | None:
-        """Return the object with that name, or None if there is none."""
+    Programs that were written for earlier versions may pass a string in place of a key, for any JSON object. The
+    annotations leave that out, so that the type checker requires a declared key in this package.
+    """
+
+    async def get(self, name: ReadableKey[T]) -> T | None:
+        """Return the value of a key, or None if there is none. Raises ValidationError if it is damaged."""
         document = await self.document(name)
-        return None if document is None else _OBJECT.validate_json(document)
+        return None if document is None else _as_key(name).read(document)
 
-    async def get_masked(self, name: str) -> JsonObject | None:
-        """Return an object like `get`, without the secrets that an earlier version may have stored in its texts."""
-        value = await self.get(name)
-        return value and {field: mask_json(part, field) for field, part in value.items()}
+    async def has(self, name: ReadableKey[object]) -> bool:
+        """Return whether a key has a value, even a damaged one."""
+        return await self.document(name) is not None
 
-    async def document(self, name: str) -> str | None:
-        """Return the JSON text of the object with that name, or None if there is none."""
-        row = await self._session.get(ValueRow, name)
+    async def document(self, name: ReadableKey[object]) -> str | None:
+        """Return the JSON text of a key's value for its `parse` method, or None if there is none."""
+        row = await self._session.get(ValueRow, _as_key(name).name)
         return None if row is None else row.document
 
     async def names(self, prefix: str, suffix: str = "") -> list[str]:
@@ -41,16 +46,20 @@ class Values(Repository):
         rows = select(name, col(ValueRow.document)).where(name.startswith(prefix, autoescape=True), name > after)
         return {row.name: row.document for row in await self._session.execute(rows.order_by(name).limit(limit))}
 
-    async def put(self, name: str, value: JsonObject) -> None:
-        """Store an object under a name, replacing any existing object with that name."""
-        await self.put_document(name, _OBJECT.dump_json(value).decode("utf-8"))
+    async def put(self, name: ValueKey[T], value: T) -> None:
+        """Store the value of a key, replacing any existing one."""
+        await self.put_document(name, _as_key(name).dump(value))
 
-    async def put_document(self, name: str, document: str) -> None:
-        """Store the JSON text of an object like `put`."""
-        await self._session.merge(ValueRow(name=name, document=document))
+    async def put_document(self, name: ValueKey[T], document: str) -> None:
+        """Store the result of a key's `dump` method, which can be slow enough to call before the transaction."""
+        await self._session.merge(ValueRow(name=_as_key(name).name, document=document))
         await self._session.flush()
 
-    async def delete(self, name: str) -> None:
-        """Remove the object with that name, if there is one."""
-        if row := await self._session.get(ValueRow, name):
+    async def delete(self, name: ValueKey[T]) -> None:
+        """Remove the value of a key, if there is one."""
+        if row := await self._session.get(ValueRow, _as_key(name).name):
             await self._session.delete(row)
+
+
+def _as_key(name: K) -> K:
+    return cast(K, ValueKey(name, JsonObject)) if isinstance(name, str) else name

@@ -6,19 +6,28 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 
+from pydantic import BaseModel
+
 from incident_commander.core.base import RunId
 from incident_commander.core.incident import Incident
 from incident_commander.core.practice import Pacing, PracticeRun
 from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.keys import AnyText, ValueKey
 
 from ..simulator import DemoCompany
 
 CASES = (("database_cascade", 3), ("ddos_attack", 2))
 """The scenarios and seeds that demos cycle through. In every case, the agents fix the incident without approval."""
 
-_NEWEST = "demo"
 _LOOK_SECONDS = 0.05
 _MAX_CATCH_UP_SECONDS = 10.0
+
+
+class _NewestDemo(BaseModel):
+    run: AnyText
+
+
+_NEWEST = ValueKey("demo", _NewestDemo, empty_is_missing=True)
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,7 +46,7 @@ class Demo:
 async def find_newest_demo(unit: Unit) -> Demo | None:
     """Return the most recently started demo, or None if no demo has been started."""
     stored = await unit.values.get(_NEWEST)
-    run = await unit.practice.find(RunId(str(stored["run"]))) if stored else None
+    run = await unit.practice.find(RunId(stored.run)) if stored else None
     if run is None:
         return None
     incidents = await unit.incidents.page(limit=100, practice_run=run.id)
@@ -79,7 +88,7 @@ class Demos:
             async with self.database.write() as unit:
                 other = await find_newest_demo(unit)  # another worker may have been quicker
                 if first := not (other and other.is_running):
-                    await unit.values.put(_NEWEST, {"run": run.id})
+                    await unit.values.put(_NEWEST, _NewestDemo(run=run.id))
             await (self.practise if first else self.company.end)(run.id)
             return run if first else None
 

@@ -6,20 +6,22 @@ the operator token.
 
 from datetime import datetime
 
-from pydantic import ValidationError
+from pydantic import (
+    ValidationError,
+)
 
 from incident_commander.core.event import INSTALLATION, NewEvent
 from incident_commander.core.fixes.operator import KillSwitch
 from incident_commander.core.store import Unit
+from incident_commander.core.store.keys import ValueKey
 
-_NAME = "kill-switch"
+_SWITCH = ValueKey("kill-switch", KillSwitch)
 
 
 async def read_kill_switch(unit: Unit) -> KillSwitch:
     """Return the state of the kill switch. If the stored value cannot be read, the switch counts as on."""
     try:
-        stored = await unit.values.get(_NAME)
-        return KillSwitch(on=False, by="", reason="", at=None) if stored is None else KillSwitch.model_validate(stored)
+        return await unit.values.get(_SWITCH) or KillSwitch(on=False, by="", reason="", at=None)
     except ValidationError:
         reason = "its stored state cannot be read; switch it on or off again"
         return KillSwitch(on=True, by="the store", reason=reason, at=None)
@@ -37,7 +39,7 @@ async def set_kill_switch(unit: Unit, on: bool, by: str, reason: str, now: datet
     if before.on == on and before.at is not None:
         return before
     thrown = KillSwitch(on=on, by=by.strip(), reason=reason.strip(), at=now)
-    await unit.values.put(_NAME, thrown.model_dump(mode="json"))
+    await unit.values.put(_SWITCH, thrown)
     await unit.ledger.append(
         NewEvent(
             key=f"kill-switch/{now.isoformat()}",

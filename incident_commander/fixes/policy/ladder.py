@@ -5,7 +5,9 @@ from datetime import UTC, datetime
 from typing import get_args
 from uuid import uuid4
 
-from pydantic import ValidationError
+from pydantic import (
+    ValidationError,
+)
 
 from incident_commander.core.base import Digest
 from incident_commander.core.event import INSTALLATION, NewEvent
@@ -13,6 +15,7 @@ from incident_commander.core.fixes.operator import WORLDS, Cause, TrustChange, T
 from incident_commander.core.fixes.plan import TRUST_LEVELS, ActionName, TrustLevel
 from incident_commander.core.incident import Incident
 from incident_commander.core.store import Unit
+from incident_commander.core.store.keys import KeyFamily
 from incident_commander.core.traits import World
 
 from ..catalogue import Catalogue
@@ -31,6 +34,9 @@ SHOWN_CHANGES = 1000
 """The number of recent trust changes that are read to build the history of each class of actions."""
 
 
+_TRUST = KeyFamily("trust/{}/{}", TrustState)
+
+
 class Ladder:
     """The trust levels for live and demo incidents. Every method works within the caller's transaction.
 
@@ -45,12 +51,10 @@ class Ladder:
     async def standing(self, unit: Unit, action: ActionName, world: World) -> TrustState:
         """Return the trust level of a class of actions, or the lowest level if the stored value cannot be read."""
         try:
-            stored = await unit.values.get(_name(action, world))
-            if stored is not None:
-                return TrustState.model_validate(stored)
+            stored = await unit.values.get(_TRUST.of(world, action))
         except ValidationError:
             return TrustState(level="observe", reason="The stored trust level cannot be read. Set it again.")
-        return TrustState(level=self._rules[world].start[action], reason=DEFAULT_LEVEL)
+        return stored or TrustState(level=self._rules[world].start[action], reason=DEFAULT_LEVEL)
 
     async def agreed(
         self, unit: Unit, incident: Incident, plan: Digest, action: ActionName, how: Agreement, by: str, reason: str
@@ -184,7 +188,7 @@ class Ladder:
         return change
 
     async def _store(self, unit: Unit, key: str, standing: TrustState, change: TrustChange) -> None:
-        await unit.values.put(_name(change.action, change.world), standing.model_dump(mode="json"))
+        await unit.values.put(_TRUST.of(change.world, change.action), standing)
         await unit.ledger.append(
             NewEvent(
                 key=key,
@@ -200,10 +204,6 @@ class Ladder:
 
 def _key(incident: Incident, what: str) -> str:
     return f"trust/{incident.id}/{what}"
-
-
-def _name(action: ActionName, world: World) -> str:
-    return f"trust/{world}/{action}"
 
 
 def _change(

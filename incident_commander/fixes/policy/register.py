@@ -8,6 +8,8 @@ from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from datetime import datetime
 from typing import Protocol
 
+from pydantic import BaseModel
+
 from incident_commander.core.base import Digest, IncidentId
 from incident_commander.core.fixes.ballot import FIRST_ROUND, Certificate, Round
 from incident_commander.core.fixes.manual import Order
@@ -17,6 +19,7 @@ from incident_commander.core.fixes.policy import PastAction
 from incident_commander.core.incident import Incident
 from incident_commander.core.llm.opinion import ModelOpinion
 from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.keys import KeyFamily
 from incident_commander.core.store.repositories.model_opinions import load_model_opinions
 from incident_commander.core.store.repositories.trial_mode import load_active_trial_mode
 from incident_commander.core.traits import World
@@ -118,6 +121,13 @@ class StoredRegister:
             await unit.passages.forget(key)
 
 
+class _RoundClaim(BaseModel):
+    plan: Digest
+
+
+_CLAIMS = KeyFamily("round/{}/{}", _RoundClaim)
+
+
 class _StoredEntry:
     def __init__(self, unit: Unit, ladder: Ladder) -> None:
         self._unit = unit
@@ -130,11 +140,10 @@ class _StoredEntry:
         return await load_active_trial_mode(self._unit, now) is not None
 
     async def claim(self, incident_id: IncidentId, round: int, plan: Digest) -> Digest:
-        name = f"round/{incident_id}/{round}"
-        stored = await self._unit.values.get(name)
-        if stored is not None:
-            return Digest(str(stored["plan"]))
-        await self._unit.values.put(name, {"plan": plan})
+        key = _CLAIMS.of(incident_id, round)
+        if stored := await self._unit.values.get(key):
+            return stored.plan
+        await self._unit.values.put(key, _RoundClaim(plan=plan))
         return plan
 
     async def issued(self, certificate: Certificate) -> bool:

@@ -22,6 +22,7 @@ from incident_commander.core.fixes.plan import ActionName
 from incident_commander.core.incident import Incident
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.keys import KeyFamily, StoredMoment, ValueKey
 from incident_commander.core.telemetry import Snapshot
 from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.fixes.consensus.keys import Keyring, create_key_source
@@ -51,7 +52,7 @@ from .past import BacktestStopped, Past
 FOLLOWED_FOR = timedelta(hours=2)
 """An incident's follow-up period. Afterwards, it is investigated only when an alert is added or its last alert ends."""
 
-_REACHED = "backtest/reached"
+_REACHED = ValueKey("backtest/reached", StoredMoment, empty_is_missing=True)
 T = TypeVar("T")
 
 
@@ -63,15 +64,17 @@ class Seen(Value):
     snapshot: Snapshot
 
 
+_SEEN = KeyFamily("seen/{}/{}", Seen, is_masked=True, empty_is_missing=True)
+
+
 async def read_round_state(unit: Unit, incident_id: IncidentId, round: int) -> Seen:
     """Return the incident's state during the investigation that began with this round.
 
     If that investigation made no diagnosis, return the current state.
     """
-    stored = await unit.values.get_masked(f"seen/{incident_id}/{round}")
-    if not stored:
+    seen = await unit.values.get(_SEEN.of(incident_id, round))
+    if seen is None:
         return await _seen_now(unit, incident_id)
-    seen = Seen.model_validate(stored)
     return seen.updated({"alerts": tuple(map(unit.masked_values.mask, seen.alerts))})
 
 
@@ -131,12 +134,12 @@ class Rerun:
                 await self._trust.put(action, "live", "observe", "backtest", "a backtest never acts")
         with contextlib.suppress(SourceUnavailable):
             await self._past.topology()  # an alert does not wait for it
-        now = datetime.fromisoformat(str(reached["at"])) if reached else min(times, default=None)
+        now = reached.at if reached else min(times, default=None)
         self._follow_up.open()
         while now is not None and now <= until:
             await clock.advance_to(now)
             async with self._database.write() as unit:
-                await unit.values.put(_REACHED, {"at": now.isoformat()})
+                await unit.values.put(_REACHED, StoredMoment(at=now))
             first, following = bisect_left(times, now), bisect_right(times, now)
             progress(first / len(times))
             await self._deliver(deliveries[first:following])
@@ -179,7 +182,7 @@ class _Stages(Stages):
         await context.flush()
         async with self.database.write() as unit:
             seen = await _seen_now(unit, context.incident.id)
-            await unit.values.put(f"seen/{context.incident.id}/{context.round}", seen.model_dump(mode="json"))
+            await unit.values.put(_SEEN.of(context.incident.id, context.round), seen)
             await store_round_causes(unit, context.incident.id, context.round)
         return following
 

@@ -4,11 +4,13 @@ import asyncio
 from collections.abc import Sequence
 from datetime import datetime, timedelta
 
-from incident_commander.core.base import JsonObject
+from pydantic import BaseModel
+
 from incident_commander.core.event import EventKind
 from incident_commander.core.fixes.operator import TrustChange
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
+from incident_commander.core.store.keys import AnyText, ValueKey
 from incident_commander.core.telemetry import Window
 from incident_commander.core.texts.wording import format_count
 from incident_commander.oncall.service import Notifications
@@ -29,8 +31,14 @@ _READ: tuple[EventKind, ...] = (
     "plans.proposed", "plan.edited", "quorum.reached", "quorum.failed", "order.accepted", "authorisation.decided",
 )  # fmt: skip
 _MAX_EVENTS = 20_000
-_SENT = "shadow/sent"
 _ROWS_SENT = 10
+
+
+class _SentReport(BaseModel):
+    week: AnyText = ""
+
+
+_SENT = ValueKey("shadow/sent", _SentReport)
 
 
 async def build_shadow_report(database: Database, window: Window) -> BacktestReport:
@@ -81,7 +89,7 @@ def _build_rated_outcomes(episodes: Sequence[Episode], changes: Sequence[TrustCh
 async def send_weekly(database: Database, notifications: Notifications) -> None:
     """Send last week's report if it has not been sent yet and the agents would have acted during that week."""
     week = last_week(database.now())
-    sent: JsonObject = {"week": week.start.isoformat()}
+    sent = _SentReport(week=week.start.isoformat())
     async with database.read() as unit:
         if await unit.values.get(_SENT) == sent:
             return

@@ -13,6 +13,7 @@ from incident_commander.core.hosts import FileChange, Restore
 from incident_commander.core.privacy.log_access import LogAccess
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database, Unit, UnknownIncident
+from incident_commander.core.store.keys import KeyFamily
 from incident_commander.core.telemetry import Observations
 
 MAX_DIFFS = 40
@@ -57,6 +58,9 @@ class _Stored(Value):
     diffs: tuple[FileDiff, ...] = ()
 
 
+_DIFFS = KeyFamily("diffs/{}", _Stored)
+
+
 async def store_file_diffs(database: Database, incident_id: IncidentId, found: Diagnosis, seen: Observations) -> None:
     """Add the changes of the files that the hosts' policy files name. The blamed and the newest ones are kept."""
     changes = ((host.name, change) for host in seen.hosts if host.report for change in host.report.file_changes)
@@ -68,7 +72,7 @@ async def store_file_diffs(database: Database, incident_id: IncidentId, found: D
         known |= {(each.host, each.change.subject, each.change.version): each for each in read}
         newest_first = sorted(known.values(), key=lambda diff: diff.at, reverse=True)
         ranked = sorted(newest_first, key=lambda diff: (not diff.is_blamed_by(found), not diff.change.is_restorable))
-        await unit.values.put(_name(incident_id), _Stored(diffs=tuple(ranked[:MAX_DIFFS])).model_dump(mode="json"))
+        await unit.values.put(_DIFFS.of(incident_id), _Stored(diffs=tuple(ranked[:MAX_DIFFS])))
 
 
 async def read_file_diffs(database: Database, who: Operator, incident_id: IncidentId) -> list[FileDiff]:
@@ -146,8 +150,4 @@ def _restore_of(file: FileVersions, changes: list[FileChange]) -> Restore:
 
 
 async def _load(unit: Unit, incident_id: IncidentId) -> tuple[FileDiff, ...]:
-    return _Stored.model_validate(await unit.values.get(_name(incident_id)) or {}).diffs
-
-
-def _name(incident_id: IncidentId) -> str:
-    return f"diffs/{incident_id}"
+    return (await unit.values.get(_DIFFS.of(incident_id)) or _Stored()).diffs

@@ -9,6 +9,7 @@ from incident_commander.core.diagnosis.findings import Anomaly, Diagnosis
 from incident_commander.core.ports import Environment, SourceUnavailable
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.keys import KeyFamily
 from incident_commander.core.telemetry import (
     AlertSignal,
     AlertTrace,
@@ -36,12 +37,16 @@ MAX_PLOT_DURATION = timedelta(hours=24)
 _BEFORE_ALERT = timedelta(minutes=12)
 
 
+_SNAPSHOTS = KeyFamily("snapshot/{}", Snapshot, is_masked=True)
+_ALERTED = KeyFamily("snapshot/{}/alerted", MetricTrace, is_masked=True, empty_is_missing=True)
+
+
 async def load_snapshot(unit: Unit, incident_id: IncidentId) -> Snapshot:
     """Return an incident's snapshot.
 
     It is empty before the first diagnosis, and for incidents from earlier versions.
     """
-    return Snapshot.model_validate(await unit.values.get_masked(_name(incident_id)) or {})
+    return await unit.values.get(_SNAPSHOTS.of(incident_id)) or Snapshot()
 
 
 async def take_snapshot(database: Database, record: IncidentRecord, found: Diagnosis, seen: Observations) -> None:
@@ -125,14 +130,13 @@ async def follow_metrics(database: Database, context: StageContext, watched: Seq
     for series in metrics:
         if (series.service, series.metric) in watched and (trace := _downsample_trace(series)):
             async with database.write() as unit:
-                await unit.values.put(f"{_name(context.incident.id)}/alerted", trace.model_dump(mode="json"))
+                await unit.values.put(_ALERTED.of(context.incident.id), trace)
                 await unit.incidents.update(await unit.incidents.get(context.incident.id))  # redraws its page
 
 
 async def load_alerted(unit: Unit, incident_id: IncidentId) -> MetricTrace | None:
     """Return the metric that `follow_metrics` stored for the first alert, or None if none was stored."""
-    stored = await unit.values.get_masked(f"{_name(incident_id)}/alerted")
-    return MetricTrace.model_validate(stored) if stored else None
+    return await unit.values.get(_ALERTED.of(incident_id))
 
 
 def select_anomalies_to_plot(anomalies: Iterable[Anomaly], found: Diagnosis | None) -> list[Anomaly]:
@@ -198,8 +202,4 @@ def _downsample_trace(series: MetricSeries) -> MetricTrace | None:
 
 async def _store(database: Database, incident_id: IncidentId, snapshot: Snapshot) -> None:
     async with database.write() as unit:
-        await unit.values.put(_name(incident_id), snapshot.model_dump(mode="json"))
-
-
-def _name(incident_id: IncidentId) -> str:
-    return f"snapshot/{incident_id}"
+        await unit.values.put(_SNAPSHOTS.of(incident_id), snapshot)

@@ -6,6 +6,7 @@ from incident_commander.core.base import Digest, IncidentId, ServiceName, Value
 from incident_commander.core.diagnosis.findings import Diagnosis, FaultKind
 from incident_commander.core.diagnosis.labels import CauseLabel
 from incident_commander.core.store import Unit
+from incident_commander.core.store.keys import KeyFamily
 from incident_commander.diagnosis.learning.fitting import TrainingExample
 from incident_commander.diagnosis.learning.local_weights import select_likeliest_rows
 from incident_commander.diagnosis.root_cause.evidence import EvidenceTableRow
@@ -28,6 +29,11 @@ class StoredRows(Value):
     rows: tuple[StoredRow, ...]
 
 
+_NEWEST = KeyFamily("rows/{}", StoredRows, empty_is_missing=True)
+_BY_ROUND = KeyFamily("rows/{}/{}", StoredRows, empty_is_missing=True)
+_EXAMPLES = KeyFamily("example:{}", StoredRows, empty_is_missing=True)  # without a slash, so that they are not archived
+
+
 async def store_candidate_causes(
     unit: Unit, incident_id: IncidentId, found: Diagnosis, rows: Sequence[EvidenceTableRow]
 ) -> None:
@@ -39,7 +45,7 @@ async def store_candidate_causes(
         StoredRow(service=row.service, fault=row.fault, strengths=dict(row.strengths), fixed=row.fixed)
         for row in select_likeliest_rows(rows, load_default_weights())
     )
-    await _put(unit, f"rows/{incident_id}", StoredRows(diagnosis=found.content_digest(), rows=kept))
+    await unit.values.put(_NEWEST.of(incident_id), StoredRows(diagnosis=found.content_digest(), rows=kept))
 
 
 async def load_candidate_causes(unit: Unit, incident_id: IncidentId, found: Diagnosis | None) -> StoredRows | None:
@@ -47,7 +53,7 @@ async def load_candidate_causes(unit: Unit, incident_id: IncidentId, found: Diag
 
     Return None if the diagnosis failed or was made by an earlier release.
     """
-    stored = await _get(unit, f"rows/{incident_id}")
+    stored = await unit.values.get(_NEWEST.of(incident_id))
     return stored if stored and found and stored.diagnosis == found.content_digest() else None
 
 
@@ -56,13 +62,13 @@ async def store_round_causes(unit: Unit, incident_id: IncidentId, round: int) ->
 
     The copy is needed because a backtest may report on any of the incident's investigations, not only the last.
     """
-    if stored := await _get(unit, f"rows/{incident_id}"):
-        await _put(unit, f"rows/{incident_id}/{round}", stored)
+    if stored := await unit.values.get(_NEWEST.of(incident_id)):
+        await unit.values.put(_BY_ROUND.of(incident_id, round), stored)
 
 
 async def load_round_causes(unit: Unit, incident_id: IncidentId, round: int) -> StoredRows | None:
     """Return the candidate causes that `store_round_causes` stored for a round, or None if it stored none."""
-    return await _get(unit, f"rows/{incident_id}/{round}")
+    return await unit.values.get(_BY_ROUND.of(incident_id, round))
 
 
 async def store_training_example(unit: Unit, incident: str, rows: StoredRows | None) -> None:
@@ -71,30 +77,17 @@ async def store_training_example(unit: Unit, incident: str, rows: StoredRows | N
     Archiving the incident does not remove them.
     """
     if rows is None:
-        await unit.values.delete(_example(incident))
+        await unit.values.delete(_EXAMPLES.of(incident))
     else:
-        await _put(unit, _example(incident), rows)
+        await unit.values.put(_EXAMPLES.of(incident), rows)
 
 
 async def load_training_example(unit: Unit, label: CauseLabel) -> TrainingExample | None:
     """Return a training example made of a label and its candidate causes, or None if the causes are not stored."""
-    if (stored := await _get(unit, _example(label.incident))) is None:
+    if (stored := await unit.values.get(_EXAMPLES.of(label.incident))) is None:
         return None
     rows = [
         EvidenceTableRow(service=row.service, fault=row.fault, strengths=row.strengths, fixed=row.fixed)
         for row in stored.rows
     ]
     return TrainingExample(rows, label.service, label.kinds)
-
-
-def _example(incident: str) -> str:
-    return f"example:{incident}"  # archiving removes the names that have an incident's id after a slash
-
-
-async def _get(unit: Unit, name: str) -> StoredRows | None:
-    stored = await unit.values.get(name)
-    return StoredRows.model_validate(stored) if stored else None
-
-
-async def _put(unit: Unit, name: str, rows: StoredRows) -> None:
-    await unit.values.put(name, rows.model_dump(mode="json"))

@@ -4,15 +4,20 @@ there.
 
 import hmac
 from collections.abc import Awaitable, Callable, Sequence
-from datetime import datetime
 
-from pydantic import BaseModel, Field, JsonValue, SecretStr
+from pydantic import (
+    BaseModel,
+    Field,
+    JsonValue,
+    SecretStr,
+)
 
 from incident_commander.core.base import IncidentId, UtcDatetime
 from incident_commander.core.event import Event
 from incident_commander.core.reason_codes import read_coded_reason
 from incident_commander.core.record import reopens_incident
 from incident_commander.core.store import Database
+from incident_commander.core.store.keys import KeyFamily, StoredMoment
 from incident_commander.core.store.manual_changes import NotPossible
 from incident_commander.core.texts.wording import format_as_one_line
 from incident_commander.oncall.decisions.teams import Responder, load_responder_share
@@ -86,6 +91,14 @@ class WebhookEvent(BaseModel):
         return assignees[0].person if assignees else ""
 
 
+class _AppliedEvent(BaseModel):
+    outcome: str
+
+
+_APPLIED = KeyFamily("pagerduty/{}/{}", _AppliedEvent)
+_NEWEST = KeyFamily("pagerduty/{}/newest", StoredMoment, empty_is_missing=True)
+
+
 class PagerDutyWebhooks:
     """Verifies and applies webhooks.
 
@@ -128,13 +141,11 @@ class PagerDutyWebhooks:
         return "; ".join(outcomes) or "ignored: it was not triggered by this installation"
 
     async def _apply(self, event: WebhookEvent, incident_id: IncidentId) -> str:
-        name = f"pagerduty/{incident_id}/{event.id}"
-        newest_name = f"pagerduty/{incident_id}/newest"
         async with self._database.read() as unit:
-            if await unit.values.get(name) is not None:
+            if await unit.values.has(_APPLIED.of(incident_id, event.id)):
                 return "ignored: it was received before"
-            newest = await unit.values.get(newest_name)
-            if newest and datetime.fromisoformat(str(newest["at"])) > event.occurred_at:
+            newest = await unit.values.get(_NEWEST.of(incident_id))
+            if newest and newest.at > event.occurred_at:
                 return "ignored: a later event was received before it"
             if any(_overrides(each, event) for each in await unit.ledger.of_incident(incident_id)):
                 return f"ignored: {incident_id} has changed since"
@@ -144,8 +155,8 @@ class PagerDutyWebhooks:
             outcome = f"ignored: {refusal}"
         # After a crash before this write PagerDuty repeats the event, which then changes nothing.
         async with self._database.write() as unit:
-            await unit.values.put(name, {"outcome": outcome})
-            await unit.values.put(newest_name, {"at": event.occurred_at.isoformat()})
+            await unit.values.put(_APPLIED.of(incident_id, event.id), _AppliedEvent(outcome=outcome))
+            await unit.values.put(_NEWEST.of(incident_id), StoredMoment(at=event.occurred_at))
         return outcome
 
     async def _change(self, event: WebhookEvent, incident_id: IncidentId) -> str:

@@ -11,6 +11,7 @@ from incident_commander.core.alert import Severity
 from incident_commander.core.diagnosis.risk import TrackedRisk
 from incident_commander.core.fixes.manual import Silence
 from incident_commander.core.store import Database
+from incident_commander.core.store.keys import AnyText, ValueKey
 from incident_commander.core.store.repositories.risks import open_risk, open_risks, put_risk
 from incident_commander.core.store.repositories.trial_mode import load_active_trial_mode
 from incident_commander.core.texts.wording import format_as_one_line, format_count
@@ -34,7 +35,8 @@ MAX_LISTED_RISKS = 10
 BETWEEN_SUMMARIES_SECONDS = 0.03
 """Hundreds of routes begin their day together. Sending all their summaries at once would delay pages."""
 
-_SENT = "risk/summaries"
+_SENT = ValueKey("risk/summaries", dict[str, AnyText])
+"""The local date of each route's last summary."""
 _PAGING: tuple[Severity, ...] = ("critical", "high", "medium")
 
 

@@ -22,12 +22,12 @@ from .coverage import find_covered_risks
 from .listing import select_risk_per_service
 from .scan_progress import (
     MAX_QUERIES_PER_SCAN,
+    PROGRESS,
     SWITCHES,
     ScanProgress,
     describe_scan_problem,
     is_scanned,
     load_scan_progress,
-    store_scan_progress,
 )
 from .tracking import MISSES_TO_LEAVE, is_only_waiting_for_data, track_risk
 
@@ -86,7 +86,7 @@ class RiskScanner:
                 await self._make_way(patience)
                 progress, scanned = await self._attempt(port, last, patience), True
                 async with self.database.write() as unit:
-                    await store_scan_progress(unit.values, port.scan_name, progress)
+                    await unit.values.put(PROGRESS.of(port.scan_name), progress)
                     await forget_outcomes(unit.values, self.database.now() - min(self.retention, KEPT))
         await self._forget_except([port.scan_name for port in ports])
         if scanned:

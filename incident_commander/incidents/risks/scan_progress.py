@@ -1,18 +1,19 @@
 """Decides which sources may be scanned, and remembers how far the scan of each has come."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from decimal import Decimal
 
-from incident_commander.core.base import JsonObject, UtcDatetime, Value
+from pydantic import StrictBool
+
+from incident_commander.core.base import UtcDatetime, Value
+from incident_commander.core.store.keys import KeyFamily, NoneIfDamaged, ValueKey
 from incident_commander.core.store.values import Values
 from incident_commander.core.telemetry import Gap
 
 MAX_QUERIES_PER_SCAN = 100
 """The budget of one scan for each source. The resources of open risks are read again in addition."""
-SWITCHES = "risk/switches"
-"""The name of the stored value that says which sources an admin has switched on or off."""
-
-_PROGRESS = "risk/progress/"
+SWITCHES = ValueKey("risk/switches", dict[str, NoneIfDamaged[StrictBool]])
+"""Whether an admin has switched each source on or off."""
 
 
 class ScanProgress(Value):
@@ -36,19 +37,17 @@ class ScanProgress(Value):
         return bool(self.problem) and self.tried_at != self.scanned_at
 
 
-def is_scanned(switches: JsonObject, name: str, cost: Decimal | None) -> bool:
+PROGRESS = KeyFamily("risk/progress/{}", ScanProgress)
+
+
+def is_scanned(switches: Mapping[str, bool | None], name: str, cost: Decimal | None) -> bool:
     """Return whether a source may be scanned. A source that charges for queries is off until it is switched on."""
     return switches.get(name, cost is None) is True
 
 
 async def load_scan_progress(values: Values, source: str) -> ScanProgress:
     """Return the last scan of a source."""
-    return ScanProgress.model_validate(await values.get(_PROGRESS + source) or {})
-
-
-async def store_scan_progress(values: Values, source: str, progress: ScanProgress) -> None:
-    """Store the last scan of a source."""
-    await values.put(_PROGRESS + source, progress.model_dump(mode="json"))
+    return await values.get(PROGRESS.of(source)) or ScanProgress()
 
 
 def describe_scan_problem(gaps: Iterable[Gap]) -> str:

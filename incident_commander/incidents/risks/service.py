@@ -17,11 +17,11 @@ from incident_commander.core.utilities.time_slices import iterate_in_time_slices
 from .listing import select_risk_per_resource
 from .scan_progress import (
     MAX_QUERIES_PER_SCAN,
+    PROGRESS,
     SWITCHES,
     describe_scan_problem,
     is_scanned,
     load_scan_progress,
-    store_scan_progress,
 )
 
 MONTH = timedelta(days=30)
@@ -119,7 +119,7 @@ class RiskService:
         async with self._database.write() as unit:
             await unit.values.put(SWITCHES, {**(await unit.values.get(SWITCHES) or {}), name: on})
             due = {"tried_at": None, "problem": ""}
-            await store_scan_progress(unit.values, name, (await load_scan_progress(unit.values, name)).updated(due))
+            await unit.values.put(PROGRESS.of(name), (await load_scan_progress(unit.values, name)).updated(due))
             estimate = None if cost is None else str(cost)
             await record_manual_change(
                 unit, INSTALLATION, "scan.switched", by, {"source": name, "on": on, "monthly_usd": estimate}

@@ -10,6 +10,7 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.oncall.message_text import MessageText
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.keys import KeyFamily, PresenceMarker, ValueKey
 from incident_commander.core.store.repositories.incident_list import Filters
 from incident_commander.core.store.repositories.model_opinions import load_model_opinions
 from incident_commander.core.store.repositories.trial_mode import load_active_trial_mode
@@ -19,7 +20,7 @@ from incident_commander.oncall.channels import Slack
 from incident_commander.oncall.channels.slack import Posted
 from incident_commander.oncall.silences import read_silences_at
 
-from .conclusions import build_posted_conclusion_key
+from .conclusions import POSTED_CONCLUSIONS
 from .message import build_escalation_list, build_escalation_message
 from .threads import link_thread
 from .trial_mode import is_real
@@ -28,12 +29,15 @@ WINDOW = timedelta(minutes=5)
 MAX_SINGLE_MESSAGES = 5
 """The number of incidents that get their own message in one time window. After that, one list is posted per window."""
 MAX_INCIDENTS = 1000
-_WINDOW_NAME = "slack/escalations"
 
 
 class _Window(Value):
     began_at: UtcDatetime
     messages: int = 0
+
+
+_WINDOW = ValueKey("slack/escalations", _Window, empty_is_missing=True)
+_POSTED = KeyFamily("slack/{}/escalated", dict[str, bool])
 
 
 class Escalations:
@@ -56,8 +60,8 @@ class Escalations:
         If SlackRefused is raised, the next call posts the rest.
         """
         async with self._database.read() as unit:
-            stored = await unit.values.get(_WINDOW_NAME)
-            window = _Window.model_validate(stored or {"began_at": now})
+            stored = await unit.values.get(_WINDOW)
+            window = stored or _Window(began_at=now)
             if now - window.began_at >= WINDOW:
                 window = _Window(began_at=now)
             if window.messages > MAX_SINGLE_MESSAGES:
@@ -70,7 +74,7 @@ class Escalations:
         while waiting:
             count = 1 if window.messages < MAX_SINGLE_MESSAGES else len(waiting)
             posted, waiting = waiting[:count], waiting[count:]
-            thread, conclusion = None, ""
+            thread, conclusion = None, None
             if count == 1:
                 message, conclusion = await self._message(posted[0])
                 thread = await self._slack.post(message)
@@ -85,34 +89,37 @@ class Escalations:
         escalated = [each for each in listed if each.status == "escalated"]
         if await load_active_trial_mode(unit, now):
             escalated = [each for each in escalated if not is_real(each)]
-        self._posted = {each.id for each in escalated if each.id in self._posted or await unit.values.get(_name(each))}
+        self._posted = {
+            incident.id
+            for incident in escalated
+            if incident.id in self._posted or await unit.values.has(_POSTED.of(incident.id))
+        }
         waiting = (each for each in escalated if each.id not in self._posted)
         return sorted(waiting, key=lambda each: SEVERITIES.index(each.severity))
 
-    async def _message(self, incident: Incident) -> tuple[JsonObject, str]:
-        """Return the message, and the key of the model's conclusion in it, which may be empty."""
+    async def _message(self, incident: Incident) -> tuple[JsonObject, ValueKey[PresenceMarker] | None]:
+        """Return the message, and the key that marks the model's conclusion in it as posted, if it has one."""
         async with self._database.read() as unit:
             changes = await unit.ledger.newest_of(incident.id, ("incident.status_changed",), 1)
             found = IncidentRecord(incident, await unit.ledger.newest_of(incident.id, ("diagnosis.made",), 1)).diagnosis
             opinion = (await load_model_opinions(unit, [incident])).get(incident.id)
         why = str(changes[0].payload["reason"]) if changes else ""
         shown = opinion and prepare_opinion_for_message(opinion, incident, may_quote=self._message_text.may_quote_model)
-        return build_escalation_message(incident, why, self._page, found, shown), build_posted_conclusion_key(
-            incident.id, opinion
-        ) if opinion else ""
+        conclusion = POSTED_CONCLUSIONS.of(incident.id, opinion.update_key) if opinion else None
+        return build_escalation_message(incident, why, self._page, found, shown), conclusion
 
     async def _record(
-        self, incidents: Sequence[Incident], window: _Window, thread: Posted | None = None, conclusion: str = ""
+        self,
+        incidents: Sequence[Incident],
+        window: _Window,
+        thread: Posted | None = None,
+        conclusion: ValueKey[PresenceMarker] | None = None,
     ) -> None:
         async with self._database.write() as unit:
-            await unit.values.put(_WINDOW_NAME, window.model_dump(mode="json"))
+            await unit.values.put(_WINDOW, window)
             if conclusion:
-                await unit.values.put(conclusion, {})
+                await unit.values.put(conclusion, PresenceMarker())
             for incident in incidents:
-                await unit.values.put(_name(incident), {"posted": True})
+                await unit.values.put(_POSTED.of(incident.id), {"posted": True})
                 if thread is not None:
                     await link_thread(unit, thread, incident.id)
-
-
-def _name(incident: Incident) -> str:
-    return f"slack/{incident.id}/escalated"

@@ -8,9 +8,12 @@ from collections.abc import Awaitable, Callable, Sequence
 from datetime import UTC, datetime
 from functools import partial
 
-from incident_commander.core.base import IncidentId, JsonObject
+from pydantic import BaseModel
+
+from incident_commander.core.base import Digest, IncidentId, JsonObject
 from incident_commander.core.oncall.message_text import MessageText
 from incident_commander.core.store import Database
+from incident_commander.core.store.keys import KeyFamily, ValueKey
 from incident_commander.core.store.upkeep.outage import retry_during_outage
 from incident_commander.oncall.channels import Slack, SlackRefused
 from incident_commander.oncall.channels.slack import Posted
@@ -30,6 +33,13 @@ PAUSE_SECONDS = 1.0
 """The pause after each poll and between requests. Slack allows one message per second in a channel."""
 
 log = logging.getLogger(__name__)
+
+
+class _PostedRequest(BaseModel):
+    plan: Digest
+
+
+_POSTED = KeyFamily("slack/{}/{}{}", _PostedRequest)
 
 
 class SlackAsking:
@@ -123,9 +133,9 @@ class SlackAsking:
         pause_seconds = 0.0
         options = [(option, request) for request in await self._pending() for option in request.options]
         for asked, request in options:
-            name = f"slack/{asked.incident_id}/{asked.plan}{asked.disagreement_key}"
+            key = _POSTED.of(asked.incident_id, asked.plan, asked.disagreement_key)
             async with self._database.read() as unit:
-                if name in self._rejected or await unit.values.get(name) is not None:
+                if key.name in self._rejected or await unit.values.has(key):
                     continue
                 group = await unit.incident_list.group_of(
                     asked.incident_id, await read_silences_at(unit, now, asked.incident_id)
@@ -139,20 +149,20 @@ class SlackAsking:
             except SlackRefused as refusal:
                 if not refusal.is_about_the_message:
                     raise
-                self._rejected[name] = time.monotonic() + self._look_seconds, str(refusal)
+                self._rejected[key.name] = time.monotonic() + self._look_seconds, str(refusal)
                 log.warning(
                     "incident=<%s>, reason=<%s> | Slack rejected an approval request", asked.incident_id, refusal
                 )
                 continue
-            await retry_during_outage(partial(self._record, name, asked, posted))
+            await retry_during_outage(partial(self._record, key, asked, posted))
 
     def _message(self, asked: PendingApproval, request: PendingApproval) -> JsonObject:
         if asked.proposed_by == "model" and not self._offers_proposals:
             return build_proposal_notice(asked, self._page)
         return build_approval_message(asked, self._page, [each for each in request.options if each.plan != asked.plan])
 
-    async def _record(self, name: str, asked: PendingApproval, posted: Posted | None) -> None:
+    async def _record(self, key: ValueKey[_PostedRequest], asked: PendingApproval, posted: Posted | None) -> None:
         async with self._database.write() as unit:
-            await unit.values.put(name, {"plan": asked.plan})
+            await unit.values.put(key, _PostedRequest(plan=asked.plan))
             if posted is not None:
                 await link_thread(unit, posted, asked.incident_id)

@@ -9,6 +9,7 @@ from pydantic import BaseModel, Field
 
 from incident_commander.core.base import IncidentId, JsonObject, UtcDatetime, Value, get_utc_now
 from incident_commander.core.store import Unit
+from incident_commander.core.store.keys import KeyFamily, PresenceMarker, ValueKey
 from incident_commander.oncall.channels.slack import Posted
 
 MAX_WAITING_QUESTIONS = 20
@@ -18,7 +19,6 @@ _MAX_SEEN_EVENTS = 200
 Slack retries an event for about five minutes, and far fewer questions than this are answered in that time.
 """
 _MAX_STORED_TEXT_LENGTH = 4_000
-_INBOX = "slack/questions"
 _ID, _TS = "^[A-Z0-9]{1,30}$", r"^\d{1,12}\.\d{1,9}$"
 _USER = re.compile(r"<@[^<>]*>")
 _LINK = re.compile(r"<([^<>|]*)(?:\|([^<>]*))?>")
@@ -100,23 +100,28 @@ class _Inbox(Value):
     seen: tuple[str, ...] = ()
 
 
+_INBOX = ValueKey("slack/questions", _Inbox)
+_THREADS = KeyFamily("slack/thread/{}/{}/{}", PresenceMarker)
+
+
 async def link_thread(unit: Unit, thread: Posted, incident: IncidentId) -> None:
     """Record which incident a thread is about.
 
     The record's name contains the incident id, so the record is archived with the incident.
     """
-    await unit.values.put(_prefix(thread) + incident, {})
+    await unit.values.put(_THREADS.of(thread.channel, thread.ts, incident), PresenceMarker())
 
 
 async def find_thread_incident(unit: Unit, thread: Posted) -> IncidentId | None:
     """Return the incident that a Slack thread is linked to, or None if there is none."""
-    names = await unit.values.names(_prefix(thread))
-    return IncidentId(names[0].removeprefix(_prefix(thread))) if names else None
+    prefix = _THREADS.of(thread.channel, thread.ts, "").name
+    names = await unit.values.names(prefix)
+    return IncidentId(names[0].removeprefix(prefix)) if names else None
 
 
 async def find_first_thread(unit: Unit, incident: IncidentId) -> str:
     """Return the timestamp of an incident's oldest thread, or an empty string if it has none."""
-    return min((name.split("/")[3] for name in await unit.values.names("slack/thread/", f"/{incident}")), default="")
+    return min((name.split("/")[3] for name in await unit.values.names(_THREADS.prefix, f"/{incident}")), default="")
 
 
 async def add_waiting(unit: Unit, mention: SlackMention) -> bool:
@@ -126,7 +131,9 @@ async def add_waiting(unit: Unit, mention: SlackMention) -> bool:
         return False
     if len(inbox.waiting) >= MAX_WAITING_QUESTIONS:
         raise TooManyQuestions(f"{MAX_WAITING_QUESTIONS} questions from Slack are waiting for an answer")
-    await _store(unit, _Inbox(waiting=(*inbox.waiting, mention), seen=(*inbox.seen, mention.key)[-_MAX_SEEN_EVENTS:]))
+    await unit.values.put(
+        _INBOX, _Inbox(waiting=(*inbox.waiting, mention), seen=(*inbox.seen, mention.key)[-_MAX_SEEN_EVENTS:])
+    )
     return True
 
 
@@ -139,16 +146,10 @@ async def update_waiting(unit: Unit, mention: SlackMention, *, is_done: bool = F
     """Store the new state of a waiting question, or remove the question if `is_done` is true."""
     inbox = await _inbox(unit)
     kept = [mention if each.key == mention.key else each for each in inbox.waiting]
-    await _store(unit, inbox.updated({"waiting": tuple(each for each in kept if not (is_done and each is mention))}))
+    await unit.values.put(
+        _INBOX, inbox.updated({"waiting": tuple(each for each in kept if not (is_done and each is mention))})
+    )
 
 
 async def _inbox(unit: Unit) -> _Inbox:
-    return _Inbox.model_validate(await unit.values.get(_INBOX) or {})
-
-
-async def _store(unit: Unit, inbox: _Inbox) -> None:
-    await unit.values.put(_INBOX, inbox.model_dump(mode="json"))
-
-
-def _prefix(thread: Posted) -> str:
-    return f"slack/thread/{thread.channel}/{thread.ts}/"
+    return await unit.values.get(_INBOX) or _Inbox()

@@ -2,6 +2,7 @@
 
 from incident_commander.core.base import Value
 from incident_commander.core.store import Database
+from incident_commander.core.store.keys import ValueKey
 
 from .terms import Terms
 
@@ -14,7 +15,7 @@ therefore use a separate schema, in which the leader's workflows do not exist.
 READ, OFFER = "read", "offer"
 """The names of the followers' workflows."""
 
-_TERMS = "queue/terms"
+_TERMS = ValueKey("queue/terms", Terms, empty_is_missing=True)
 
 
 class FollowerOffer(Value):
@@ -34,11 +35,10 @@ class FollowerOffer(Value):
 async def load_terms(database: Database) -> Terms | None:
     """Return the leader's terms, or None if no leader has stored any."""
     async with database.read() as unit:
-        stored = await unit.values.get(_TERMS)
-    return Terms.model_validate(stored) if stored else None
+        return await unit.values.get(_TERMS)
 
 
 async def store_terms(database: Database, terms: Terms) -> None:
     """Store the leader's terms if they have changed."""
     if await load_terms(database) != terms:
-        await database.try_write(_TERMS, terms.model_dump(mode="json"))
+        await database.try_write(_TERMS, terms)

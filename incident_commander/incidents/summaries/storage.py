@@ -7,14 +7,12 @@ with the incident, because their names contain its ID.
 from datetime import timedelta
 from functools import lru_cache
 
-from pydantic_core import from_json
-
 from incident_commander.core.base import IncidentId
 from incident_commander.core.diagnosis.telemetry_summary import Item, TelemetrySummary
 from incident_commander.core.privacy.concealment import conceal_summary
 from incident_commander.core.privacy.log_access import get_current_log_access
-from incident_commander.core.privacy.masking import mask_json
 from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.keys import KeyFamily, ValueKey
 from incident_commander.core.telemetry import MetricTrace
 
 MAX_QUERIED_ITEMS = 60
@@ -24,13 +22,17 @@ _MUCH_EARLIER = timedelta(minutes=45)
 """More than the difference between the window of an incident and that of its detailed metrics."""
 
 
+_COLLECTED = KeyFamily("summary/{}", TelemetrySummary, is_masked=True)
+_QUERIED = KeyFamily("summary/{}/queried", TelemetrySummary, is_masked=True)
+
+
 async def load_summary(unit: Unit, incident_id: IncidentId) -> TelemetrySummary | None:
     """Return an incident's summary with the results of live queries, or None if neither is stored.
 
     It has only the log lines that the current reader may see. Redrawing a page parses nothing.
     """
     whole = _combine_summaries(
-        await unit.values.document(_name(incident_id)), await unit.values.document(_build_queried_key(incident_id))
+        await unit.values.document(_COLLECTED.of(incident_id)), await unit.values.document(_QUERIED.of(incident_id))
     )
     if whole is None or get_current_log_access() is None:
         return whole
@@ -39,44 +41,37 @@ async def load_summary(unit: Unit, incident_id: IncidentId) -> TelemetrySummary 
 
 async def load_collected(unit: Unit, incident_id: IncidentId) -> TelemetrySummary | None:
     """Return an incident's summary without the results of live queries, or None if none is stored."""
-    return _combine_summaries(await unit.values.document(_name(incident_id)), None)
+    return _combine_summaries(await unit.values.document(_COLLECTED.of(incident_id)), None)
 
 
 async def store_summary(database: Database, incident_id: IncidentId, summary: TelemetrySummary) -> None:
     """Replace an incident's summary, and redraw its page. Raises UnknownIncident."""
-    document = summary.model_dump_json()
+    document = _COLLECTED.dump(summary)
     async with database.write() as unit:
-        await _put(unit, incident_id, _name(incident_id), document)
+        await _put(unit, incident_id, _COLLECTED.of(incident_id), document)
 
 
 async def store_queried(database: Database, incident_id: IncidentId, found: TelemetrySummary) -> None:
     """Add the result of a live query to an incident's summary, and redraw its page. Raises UnknownIncident."""
     async with database.write() as unit:
-        stored = await unit.values.document(_build_queried_key(incident_id))
-        earlier = _parse(stored).items if stored else ()
+        stored = await unit.values.get(_QUERIED.of(incident_id))
+        earlier = stored.items if stored else ()
         new = {each.id for each in found.items}
         items = (*found.items, *(each for each in earlier if each.id not in new))[:MAX_QUERIED_ITEMS]
-        await _put(
-            unit, incident_id, _build_queried_key(incident_id), found.updated({"items": items}).model_dump_json()
-        )
+        await _put(unit, incident_id, _QUERIED.of(incident_id), _QUERIED.dump(found.updated({"items": items})))
 
 
-async def _put(unit: Unit, incident_id: IncidentId, name: str, document: str) -> None:
+async def _put(unit: Unit, incident_id: IncidentId, key: ValueKey[TelemetrySummary], document: str) -> None:
     await unit.incidents.update(await unit.incidents.get(incident_id))  # redraws its page
-    await unit.values.put_document(name, document)
-
-
-def _parse(document: str) -> TelemetrySummary:
-    """Read a stored summary, without the secrets that an earlier version did not recognise."""
-    return TelemetrySummary.model_validate(mask_json(from_json(document)))
+    await unit.values.put_document(key, document)
 
 
 @lru_cache(maxsize=_CACHED_SUMMARIES)
 def _combine_summaries(collected: str | None, queried: str | None) -> TelemetrySummary | None:
-    summary = _parse(collected) if collected else None
+    summary = _COLLECTED.parse(collected) if collected else None
     if not queried:
         return summary
-    found = _parse(queried)
+    found = _QUERIED.parse(queried)
     summary = summary or found
     results = {each.id: each for each in found.items}
     known = {each.id for each in summary.items}
@@ -105,11 +100,3 @@ def _exceeds(trace: MetricTrace, other: MetricTrace) -> bool:
         return of.start.timestamp() + of.interval_seconds * len(of.values)
 
     return trace.start < other.start - _MUCH_EARLIER or end(trace) > end(other)
-
-
-def _name(incident_id: IncidentId) -> str:
-    return f"summary/{incident_id}"
-
-
-def _build_queried_key(incident_id: IncidentId) -> str:
-    return f"{_name(incident_id)}/queried"

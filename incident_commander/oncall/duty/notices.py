@@ -14,6 +14,7 @@ from incident_commander.core.alert import SEVERITIES, Alert
 from incident_commander.core.base import UtcDatetime, Value, get_utc_now
 from incident_commander.core.incident import Incident
 from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.keys import ValueKey
 from incident_commander.core.store.repositories.trial_mode import load_active_trial_mode
 
 from ..routes.routing import RouteCriteria
@@ -30,9 +31,6 @@ MAX_LISTED_INCIDENTS = 10
 QUIET_AFTER_IMPORT = timedelta(seconds=30)
 """How long the schedules that an import changed are not announced, so that the leader has loaded all of the change."""
 
-_NAME = "on-call notices"
-_QUIET = "on-call notices quiet"
-
 
 class _Announced(Value):
     """The last announced state of a schedule. `people` is None until the schedule's shifts have first been loaded."""
@@ -44,6 +42,10 @@ class _Announced(Value):
 class _Quiet(Value):
     schedules: frozenset[str]
     until: UtcDatetime
+
+
+_ANNOUNCED = ValueKey("on-call notices", dict[str, _Announced])
+_QUIET = ValueKey("on-call notices quiet", _Quiet, empty_is_missing=True)
 
 
 class _Notice(NamedTuple):
@@ -59,7 +61,7 @@ async def send_notices(database: Database, notifications: Notifications, now: da
     if on_call is None:
         return
     async with database.read() as unit:
-        before = await _load_announcements(unit)
+        before = await unit.values.get(_ANNOUNCED) or {}
     if _due(on_call, before, now) == before:
         return
     async with database.read() as unit:
@@ -68,7 +70,7 @@ async def send_notices(database: Database, notifications: Notifications, now: da
             each.id: _paged_names(notifications, await unit.alerts.of_incident(each.id), now) for each in incidents
         }
     async with database.write() as unit:
-        before = await _load_announcements(unit)
+        before = await unit.values.get(_ANNOUNCED) or {}
         after = _due(on_call, before, now)
         notices: list[_Notice] = []
         before |= {name: after[name] for name in await _quiet_schedules(unit, now) & after.keys()}
@@ -83,21 +85,20 @@ async def send_notices(database: Database, notifications: Notifications, now: da
         for person, mine in _by_person(notices).items():
             body = "\n\n".join((*(notice.body for notice in mine), *warning, f"{notifications.page}/on-call"))
             await notifications.tell(unit, [person], "; ".join(notice.subject for notice in mine), body)
-        await unit.values.put(_NAME, {name: each.model_dump(mode="json") for name, each in after.items()})
+        await unit.values.put(_ANNOUNCED, after)
 
 
 async def suppress_import_notices(unit: Unit, schedules: Collection[str], now: datetime) -> None:
     """Send no notice about the handovers and gaps that an import causes in these schedules. Later ones are sent."""
     quiet = _Quiet(schedules=await _quiet_schedules(unit, now) | set(schedules), until=now + QUIET_AFTER_IMPORT)
-    await unit.values.put(_QUIET, quiet.model_dump(mode="json"))
+    await unit.values.put(_QUIET, quiet)
     # No leader may be running until the quiet period is over.
-    announced = await _load_announcements(unit) | dict.fromkeys(schedules, _Announced(warned_at=now))
-    await unit.values.put(_NAME, {name: each.model_dump(mode="json") for name, each in announced.items()})
+    announced = (await unit.values.get(_ANNOUNCED) or {}) | dict.fromkeys(schedules, _Announced(warned_at=now))
+    await unit.values.put(_ANNOUNCED, announced)
 
 
 async def _quiet_schedules(unit: Unit, now: datetime) -> frozenset[str]:
-    stored = await unit.values.get(_QUIET)
-    quiet = _Quiet.model_validate(stored) if stored else None
+    quiet = await unit.values.get(_QUIET)
     return quiet.schedules if quiet and now < quiet.until else frozenset()
 
 
@@ -107,10 +108,6 @@ def _by_person(notices: Sequence[_Notice]) -> dict[str, list[_Notice]]:
         for person in notice.people:
             found.setdefault(person, []).append(notice)
     return found
-
-
-async def _load_announcements(unit: Unit) -> dict[str, _Announced]:
-    return {name: _Announced.model_validate(each) for name, each in (await unit.values.get(_NAME) or {}).items()}
 
 
 def _due(on_call: OnCall, before: Mapping[str, _Announced], now: datetime) -> dict[str, _Announced]:

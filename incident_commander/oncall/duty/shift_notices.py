@@ -9,9 +9,8 @@ from collections.abc import Iterable, Mapping
 from datetime import datetime
 from zoneinfo import ZoneInfo
 
-from pydantic import JsonValue
-
 from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.keys import AnyText, ValueKey
 
 from ..schedules.wording import format_schedule_period
 from ..service import Notifications
@@ -22,7 +21,7 @@ MAX_LISTED = 10
 MAX_SENT_AT_ONCE = 50
 """How many people are told in one transaction, so that a large import does not delay pages."""
 
-_NAME = "on-call shift notices"
+_WAITING = ValueKey("on-call shift notices", dict[str, AnyText])
 _SUBJECT = "Your on-call shifts have changed"
 
 
@@ -42,24 +41,24 @@ def write_shift_notices(cause: str, changes: Iterable[ShiftChange], now: datetim
 async def store_shift_notices(unit: Unit, notices: Mapping[str, str]) -> None:
     """Store a text for each person, after any that they have not been sent yet."""
     if notices:
-        waiting = await unit.values.get(_NAME) or {}
+        waiting = await unit.values.get(_WAITING) or {}
         for person, text in notices.items():
             waiting[person] = f"{waiting[person]}\n\n{text}" if person in waiting else text
-        await unit.values.put(_NAME, waiting)
+        await unit.values.put(_WAITING, waiting)
 
 
 async def send_shift_notices(database: Database, notifications: Notifications) -> None:
     """Queue some of the stored notices. Those for people who are no longer in the routes are dropped."""
     async with database.read() as unit:
-        seen = await unit.values.get(_NAME)
+        seen = await unit.values.get(_WAITING)
     if not seen:
         return
     await notifications.load_saved_routes()
     async with database.write() as unit:
-        waiting: dict[str, JsonValue] = await unit.values.get(_NAME) or {}
+        waiting = await unit.values.get(_WAITING) or {}
         for person in [person for person in waiting if person in seen][:MAX_SENT_AT_ONCE]:
             await notifications.tell(unit, [person], _SUBJECT, f"{waiting.pop(person)}\n\n{notifications.page}/on-call")
-        await unit.values.put(_NAME, waiting)
+        await unit.values.put(_WAITING, waiting)
 
 
 def _line(person: str, change: ShiftChange, now: datetime) -> str:

@@ -4,19 +4,17 @@ import secrets
 from collections.abc import Iterable
 from datetime import datetime, timedelta
 
-from pydantic import TypeAdapter
-
 from incident_commander.core.base import JsonObject
 from incident_commander.core.oncall.override import Override
 from incident_commander.core.store import Unit
+from incident_commander.core.store.keys import ValueKey
 
 MAX_OVERRIDES = 5000
 """The maximum number of current and future overrides, across all schedules."""
 KEPT = timedelta(days=35)
 """How long an override is stored after its end, so that an exported shift that follows it keeps its start."""
 
-_NAME = "on-call overrides"
-_BY_ID = TypeAdapter(dict[str, Override])
+_OVERRIDES = ValueKey("on-call overrides", dict[str, Override], exclude_none=True)
 
 
 def generate_override_id() -> str:
@@ -30,12 +28,12 @@ async def load_stored_overrides(unit: Unit) -> list[Override]:
 
 async def read_overrides_text(unit: Unit) -> str:
     """Return the overrides as they are stored. Comparing two such texts is much cheaper than parsing one."""
-    return await unit.values.document(_NAME) or "{}"
+    return await unit.values.document(_OVERRIDES) or "{}"
 
 
 def parse_stored_overrides(text: str) -> list[Override]:
     """Parse the result of `read_overrides_text`."""
-    return list(_BY_ID.validate_json(text).values())
+    return list(_OVERRIDES.parse(text).values())
 
 
 def count_free_override_slots(overrides: Iterable[Override], now: datetime) -> int:
@@ -49,7 +47,7 @@ async def store_overrides(unit: Unit, overrides: Iterable[Override], now: dateti
     Every worker applies the change within a second of the commit.
     """
     kept = {each.id: each for each in overrides if each.ends_at > now - KEPT}
-    await unit.values.put_document(_NAME, _BY_ID.dump_json(kept, exclude_none=True).decode())
+    await unit.values.put(_OVERRIDES, kept)
 
 
 def build_override_payload(override: Override) -> JsonObject:

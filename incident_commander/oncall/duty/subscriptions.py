@@ -6,14 +6,22 @@ import logging
 import secrets
 from dataclasses import dataclass, field
 
+from pydantic import Field
+
 from incident_commander.core.event import INSTALLATION
 from incident_commander.core.store import Database, Unit
-from incident_commander.core.store.encrypted import EncryptedValues, Unreadable
+from incident_commander.core.store.encrypted import Ciphertext, EncryptedValues, Unreadable
+from incident_commander.core.store.keys import NoneIfDamaged, ValueKey
 from incident_commander.core.store.manual_changes import record_manual_change
 
-_NAME = "on-call subscriptions"
-
 log = logging.getLogger(__name__)
+
+
+class _StoredSecret(Ciphertext):
+    secret: NoneIfDamaged[str] = Field(default=None, exclude=True)  # earlier versions stored it as plain text
+
+
+_SECRET = ValueKey("on-call subscriptions", _StoredSecret)
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,7 +69,8 @@ async def write_revocation_reminder(database: Database) -> str:
 async def _existing(database: Database) -> SubscriptionKeys | None:
     """Return the stored keys. If an earlier version stored their secret as plain text, encrypt it."""
     async with database.read() as unit:
-        if "secret" not in (await unit.values.get(_NAME) or {}):
+        stored = await unit.values.get(_SECRET)
+        if stored is None or stored.secret is None:
             return await _load_stored_keys(database, unit)
     async with database.write() as unit:
         keys = await _load_stored_keys(database, unit)
@@ -69,15 +78,15 @@ async def _existing(database: Database) -> SubscriptionKeys | None:
 
 
 async def _load_stored_keys(database: Database, unit: Unit) -> SubscriptionKeys | None:
+    stored = await unit.values.get(_SECRET)
     try:
-        plain = (await unit.values.get(_NAME) or {}).get("secret")
-        secret = plain or await EncryptedValues(database, unit).get(_NAME, bytes.decode)
-        return SubscriptionKeys(str(secret)) if secret else None
+        secret = stored and (stored.secret or EncryptedValues(database, unit).decrypt(stored.encrypted, bytes.decode))
+        return SubscriptionKeys(secret) if secret else None
     except Unreadable:
         log.warning("the secret of the calendar links cannot be decrypted, so everybody must subscribe again")
         return None
 
 
 async def _store(database: Database, unit: Unit, secret: str) -> SubscriptionKeys:
-    await EncryptedValues(database, unit).put(_NAME, secret.encode())
+    await unit.values.put(_SECRET, _StoredSecret(encrypted=EncryptedValues(database, unit).encrypt(secret.encode())))
     return SubscriptionKeys(secret)

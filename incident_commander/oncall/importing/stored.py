@@ -3,7 +3,9 @@
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
 
-from pydantic import Field, TypeAdapter
+from pydantic import (
+    Field,
+)
 
 from incident_commander.alerts.opsgenie.definitions import read_heartbeat_definition
 from incident_commander.alerts.opsgenie.imported_heartbeats import (
@@ -16,15 +18,12 @@ from incident_commander.core.base import Value
 from incident_commander.core.oncall.override import Override
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.encrypted import EncryptedValues
+from incident_commander.core.store.keys import ValueKey
 from incident_commander.core.texts.wording import format_count
 
 from ..duty.stored_overrides import load_stored_overrides, store_overrides
 from .conversion.memory import ImportMemory
 from .conversion.schedules import is_imported
-
-_LAST_IMPORT = "last import"
-_MEMORIES = "import memories"
-_BY_TOOL = TypeAdapter(dict[str, ImportMemory])
 
 
 class LastImport(Value):
@@ -39,6 +38,10 @@ class LastImport(Value):
     def report(self, database: Database, unit: Unit) -> str:
         """Return the text of the report. Raises Unreadable."""
         return EncryptedValues(database, unit).decrypt(self.encrypted_report, bytes.decode)
+
+
+_LAST_IMPORT = ValueKey("last import", LastImport)
+_MEMORIES = ValueKey("import memories", dict[str, ImportMemory])
 
 
 class Imported(Value):
@@ -98,26 +101,25 @@ async def read_imported(unit: Unit, now: datetime) -> Imported:
         overrides=overrides,
         heartbeats=await load_imported_heartbeats(unit),
         last=await read_last_import(unit),
-        memories=_BY_TOOL.validate_json(await unit.values.document(_MEMORIES) or "{}"),
+        memories=await unit.values.get(_MEMORIES) or {},
         active=frozenset(each.name for each in pinged if each and each.enabled),
     )
 
 
 async def read_last_import(unit: Unit) -> LastImport | None:
     """Return the last import, or None if there is none."""
-    stored = await unit.values.document(_LAST_IMPORT)
-    return None if stored is None else LastImport.model_validate_json(stored)
+    return await unit.values.get(_LAST_IMPORT)
 
 
 async def write_imported(unit: Unit, imported: Imported, now: datetime) -> None:
     """Replace what imports have stored. Overrides that people added and heartbeats that they resumed are kept."""
     await store_overrides(unit, imported.among(await load_stored_overrides(unit), now), now)
     await store_imported_heartbeats(unit, imported.heartbeats)
-    await unit.values.put_document(_MEMORIES, _BY_TOOL.dump_json(imported.memories).decode())
+    await unit.values.put(_MEMORIES, imported.memories)
     if imported.last is None:
         await unit.values.delete(_LAST_IMPORT)
     else:
-        await unit.values.put_document(_LAST_IMPORT, imported.last.model_dump_json())
+        await unit.values.put(_LAST_IMPORT, imported.last)
 
 
 def _changes(what: str, old: Mapping[str, object], new: Mapping[str, object]) -> Iterator[str]:

@@ -9,7 +9,7 @@ from hashlib import sha256
 from pydantic import TypeAdapter
 
 from incident_commander.core.store import Database, Unit
-from incident_commander.core.store.encrypted import EncryptedValues, Unreadable
+from incident_commander.core.store.encrypted import EncryptedKey, EncryptedValues, Unreadable
 from incident_commander.core.store.repositories.personal_channels import load_encrypted_channels, put_encrypted_channels
 
 from ..channels.web_push import PushKey, Subscription
@@ -64,12 +64,9 @@ class ExpiredDevice:
 
 
 Entry = Device | PersonalAddress | ExpiredDevice
-_ENTRIES, _TEMPLATES, _KEY = (
-    TypeAdapter(tuple[Entry, ...]),
-    TypeAdapter(tuple[ChannelTemplate, ...]),
-    TypeAdapter(PushKey),
-)
-_TEMPLATES_NAME, _KEY_NAME = "saved/channel templates", "saved/push key"
+_ENTRIES = TypeAdapter(tuple[Entry, ...])
+_TEMPLATES = EncryptedKey("saved/channel templates", tuple[ChannelTemplate, ...])
+_PUSH_KEY = EncryptedKey("saved/push key", PushKey)
 
 
 class PersonalValues:
@@ -85,7 +82,7 @@ class PersonalValues:
 
     async def version(self) -> object:
         """Return a value that changes whenever a channel or a template changes."""
-        return await load_encrypted_channels(self._unit.values), await self._unit.values.get(_TEMPLATES_NAME)
+        return await load_encrypted_channels(self._unit.values), await self._unit.values.document(_TEMPLATES.stored)
 
     async def entries(self, account: str) -> tuple[Entry, ...]:
         """Return an account's devices and addresses."""
@@ -108,21 +105,21 @@ class PersonalValues:
 
     async def templates(self) -> dict[str, ChannelTemplate]:
         """Return the channel templates by name."""
-        with self._reading(_TEMPLATES_NAME):
-            return {each.name: each for each in await self._values.get(_TEMPLATES_NAME, _TEMPLATES.validate_json) or ()}
+        with self._reading(_TEMPLATES.stored.name):
+            return {each.name: each for each in await self._values.get(_TEMPLATES) or ()}
         return {}
 
     async def put_templates(self, templates: dict[str, ChannelTemplate]) -> None:
-        await self._values.put(_TEMPLATES_NAME, _TEMPLATES.dump_json(tuple(templates.values())))
+        await self._values.put(_TEMPLATES, tuple(templates.values()))
 
     async def key(self) -> PushKey | None:
         """Return the push key, or None if there is none yet."""
-        with self._reading(_KEY_NAME):
-            return await self._values.get(_KEY_NAME, _KEY.validate_json)
+        with self._reading(_PUSH_KEY.stored.name):
+            return await self._values.get(_PUSH_KEY)
         return None
 
     async def put_key(self, key: PushKey) -> None:
-        await self._values.put(_KEY_NAME, _KEY.dump_json(key))
+        await self._values.put(_PUSH_KEY, key)
 
     def _decrypted(self, account: str, encrypted: str) -> tuple[Entry, ...]:
         with self._reading(f"channels of {account}"):

@@ -4,6 +4,7 @@ from datetime import datetime, timedelta
 
 from incident_commander.core.base import UtcDatetime, Value
 from incident_commander.core.store import Unit
+from incident_commander.core.store.keys import KeyFamily, ValueKey
 
 from .sent_pages import PREFIX, Expiring
 
@@ -23,19 +24,22 @@ class _Stored(Expiring):
     mistakes: tuple[_Mistake, ...]
 
 
+_MISTAKES = KeyFamily(PREFIX + "mistakes/{}", _Stored)
+
+
 class Mistakes:
     """The recent mistakes of one number, within one write transaction."""
 
-    def __init__(self, unit: Unit, name: str, now: datetime, recent: tuple[_Mistake, ...]) -> None:
-        self._unit, self._name, self._now, self._recent = unit, name, now, recent
+    def __init__(self, unit: Unit, key: ValueKey[_Stored], now: datetime, recent: tuple[_Mistake, ...]) -> None:
+        self._unit, self._key, self._now, self._recent = unit, key, now, recent
 
     @classmethod
     async def of(cls, unit: Unit, sender: str, now: datetime) -> "Mistakes":
         """Read the mistakes of a sender, which is identified by a keyed hash of its number."""
-        name = f"{PREFIX}mistakes/{sender}"
-        document = await unit.values.document(name)
-        stored = _Stored.model_validate_json(document).mistakes if document else ()
-        return cls(unit, name, now, tuple(each for each in stored if now - each.at < WINDOW))
+        key = _MISTAKES.of(sender)
+        stored = await unit.values.get(key)
+        mistakes = stored.mistakes if stored else ()
+        return cls(unit, key, now, tuple(mistake for mistake in mistakes if now - mistake.at < WINDOW))
 
     @property
     def is_locked(self) -> bool:
@@ -48,7 +52,7 @@ class Mistakes:
         if is_explained or (wrong_code and wrong_code not in self._wrong_codes):
             mistakes = (*self._recent, _Mistake(at=self._now, wrong_code=wrong_code))
             stored = _Stored(expires_at=self._now + WINDOW, mistakes=mistakes)
-            await self._unit.values.put_document(self._name, stored.model_dump_json())
+            await self._unit.values.put(self._key, stored)
         return explanation if is_explained else ""
 
     @property

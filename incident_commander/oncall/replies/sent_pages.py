@@ -14,6 +14,7 @@ from incident_commander.core.alert import SEVERITIES, Severity
 from incident_commander.core.base import IncidentId, UtcDatetime, Value
 from incident_commander.core.oncall.notification import EscalationStep, Notification
 from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.keys import KeyFamily
 
 from ..channels import Channel, Message
 from ..channels.message import ReplyPrompt
@@ -27,7 +28,6 @@ CODE_DIGITS = 6
 PREFIX = "replies/"
 """The prefix of the names of the values that expire."""
 PRUNE_SECONDS = 3600.0
-_PAGES = f"{PREFIX}pages/"
 _VALUES_AT_ONCE = 200
 _TIME_KEY_PREFIX = "0" * 18
 """Begins the key of a message that is not stored. The key's other 14 digits are the time at which it was sent."""
@@ -85,6 +85,14 @@ class SentPage(Expiring):
         return self.expires_at - VALID_FOR
 
 
+class _AnyExpiring(Expiring, extra="ignore"):
+    """The expiry of a value of any type."""
+
+
+_PAGES = KeyFamily(PREFIX + "pages/{}", SentPage)
+_EXPIRING = KeyFamily(PREFIX + "{}", _AnyExpiring)
+
+
 class SentPages:
     """The pages that can be answered.
 
@@ -120,13 +128,12 @@ class SentPages:
 
     async def get(self, unit: Unit, key: str) -> SentPage | None:
         """Return a page, or None if there is none with this key or it has expired."""
-        document = await unit.values.document(_PAGES + key)
-        page = None if document is None else SentPage.model_validate_json(document)
+        page = await unit.values.get(_PAGES.of(key))
         return page if page and page.expires_at > self._database.now() else None
 
     async def put(self, unit: Unit, page: SentPage) -> None:
         """Store a new or changed page."""
-        await unit.values.put_document(_PAGES + page.key, page.model_dump_json())
+        await unit.values.put(_PAGES.of(page.key), page)
 
     async def keep_pruning(self) -> None:
         """Delete expired values regularly, until cancelled."""
@@ -146,15 +153,15 @@ class SentPages:
             if not documents:
                 return
             after, now = next(reversed(documents)), self._database.now()
-            if expired := [name for name, document in documents.items() if _has_expired(document, now)]:
+            if expired := [name for name, document in documents.items() if _EXPIRING.parse(document).expires_at <= now]:
                 await self._delete(expired, now)
 
     async def _delete(self, names: Sequence[str], now: datetime) -> None:
         async with self._database.write() as unit:
-            for name in names:
-                document = await unit.values.document(name)  # it may have been renewed
-                if document is not None and _has_expired(document, now):
-                    await unit.values.delete(name)
+            for key in map(_EXPIRING.with_name, names):
+                stored = await unit.values.get(key)  # it may have been renewed
+                if stored is not None and stored.expires_at <= now:
+                    await unit.values.delete(key)
 
     async def _with_prompt(
         self, channel: Channel, message: Message, incidents: Sequence[PagedIncident], subjects: Sequence[str]
@@ -191,7 +198,7 @@ class SentPages:
         """Return a random code that no stored page has, and its key."""
         while True:
             code = f"{secrets.randbelow(10**CODE_DIGITS):0{CODE_DIGITS}}"
-            if await unit.values.document(_PAGES + self.key_of(code)) is None:
+            if not await unit.values.has(_PAGES.of(self.key_of(code))):
                 return code, self.key_of(code)
 
 
@@ -217,7 +224,3 @@ def _pages_in(batch: Sequence[Notification], channel: str) -> list[tuple[PagedIn
         elif earlier:
             pages[each.incident_id] = earlier[0], each.subject
     return sorted(pages.values(), key=lambda page: SEVERITIES.index(page[0].severity))
-
-
-def _has_expired(document: str, now: datetime) -> bool:
-    return Expiring.model_validate_json(document, extra="ignore").expires_at <= now

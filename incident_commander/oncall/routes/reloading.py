@@ -7,9 +7,12 @@ from collections.abc import Callable, Mapping
 from difflib import SequenceMatcher
 from pathlib import Path
 
+from pydantic import BaseModel, JsonValue, StrictInt
+
 from incident_commander.core.base import JsonObject, Value
 from incident_commander.core.event import INSTALLATION, PAGER
 from incident_commander.core.store import Database
+from incident_commander.core.store.keys import NoneIfDamaged, ValueKey
 from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.core.texts.messages import format_shortened_list
 
@@ -23,9 +26,6 @@ RETURNED = (
     "IC_NOTIFY_FILE is no longer set, so the routes that were saved earlier in the editor apply again. They may be "
     "out of date. On the On call page, import the file, or check these routes and select Keep these routes."
 )
-_RECORDED = "routes"
-_RETURNED_AT = "routes returned"
-"""The revision of the saved routes that came back into use when the routes file was unset."""
 _MAX_NAMES = 20
 
 log = logging.getLogger(__name__)
@@ -36,6 +36,20 @@ class _Recorded(Value):
 
     entries: dict[str, str] = {}
     problem: str = ""
+
+
+class _RecordedEntries(BaseModel):
+    entries: JsonValue = None
+
+
+class _Returned(BaseModel):
+    revision: NoneIfDamaged[StrictInt] = None
+
+
+_RECORDED = ValueKey("routes", _Recorded)
+_RECORDED_ENTRIES = ValueKey(_RECORDED.name, _RecordedEntries)  # for loading routes, which no damaged field may prevent
+_RETURNED_AT = ValueKey("routes returned", _Returned)
+"""The revision of the saved routes that came back into use when the routes file was unset."""
 
 
 class Reloader:
@@ -124,10 +138,10 @@ class Reloader:
         entries = await asyncio.to_thread(_entries, self._database, _get_configured_routes(self._routing))
         now = _Recorded(entries=entries, problem=problem)
         async with self._database.write() as unit:
-            before = _Recorded.model_validate(await unit.values.get(_RECORDED) or {})
-            await unit.values.put(_RECORDED, now.model_dump(mode="json"))
+            before = await unit.values.get(_RECORDED) or _Recorded()
+            await unit.values.put(_RECORDED, now)
             if self.problem == RETURNED:
-                await unit.values.put(_RETURNED_AT, {"revision": self._revision})
+                await unit.values.put(_RETURNED_AT, _Returned(revision=self._revision))
             if now == before:
                 return
             if now.entries != before.entries or not now.problem:
@@ -143,8 +157,8 @@ async def check_returned_routes(database: Database) -> str:
     Call this only if saved routes are in use.
     """
     async with database.read(urgent=True) as unit:
-        was_file_in_use = bool((await unit.values.get(_RECORDED) or {}).get("entries"))
-        returned_at = (await unit.values.get(_RETURNED_AT) or {}).get("revision")
+        was_file_in_use = bool((await unit.values.get(_RECORDED_ENTRIES) or _RecordedEntries()).entries)
+        returned_at = (await unit.values.get(_RETURNED_AT) or _Returned()).revision
         return RETURNED if was_file_in_use or returned_at == await read_routes_revision(unit) else ""
 
 
@@ -153,7 +167,7 @@ async def compare_routes_with_leader(database: Database, routing: Routing) -> st
     async with database.read() as unit:
         recorded = await unit.values.get(_RECORDED)
     own = await asyncio.to_thread(_entries, database, _get_configured_routes(routing))
-    if recorded is None or (leaders := _Recorded.model_validate(recorded).entries) == own:
+    if recorded is None or (leaders := recorded.entries) == own:
         return ""
     return (
         f"The routes file here differs from the leader's ({_changes(leaders, own)}). Pages follow the leader's routes, "

@@ -5,10 +5,11 @@ import json
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
-from pydantic import TypeAdapter
+from pydantic import BaseModel, StrictBool, StrictInt, TypeAdapter
 
 from incident_commander.core.store import Database, Unit
-from incident_commander.core.store.encrypted import EncryptedValues, Unreadable
+from incident_commander.core.store.encrypted import Ciphertext, EncryptedValues, Unreadable
+from incident_commander.core.store.keys import NoneIfDamaged, ValueKey
 
 from .documents import Document, parse_routes_document
 from .routing_file import RoutingError, RoutingFile
@@ -17,7 +18,7 @@ MAX_VERSIONS = 21
 """The current version, and one for each of the 20 changes that can be undone."""
 UNREADABLE = "The saved on-call routes cannot be decrypted. Restore the installation's key, or enter the routes again."
 
-SAVED_ROUTES = "saved/routes"
+SAVED_ROUTES = ValueKey("saved/routes", Ciphertext)
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,19 +64,24 @@ class EncryptedRoutes:
     can_undo: bool
 
 
+class _Revision(BaseModel):
+    revision: NoneIfDamaged[StrictInt] = None
+    can_undo: NoneIfDamaged[StrictBool] = None
+
+
+_REVISION = ValueKey("saved/routes revision", _Revision)
 _VERSION = TypeAdapter(RoutesVersion)
 
 
 async def read_routes_revision(unit: Unit) -> int:
     """Return the revision of the saved routes, without reading the routes."""
-    revision = (await unit.values.get(f"{SAVED_ROUTES} revision") or {}).get("revision")
-    return revision if isinstance(revision, int) else 0
+    return (await unit.values.get(_REVISION) or _Revision()).revision or 0
 
 
 async def can_undo(database: Database, unit: Unit) -> bool:
     """Return whether there is a change to undo. This reads the routes only if an earlier version saved them."""
-    known = (await unit.values.get(f"{SAVED_ROUTES} revision") or {}).get("can_undo")
-    return known if isinstance(known, bool) else len((await read_routes(database, unit)).versions) > 1
+    known = (await unit.values.get(_REVISION) or _Revision()).can_undo
+    return known if known is not None else len((await read_routes(database, unit)).versions) > 1
 
 
 async def read_routes(database: Database, unit: Unit) -> StoredRoutes:
@@ -84,9 +90,7 @@ async def read_routes(database: Database, unit: Unit) -> StoredRoutes:
     if stored is None:
         return StoredRoutes(revision)
     try:
-        versions = await asyncio.to_thread(
-            EncryptedValues(database, unit).decrypt, str(stored.get("encrypted")), _parse
-        )
+        versions = await asyncio.to_thread(EncryptedValues(database, unit).decrypt, stored.encrypted, _parse)
     except Unreadable:
         return StoredRoutes(revision, is_unreadable=True)
     return StoredRoutes(revision, versions or (RoutesVersion(),))
@@ -100,8 +104,8 @@ def encrypt_route_versions(database: Database, versions: Sequence[RoutesVersion]
 
 async def write_routes(unit: Unit, revision: int, routes: EncryptedRoutes) -> None:
     """Replace the saved routes."""
-    await unit.values.put(SAVED_ROUTES, {"encrypted": routes.text})
-    await unit.values.put(f"{SAVED_ROUTES} revision", {"revision": revision, "can_undo": routes.can_undo})
+    await unit.values.put(SAVED_ROUTES, Ciphertext(encrypted=routes.text))
+    await unit.values.put(_REVISION, _Revision(revision=revision, can_undo=routes.can_undo))
 
 
 def _written(version: RoutesVersion) -> bytes:

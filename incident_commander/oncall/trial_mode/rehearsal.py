@@ -15,6 +15,7 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.oncall.notification import IncidentEscalations, NotifiedState
 from incident_commander.core.oncall.trial_mode import TrialMode, WithheldPage
 from incident_commander.core.store import Unit
+from incident_commander.core.store.keys import KeyFamily
 
 from ..decisions.due_pages import compute_paging_plan
 from ..decisions.fallback import FALLBACK
@@ -33,6 +34,9 @@ class _Progress(Value):
     paged: IncidentEscalations
 
 
+_PROGRESS = KeyFamily("trial-mode/{}", _Progress)
+
+
 @dataclass(frozen=True, slots=True)
 class Rehearsal:
     """What paging would do about an incident if trial mode were off.
@@ -49,7 +53,7 @@ class Rehearsal:
     async def store(self, unit: Unit, incident_id: IncidentId, now: datetime) -> None:
         """Store the escalations, and record the withheld pages in the ledger."""
         if self.progress is not None:
-            await unit.values.put_document(_name(incident_id), self.progress.model_dump_json())
+            await unit.values.put(_PROGRESS.of(incident_id), self.progress)
         for each in self.withheld:
             unit.ledger.queue(
                 NewEvent(
@@ -75,8 +79,7 @@ async def rehearse_escalations(
     now: datetime,
 ) -> Rehearsal:
     """Compute the pages that would be due by `now`, without storing anything."""
-    document = await unit.values.document(_name(incident.id))
-    stored = _Progress.model_validate_json(document) if document else None
+    stored = await unit.values.get(_PROGRESS.of(incident.id))
     before = IncidentEscalations(sequence=known.paged.sequence if known and known.paged else 0)
     if stored is not None and stored.started_at == trial.started_at:
         before = stored.paged
@@ -125,8 +128,3 @@ def _mark_pages_delivered(paged: IncidentEscalations, now: datetime) -> Incident
         for key, each in paged.escalations.items()
     }
     return paged.updated({"escalations": escalations})
-
-
-def _name(incident_id: IncidentId) -> str:
-    """Return the name of the stored value. It contains the incident's id, so it is archived with the incident."""
-    return f"trial-mode/{incident_id}"

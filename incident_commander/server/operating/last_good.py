@@ -8,14 +8,15 @@ from pydantic import JsonValue
 
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database
-from incident_commander.core.store.encrypted import EncryptedValues
+from incident_commander.core.store.encrypted import Ciphertext, EncryptedValues
+from incident_commander.core.store.keys import KeyFamily
 from incident_commander.core.store.ledger_key import LedgerKey
-from incident_commander.core.store.upkeep.before_start import read_value
+from incident_commander.core.store.upkeep.before_start import read_value_document
 
 from .keys import LEDGER_FILE, derive_ledger_key
 from .parts import OptionalPart
 
-_PREFIX = "last good/"
+_SNAPSHOTS = KeyFamily("last good/{}", Ciphertext)
 
 
 class NothingStored(LookupError):
@@ -26,7 +27,8 @@ async def store_snapshots(database: Database, snapshots: Mapping[str, bytes]) ->
     """Store JSON snapshots by the name of their part. `null` means that the part is not configured."""
     async with database.write(urgent=True) as unit:
         for name, document in snapshots.items():
-            await EncryptedValues(database, unit).put(_PREFIX + name, document)
+            encrypted = EncryptedValues(database, unit).encrypt(document)
+            await unit.values.put(_SNAPSHOTS.of(name), Ciphertext(encrypted=encrypted))
 
 
 def read_snapshot(settings: Settings, part: OptionalPart) -> JsonValue:
@@ -36,12 +38,12 @@ def read_snapshot(settings: Settings, part: OptionalPart) -> JsonValue:
         NothingStored: There is no snapshot, or it was encrypted with another key.
         DatabaseUnusable, LedgerKeyUnusable: The database or the key cannot be read.
     """
-    stored = read_value(settings.resolved_database_url(), _PREFIX + part.name)
+    stored = read_value_document(settings.resolved_database_url(), _SNAPSHOTS.of(part.name))
     if stored is None:
         raise NothingStored(part.name)
     key = derive_ledger_key(settings) or LedgerKey.load(settings.keys_dir / LEDGER_FILE)
     try:
-        snapshot: JsonValue = json.loads(key.cipher.decrypt(str(stored.get("encrypted"))))
+        snapshot: JsonValue = json.loads(key.cipher.decrypt(_SNAPSHOTS.parse(stored).encrypted))
     except InvalidToken:
         raise NothingStored(part.name) from None
     return snapshot

@@ -8,6 +8,7 @@ from datetime import timedelta
 from incident_commander.core.base import UtcDatetime, Value
 from incident_commander.core.health import HealthRow
 from incident_commander.core.store import Database
+from incident_commander.core.store.keys import ValueKey
 from incident_commander.oncall.service import STALLED_SECONDS
 
 REPORT_SECONDS = 3.0
@@ -15,9 +16,6 @@ REPORT_SECONDS = 3.0
 SILENT = timedelta(seconds=12)
 """The age of the leader's status at which the other workers report that there is no working leader."""
 WATCH_SECONDS = 1.0
-
-STATUS = "leader"
-"""The name under which the leader stores its status."""
 
 
 class Stalled(Exception):
@@ -29,6 +27,9 @@ class LeaderStatus(Value):
 
     at: UtcDatetime
     problems: tuple[HealthRow, ...] = ()
+
+
+STATUS = ValueKey("leader", LeaderStatus, empty_is_missing=True)
 
 
 class Leadership:
@@ -55,7 +56,7 @@ class Leadership:
     async def report(self) -> None:
         """Store the leader's status for the other workers."""
         status = LeaderStatus(at=self._database.now(), problems=tuple(self.problems.values()))
-        await self._database.try_write(STATUS, status.model_dump(mode="json"))
+        await self._database.try_write(STATUS, status)
 
     async def watch(self, paging_stalled: Callable[[], bool]) -> None:
         """Raise Stalled as soon as the leader's writes or its paging have stalled."""
@@ -86,5 +87,4 @@ class Leadership:
 async def read_leader_status(database: Database) -> LeaderStatus | None:
     """Return the status that a leader stored last, or None if no leader has stored one."""
     async with database.read(urgent=True) as unit:
-        stored = await unit.values.get(STATUS)
-    return LeaderStatus.model_validate(stored) if stored else None
+        return await unit.values.get(STATUS)

@@ -3,10 +3,9 @@
 import time
 from collections.abc import Callable, Mapping, Sequence
 
-from pydantic import JsonValue
-
 from incident_commander.core.health import HealthRow
 from incident_commander.core.store import Database
+from incident_commander.core.store.keys import AnyText, KeyFamily
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.oncall.service import Notifications
 
@@ -15,6 +14,9 @@ MAX_NAMED = 3
 
 Problems = Mapping[str, tuple[str, HealthRow]]
 """For the name of each broken part: a text that identifies its problem, and the row that describes it."""
+
+
+_REPORTED = KeyFamily("reported parts/{}", dict[str, AnyText])
 
 
 class PartNotices:
@@ -33,7 +35,7 @@ class PartNotices:
         find_problems: Callable[[], Problems],
         settle_seconds: float,
     ) -> None:
-        self._database, self._notifications, self._name = database, notifications, f"reported parts/{topic}"
+        self._database, self._notifications, self._key = database, notifications, _REPORTED.of(topic)
         self._find_problems, self._settle_seconds = find_problems, settle_seconds
         self._seen: dict[str, str] | None = None
         self._seen_since = 0.0
@@ -49,15 +51,15 @@ class PartNotices:
             return
         digests = {name: self._database.seal(f"part {cause}".encode())[:16] for name, cause in causes.items()}
         async with self._database.write(urgent=True) as unit:
-            earlier = await unit.values.get(self._name) or {}
-            known = {name: str(earlier.get(name, "")).split() for name in digests}
+            earlier = await unit.values.get(self._key) or {}
+            known = {name: earlier.get(name, "").split() for name in digests}
             new = [name for name, digest in digests.items() if digest not in known[name]]
             if new:
                 await self._notifications.warn_admins(unit, *_compose([problems[name][1] for name in new]))
             # Workers can see different problems in one part, so earlier ones are kept until the part works.
-            now: dict[str, JsonValue] = {name: " ".join(sorted({*known[name], digests[name]})) for name in digests}
+            now = {name: " ".join(sorted({*known[name], digests[name]})) for name in digests}
             if now != earlier:
-                await unit.values.put(self._name, now)
+                await unit.values.put(self._key, now)
         self._reported = causes
         self._notifications.courier.wake()
 

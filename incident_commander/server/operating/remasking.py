@@ -2,18 +2,28 @@
 
 import asyncio
 
+from pydantic import BaseModel
+
 from incident_commander.core.store import Database
+from incident_commander.core.store.keys import ValueKey
 
 LOOK_SECONDS = 10.0
-_PROGRESS = "masked_search_rows"
-"""The named value with the last row of the search index that is known to have no secret."""
+
+
+class _MaskingProgress(BaseModel):
+    """The last row of the search index that is known to have no secret."""
+
+    last: int = 0
+
+
+_PROGRESS = ValueKey("masked_search_rows", _MaskingProgress)
 
 
 async def mask_earlier_texts(database: Database) -> None:
     """Check the rows of the search index that are new since the last call, and mask what they were made from."""
     async with database.read() as unit:
-        stored = await unit.values.get(_PROGRESS) or {}
-    checked = first = int(str(stored.get("last", 0)))
+        stored = await unit.values.get(_PROGRESS) or _MaskingProgress()
+    checked = first = stored.last
     while True:
         async with database.read() as unit:
             last, unmasked = await unit.remasking.find_after(checked)
@@ -27,4 +37,4 @@ async def mask_earlier_texts(database: Database) -> None:
         await asyncio.sleep(0)  # SQLite is read in the event loop
     if checked != first:
         async with database.write() as unit:
-            await unit.values.put(_PROGRESS, {"last": checked})
+            await unit.values.put(_PROGRESS, _MaskingProgress(last=checked))

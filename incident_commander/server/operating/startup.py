@@ -10,7 +10,7 @@ from pydantic import JsonValue
 
 from incident_commander.core.settings import BadSettings, Settings, read_settings, read_valid_settings
 from incident_commander.core.store import DatabaseUnusable, NewerData, check_data_version
-from incident_commander.core.store.upkeep.before_start import has_incidents, read_value
+from incident_commander.core.store.upkeep.before_start import has_incidents, read_value_document
 from incident_commander.core.store.upkeep.outage import is_outage
 from incident_commander.core.switched_off import SwitchedOff
 from incident_commander.oncall.routes.documents import build_routes_document
@@ -102,7 +102,9 @@ def _refuse_newer_data(settings: Settings) -> None:
 def _has_run(settings: Settings) -> bool:
     """Return whether a server of any version has run. A container may have an empty data folder at each start."""
     url = settings.resolved_database_url()
-    return has_installation_id(settings.data_dir) or _retry(lambda: bool(read_value(url, STATUS)) or has_incidents(url))
+    return has_installation_id(settings.data_dir) or _retry(
+        lambda: bool(read_value_document(url, STATUS)) or has_incidents(url)
+    )
 
 
 def _switch_off(settings: Settings, part: OptionalPart, reason: str, *, is_parsed: bool) -> Settings | None:
@@ -141,7 +143,7 @@ def _read_saved(settings: Settings, part: OptionalPart) -> JsonValue:
 
 
 def _has_saved_routes(settings: Settings) -> bool:
-    return _retry(lambda: read_value(settings.resolved_database_url(), SAVED_ROUTES)) is not None
+    return _retry(lambda: read_value_document(settings.resolved_database_url(), SAVED_ROUTES)) is not None
 
 
 def _retry(work: Callable[[], T]) -> T:

@@ -5,10 +5,13 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from pydantic import BaseModel
+
 from incident_commander.core.entries import NotSaved
 from incident_commander.core.event import INSTALLATION
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.keys import AnyText, ValueKey
 from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.oncall.routes.routing import Routing
@@ -26,8 +29,15 @@ if TYPE_CHECKING:
     from .model_check import ModelCheck, Report
 
 MAX_CHANNELS, MAX_STATEMENTS = 20, 1000
-NEW_METRICS = "saved/new metrics"
-"""The storage key of the flag that tells the leader to reinvestigate open incidents."""
+
+
+class NewMetrics(BaseModel):
+    """A request to investigate the open incidents again, because metrics were connected."""
+
+    id: AnyText
+
+
+NEW_METRICS = ValueKey("saved/new metrics", NewMetrics)
 _OFF_BY_DEFAULT = ("ai", "ai_text_in_messages")
 """The settings that take precedence even if the environment switches them off."""
 
@@ -60,7 +70,7 @@ class SettingsEditor:
             raise NotSaved(f"Nothing was saved. {failed[0]}")
         async with self.database.write() as unit:
             await SavedValues(self.database, unit).put_prometheus(entry)
-            await unit.values.put(NEW_METRICS, {"id": secrets.token_hex(8)})
+            await unit.values.put(NEW_METRICS, NewMetrics(id=secrets.token_hex(8)))
             await _record(unit, by, f"connected {sources.seen()[0].name}")
         return found
 

@@ -82,7 +82,7 @@ class LiveConnections:
             incidents = await unit.incidents.unfinished(practice=False)
         await self.reload()
         waiting = [each.id for each in incidents if self.saved.prometheus and each.verdict in (None, "inconclusive")]
-        await request_investigations(self._database, waiting, f"metrics/{request['id']}", "metrics were connected")
+        await request_investigations(self._database, waiting, f"metrics/{request.id}", "metrics were connected")
         async with self._database.write() as unit:
             if await unit.values.get(NEW_METRICS) == request:
                 await unit.values.delete(NEW_METRICS)

@@ -1,16 +1,16 @@
 """Stores the settings that admins save, encrypted with the installation's key."""
 
-from collections.abc import Callable
 from dataclasses import dataclass, field, fields, replace
 from typing import Literal, TypeVar
 from urllib.parse import urlencode, urlsplit
 
-from pydantic import SecretStr, TypeAdapter
+from pydantic import BaseModel, SecretStr, StrictBool
 
 from incident_commander.core.health import SETUP_PATH, HealthRow
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database, Unit
-from incident_commander.core.store.encrypted import EncryptedValues, Unreadable
+from incident_commander.core.store.encrypted import EncryptedKey, EncryptedValues, Unreadable
+from incident_commander.core.store.keys import NoneIfDamaged, ValueKey
 from incident_commander.oncall.channels import Channel
 from incident_commander.oncall.routes.routing_file import RoutingError, RoutingFile
 from incident_commander.oncall.routes.stored import UNREADABLE, read_routes
@@ -133,11 +133,16 @@ def build_setting_problem_row(part: Part, detail: str) -> HealthRow:
     return HealthRow(name=f"saved {part}", state="down", detail=detail, link=f"{SETUP_PATH}#{part}")
 
 
+class _TextInMessages(BaseModel):
+    is_allowed: NoneIfDamaged[StrictBool] = None
+
+
 NOTHING_SAVED = SavedWithRoutes()
-_PROMETHEUS = TypeAdapter(SavedPrometheus)
-_CHANNELS = TypeAdapter(tuple[SavedChannel, ...])
-_MODEL = TypeAdapter(SavedModel)
-_TEXT_IN_MESSAGES = "saved/model text in messages"
+_PROMETHEUS = EncryptedKey("saved/metrics", SavedPrometheus)
+_CHANNELS = EncryptedKey("saved/notifications", tuple[SavedChannel, ...])
+_SERVICES = EncryptedKey("saved/services", Statements)
+_MODEL = EncryptedKey("saved/ai", SavedModel)
+_TEXT_IN_MESSAGES = ValueKey("saved/model text in messages", _TextInMessages)
 
 
 async def load_saved(database: Database, settings: Settings) -> Saved:
@@ -170,17 +175,17 @@ class SavedValues:
         """Return the saved settings, except those that environment variables override."""
         unreadable: list[Part] = []
 
-        async def part(name: Part, parse: Callable[[bytes], T]) -> T | None:
+        async def part(name: Part, key: EncryptedKey[T], *, is_overridden: bool = False) -> T | None:
             try:
-                return await self._values.get(f"saved/{name}", parse)
+                return None if is_overridden else await self._values.get(key)
             except Unreadable:
                 unreadable.append(name)
                 return None
 
-        prometheus = None if settings.is_set("prometheus_url") else await part("metrics", _PROMETHEUS.validate_json)
-        channels = None if settings.is_set("notify_urls") else await part("notifications", _CHANNELS.validate_json)
-        services = await part("services", Statements.model_validate_json)
-        model = None if settings.is_given("ai") else await part("ai", _MODEL.validate_json)
+        prometheus = await part("metrics", _PROMETHEUS, is_overridden=settings.is_set("prometheus_url"))
+        channels = await part("notifications", _CHANNELS, is_overridden=settings.is_set("notify_urls"))
+        services = await part("services", _SERVICES)
+        model = await part("ai", _MODEL, is_overridden=settings.is_given("ai"))
         text = None if settings.is_given("ai_text_in_messages") else await self._plain.get(_TEXT_IN_MESSAGES)
         return Saved(
             prometheus,
@@ -188,26 +193,25 @@ class SavedValues:
             tuple(unreadable),
             services or Statements(),
             model=model,
-            text_in_messages=None if text is None else text.get("is_allowed") is True,
+            text_in_messages=None if text is None else text.is_allowed is True,
         )
 
     async def put_model(self, model: SavedModel | None) -> None:
         """Replace or remove the language model."""
-        await self._values.put("saved/ai", _MODEL.dump_json(model) if model else None)
+        await self._values.put(_MODEL, model)
 
     async def put_text_in_messages(self, is_allowed: bool) -> None:
         """Store whether messages may contain the model's own text."""
-        await self._plain.put(_TEXT_IN_MESSAGES, {"is_allowed": is_allowed})
+        await self._plain.put(_TEXT_IN_MESSAGES, _TextInMessages(is_allowed=is_allowed))
 
     async def put_prometheus(self, prometheus: SavedPrometheus | None) -> None:
         """Replace or remove the Prometheus connection."""
-        await self._values.put("saved/metrics", _PROMETHEUS.dump_json(prometheus) if prometheus else None)
+        await self._values.put(_PROMETHEUS, prometheus)
 
     async def put_channels(self, channels: tuple[SavedChannel, ...]) -> None:
         """Replace all notification channels."""
-        await self._values.put("saved/notifications", _CHANNELS.dump_json(channels) if channels else None)
+        await self._values.put(_CHANNELS, channels or None)
 
     async def put_services(self, services: Statements) -> None:
         """Replace what admins have stated about the services. Raises ValueError if it could not be read back."""
-        checked = Statements.model_validate(services.model_dump())
-        await self._values.put("saved/services", checked.model_dump_json().encode())
+        await self._values.put(_SERVICES, Statements.model_validate(services.model_dump()))

@@ -3,14 +3,15 @@
 import json
 
 from ..encrypted import EncryptedValues, Unreadable
+from ..keys import AnyText, ValueKey
 from ..values import Values
 
-_NAME = "saved/personal channels"
+_CHANNELS = ValueKey("saved/personal channels", dict[str, AnyText])
 
 
 async def load_encrypted_channels(values: Values) -> dict[str, str]:
     """Return the encrypted channels of each account that has any, by the account's name in lower case."""
-    return {account: str(encrypted) for account, encrypted in (await values.get(_NAME) or {}).items()}
+    return await values.get(_CHANNELS) or {}
 
 
 async def expire_devices(values: Values, secrets: EncryptedValues, account: str, reason: str) -> None:
@@ -30,6 +31,6 @@ async def put_encrypted_channels(values: Values, account: str, encrypted: str | 
     """Replace an account's channels, or remove them if `encrypted` is None."""
     stored = await load_encrypted_channels(values)
     if encrypted is not None:
-        await values.put(_NAME, {**stored, account.lower(): encrypted})
+        await values.put(_CHANNELS, {**stored, account.lower(): encrypted})
     elif stored.pop(account.lower(), None) is not None:
-        await values.put(_NAME, {**stored})
+        await values.put(_CHANNELS, stored)

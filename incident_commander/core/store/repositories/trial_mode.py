@@ -3,13 +3,16 @@
 import logging
 from datetime import datetime
 
-from pydantic import ValidationError
+from pydantic import (
+    ValidationError,
+)
 
 from incident_commander.core.oncall.trial_mode import TrialMode
 
 from .. import Unit
+from ..keys import ValueKey
 
-_NAME = "trial-mode"
+_TRIAL_MODE = ValueKey("trial-mode", TrialMode)
 
 log = logging.getLogger(__name__)
 
@@ -22,9 +25,8 @@ async def load_active_trial_mode(unit: Unit, now: datetime) -> TrialMode | None:
 
 async def load_last_trial_mode(unit: Unit) -> TrialMode | None:
     """Return the current or last period of trial mode. A value that cannot be read never turns paging off."""
-    document = await unit.values.document(_NAME)
     try:
-        return None if document is None else TrialMode.model_validate_json(document)
+        return await unit.values.get(_TRIAL_MODE)
     except ValidationError:
         log.error("the stored trial mode cannot be read, so it is treated as off")
         return None
@@ -32,4 +34,4 @@ async def load_last_trial_mode(unit: Unit) -> TrialMode | None:
 
 async def put_trial_mode(unit: Unit, trial: TrialMode) -> None:
     """Store the current period of trial mode."""
-    await unit.values.put_document(_NAME, trial.model_dump_json())
+    await unit.values.put(_TRIAL_MODE, trial)

@@ -1,6 +1,5 @@
 """Reads from a database of any version before it is migrated, without creating anything."""
 
-import json
 from collections.abc import Callable
 from typing import TypeVar
 
@@ -8,20 +7,18 @@ from sqlalchemy import Connection, inspect, literal, select
 from sqlalchemy.exc import DatabaseError
 from sqlmodel import col
 
-from incident_commander.core.base import JsonObject
-
 from ..dialect import build_unusable_database_error, open_database_snapshot
+from ..keys import ValueKey
 from ..tables import IncidentRow, ValueRow
 from ..url import find_sqlite_file
 
 T = TypeVar("T")
 
 
-def read_value(url: str, name: str) -> JsonObject | None:
-    """Return a named value, or None if there is none. Raises DatabaseUnusable."""
-    query = select(col(ValueRow.document)).where(col(ValueRow.name) == name)
-    document = _read(url, str(ValueRow.__tablename__), lambda connection: connection.scalar(query))
-    return None if document is None else json.loads(document)
+def read_value_document(url: str, key: ValueKey[T]) -> str | None:
+    """Return the JSON text of a key's value, or None if there is none. Raises DatabaseUnusable."""
+    query = select(col(ValueRow.document)).where(col(ValueRow.name) == key.name)
+    return _read(url, str(ValueRow.__tablename__), lambda connection: connection.scalar(query))
 
 
 def has_incidents(url: str) -> bool:

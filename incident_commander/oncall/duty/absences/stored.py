@@ -3,15 +3,12 @@
 from collections.abc import Iterable
 from datetime import datetime
 
-from pydantic import TypeAdapter
-
 from incident_commander.core.base import JsonObject, UtcDatetime, Value
 from incident_commander.core.oncall.absence import Absence
 from incident_commander.core.store import Unit
+from incident_commander.core.store.keys import ValueKey
 
 from ..stored_overrides import KEPT
-
-_NAME = "on-call absences"
 
 
 class AnnouncedShift(Value):
@@ -41,20 +38,20 @@ class StoredAbsence(Absence):
         return self.model_dump(mode="json", include=set(Absence.model_fields), exclude_none=True)
 
 
-_BY_ID = TypeAdapter(dict[str, StoredAbsence])
+_ABSENCES = ValueKey("on-call absences", dict[str, StoredAbsence], exclude_defaults=True)
 
 
 async def read_absences_text(unit: Unit) -> str:
     """Return the absences as they are stored. Comparing two such texts is much cheaper than parsing one."""
-    return await unit.values.document(_NAME) or "{}"
+    return await unit.values.document(_ABSENCES) or "{}"
 
 
 def parse_stored_absences(text: str) -> list[StoredAbsence]:
     """Parse the result of `read_absences_text`."""
-    return list(_BY_ID.validate_json(text).values())
+    return list(_ABSENCES.parse(text).values())
 
 
 async def store_absences(unit: Unit, absences: Iterable[StoredAbsence], now: datetime) -> None:
     """Replace all absences. One that has ended is stored for as long as an override is."""
     kept = {each.id: each for each in absences if each.ends_at > max(each.starts_at, now - KEPT)}
-    await unit.values.put_document(_NAME, _BY_ID.dump_json(kept, exclude_defaults=True).decode())
+    await unit.values.put(_ABSENCES, kept)

@@ -26,6 +26,7 @@ from incident_commander.core.llm.questions import (
 from incident_commander.core.privacy.concealment import conceal_quotations
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.keys import KeyFamily, ValueKey
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.reader_zone import get_reader_zone, use_reader_zone
 from incident_commander.core.utilities.shortening import flatten_text
@@ -44,6 +45,15 @@ MAX_STORED_QUESTIONS = 20
 """The maximum number of questions that are stored for one conversation."""
 _UNFINISHED = "The model has not finished its answer. Ask again if it does not appear."
 _ONE_AT_A_TIME = "The model is still answering the previous question. Ask again when it has finished."
+
+
+class _Conversation(Value):
+    exchanges: tuple[Exchange, ...] = ()
+
+
+_CONVERSATIONS = KeyFamily("ask/{}/{}", _Conversation, is_masked=True)
+_Key = ValueKey[_Conversation] | None
+"""The key of a conversation, or None if it is not stored."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,17 +91,12 @@ class Asker:
         services = (name.lower() for name in incident.established_services)
         return self.may_spend and (self.responds_to is None or any(name in self.responds_to for name in services))
 
-    def conversation(self, incident: str) -> str:
+    def conversation(self, incident: str) -> _Key:
         """Return the key under which this person's conversation about an incident is stored.
 
-        The conversation is archived together with the incident. Return an empty string if the conversation is not
-        stored.
+        The conversation is archived together with the incident. Return None if it is not stored.
         """
-        return f"ask/{incident}/{self.key}" if self.key and _is_stored(incident) else ""
-
-
-class _Conversation(Value):
-    exchanges: tuple[Exchange, ...] = ()
+        return _CONVERSATIONS.of(incident, self.key) if self.key and _is_stored(incident) else None
 
 
 class Conversations:
@@ -110,8 +115,9 @@ class Conversations:
             return tuple(map(_conceal_facts, await _read(unit, asker.conversation(incident))))
 
     async def clear(self, incident: str, asker: Asker) -> None:
-        async with self._database.write() as unit:
-            await unit.values.delete(asker.conversation(incident))
+        if key := asker.conversation(incident):
+            async with self._database.write() as unit:
+                await unit.values.delete(key)
 
     async def ask(self, data: IncidentData, asker: Asker, question: str) -> AsyncGenerator[Exchange, None]:
         """Yield an immediate answer from stored data, followed by the model's partial answers as they stream in.
@@ -126,30 +132,30 @@ class Conversations:
         question = flatten_text(question)
         with use_reader_zone(UTC):  # the answer is stored, and is sent to the model
             asked = Exchange(id=secrets.token_hex(8), question=question, stored=search_incident_facts(question, data))
-        name, model = asker.conversation(data.name), self.model
+        key, model = asker.conversation(data.name), self.model
         is_for_model = (
             model is not None and asker.may_spend_on(data.record.incident) and model.covers(data.record.incident)
         )
         if model is None or not is_for_model or asker.key in self._answering:
             asked = asked.updated({"note": _ONE_AT_A_TIME if is_for_model else ""})
-            await self._add(name, asked)
+            await self._add(key, asked)
             yield asked
             return
         self._answering.add(asker.key)
         try:
-            earlier = await self._add(name, asked.updated({"note": _UNFINISHED}))
+            earlier = await self._add(key, asked.updated({"note": _UNFINISHED}))
             yield asked.updated({"is_running": True})
             within = asker.within if _is_stored(data.name) else ()
             with use_reader_zone(UTC):
                 inquiry = Inquiry(question, _facts(asked, data), earlier, data.services, within, asker.is_signed_in)
-            async with contextlib.aclosing(self._replies(model, data.record, inquiry, asked, name)) as replies:
+            async with contextlib.aclosing(self._replies(model, data.record, inquiry, asked, key)) as replies:
                 async for exchange in replies:
                     yield exchange
         finally:
             self._answering.discard(asker.key)
 
     async def _replies(
-        self, model: "ModelAnswers", record: IncidentRecord, inquiry: Inquiry, asked: Exchange, name: str
+        self, model: "ModelAnswers", record: IncidentRecord, inquiry: Inquiry, asked: Exchange, key: _Key
     ) -> AsyncGenerator[Exchange, None]:
         """Stream the model's replies. A slow consumer skips intermediate states and never blocks the model."""
         replies: asyncio.Queue[ModelReply | None] = asyncio.Queue()
@@ -162,23 +168,23 @@ class Conversations:
         finally:
             answering.cancel()
         answered = asked.with_reply(answering.result())
-        await self._replace(name, answered)
+        await self._replace(key, answered)
         yield answered
 
-    async def _add(self, name: str, exchange: Exchange) -> tuple[Exchange, ...]:
+    async def _add(self, key: _Key, exchange: Exchange) -> tuple[Exchange, ...]:
         """Store a new question, and return the earlier exchanges."""
-        if not name:
+        if key is None:
             return ()
         async with self._database.write() as unit:
-            earlier = await _read(unit, name)
-            await _write(unit, name, (*earlier, exchange))
+            earlier = await _read(unit, key)
+            await _write(unit, key, (*earlier, exchange))
         return earlier
 
-    async def _replace(self, name: str, exchange: Exchange) -> None:
+    async def _replace(self, key: _Key, exchange: Exchange) -> None:
         """Store the answer to a question, unless the conversation was cleared in the meantime."""
         async with self._database.write() as unit:
-            if stored := await _read(unit, name):
-                await _write(unit, name, tuple(exchange if each.id == exchange.id else each for each in stored))
+            if key and (stored := await _read(unit, key)):
+                await _write(unit, key, tuple(exchange if each.id == exchange.id else each for each in stored))
 
 
 def localise_exchange(exchange: Exchange, data: IncidentData) -> Exchange:
@@ -236,9 +242,10 @@ def _is_stored(incident: str) -> bool:
     return incident.isprintable() and not incident.startswith((RECORDING, BACKTEST))
 
 
-async def _read(unit: Unit, name: str) -> tuple[Exchange, ...]:
-    return _Conversation.model_validate(await unit.values.get_masked(name) or {}).exchanges
+async def _read(unit: Unit, key: _Key) -> tuple[Exchange, ...]:
+    stored = await unit.values.get(key) if key else None
+    return stored.exchanges if stored else ()
 
 
-async def _write(unit: Unit, name: str, exchanges: tuple[Exchange, ...]) -> None:
-    await unit.values.put(name, _Conversation(exchanges=exchanges[-MAX_STORED_QUESTIONS:]).model_dump(mode="json"))
+async def _write(unit: Unit, key: ValueKey[_Conversation], exchanges: tuple[Exchange, ...]) -> None:
+    await unit.values.put(key, _Conversation(exchanges=exchanges[-MAX_STORED_QUESTIONS:]))

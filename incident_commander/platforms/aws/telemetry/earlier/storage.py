@@ -5,10 +5,13 @@ import zlib
 from collections.abc import Callable, Iterable
 from datetime import datetime, timedelta
 
-from pydantic import ValidationError
+from pydantic import (
+    ValidationError,
+)
 
 from incident_commander.core.base import UtcDatetime, Value
 from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.keys import KeyFamily, ValueKey
 
 from .history import ResourceHistory
 
@@ -21,8 +24,6 @@ MAX_SHARD_BYTES = 512 * 1024
 """The size of one value. All of them together hold about 10,000 typical resources."""
 MAX_UNSEEN_AGE = timedelta(days=7)
 """How long a resource or an account is remembered after it was last seen. This outlasts a stop over a long weekend."""
-_HISTORIES, _LAST_READ = "aws-readings/", "aws-last-read/"
-
 _log = logging.getLogger(__name__)
 
 
@@ -32,6 +33,10 @@ class _Shard(Value):
 
 class _LastRead(Value):
     at: UtcDatetime
+
+
+_HISTORIES = KeyFamily("aws-readings/{}/{}", _Shard, exclude_defaults=True)
+_LAST_READ = KeyFamily("aws-last-read/{}", _LastRead)
 
 
 def compute_history_shard(resource_id: str) -> int:
@@ -68,37 +73,37 @@ class StoredHistories:
 
     async def update(self, shard: int, change: Callable[[Histories], Histories]) -> Histories:
         """Change the histories of one shard in one transaction, and return the result. Damaged ones are replaced."""
-        name = f"{_HISTORIES}{self._place}/{shard}"
+        key = _HISTORIES.of(self._place, shard)
         async with self._database.write() as unit:
-            stored = await _read_shard(unit, name)
+            stored = await _read_shard(unit, key)
             changed = change(stored)
             if changed != stored:
-                value = _Shard(histories=tuple(changed.values()))
-                await unit.values.put(name, value.model_dump(mode="json", exclude_defaults=True))
+                await unit.values.put(key, _Shard(histories=tuple(changed.values())))
         return changed
 
     async def note_reading(self, now: datetime) -> None:
         """Record that this account and region were read, and delete the histories of those that no longer are."""
         async with self._database.write() as unit:
-            await unit.values.put(f"{_LAST_READ}{self._place}", _LastRead(at=now).model_dump(mode="json"))
-            for name in await unit.values.names(_LAST_READ):
+            await unit.values.put(_LAST_READ.of(self._place), _LastRead(at=now))
+            for name in await unit.values.names(_LAST_READ.prefix):
                 if await _is_abandoned(unit, name, now):
-                    await _delete_place(unit, name.removeprefix(_LAST_READ))
+                    await _delete_place(unit, name.removeprefix(_LAST_READ.prefix))
 
 
-async def _read_shard(unit: Unit, name: str) -> Histories:
+async def _read_shard(unit: Unit, key: ValueKey[_Shard]) -> Histories:
     try:
-        shard = _Shard.model_validate(await unit.values.get(name) or {})
+        shard = await unit.values.get(key) or _Shard()
     except ValidationError as error:
-        _log.warning("value=<%s>, errors=<%d> | damaged readings of AWS were discarded", name, error.error_count())
-        await unit.values.delete(name)
+        _log.warning("value=<%s>, errors=<%d> | damaged readings of AWS were discarded", key.name, error.error_count())
+        await unit.values.delete(key)
         return {}
     return {history.id: history for history in shard.histories}
 
 
 async def _is_abandoned(unit: Unit, name: str, now: datetime) -> bool:
     try:
-        return now - _LastRead.model_validate(await unit.values.get(name)).at >= MAX_UNSEEN_AGE
+        last = await unit.values.get(_LAST_READ.with_name(name))
+        return last is None or now - last.at >= MAX_UNSEEN_AGE
     except ValidationError:
         _log.warning("value=<%s> | damaged readings of AWS were discarded", name)
         return True
@@ -106,5 +111,5 @@ async def _is_abandoned(unit: Unit, name: str, now: datetime) -> bool:
 
 async def _delete_place(unit: Unit, place: str) -> None:
     for shard in range(SHARDS):
-        await unit.values.delete(f"{_HISTORIES}{place}/{shard}")
-    await unit.values.delete(f"{_LAST_READ}{place}")
+        await unit.values.delete(_HISTORIES.of(place, shard))
+    await unit.values.delete(_LAST_READ.of(place))

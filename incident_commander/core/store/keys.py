@@ -1,0 +1,115 @@
+"""Defines the keys of named values. A key has the name of a value, its type, and the form in which it is stored."""
+
+from collections.abc import Callable
+from dataclasses import KW_ONLY, dataclass
+from datetime import datetime
+from functools import cache
+from typing import Annotated, Any, Generic, Protocol, TypeVar
+
+from pydantic import BaseModel, BeforeValidator, PlainSerializer, TypeAdapter, ValidationError, WrapValidator
+
+from ..base import JsonObject
+from ..privacy.masking import mask_json
+
+T = TypeVar("T")
+T_co = TypeVar("T_co", covariant=True)
+
+_get_adapter: Callable[[Any], TypeAdapter[Any]] = cache(TypeAdapter)
+
+
+@dataclass(frozen=True)
+class _Declaration(Generic[T]):
+    """The name and the type of a stored JSON object.
+
+    Attributes:
+        kind: A type that Pydantic stores as an object. Use a `Value` to reject unknown fields, and a plain `BaseModel`
+            to ignore them.
+        is_masked: Whether reading removes the secrets that an earlier version may have stored in the texts.
+        empty_is_missing: Whether an empty object counts as a missing value, instead of as a damaged one.
+        by_alias, exclude_defaults, exclude_none: Pydantic's options for writing the value.
+    """
+
+    name: str
+    kind: type[T]
+    _: KW_ONLY
+    is_masked: bool = False
+    empty_is_missing: bool = False
+    by_alias: bool | None = None
+    exclude_defaults: bool = False
+    exclude_none: bool = False
+
+    def parse(self, document: str) -> T:
+        """Return the value in a stored JSON text. Raises ValidationError if it is damaged."""
+        adapter: TypeAdapter[T] = _get_adapter(self.kind)
+        if not self.is_masked:
+            return adapter.validate_json(document)
+        fields = _get_adapter(JsonObject).validate_json(document)
+        return adapter.validate_python({name: mask_json(part, name) for name, part in fields.items()})
+
+    def dump(self, value: T) -> str:
+        """Return the JSON text to store for a value."""
+        document = _get_adapter(self.kind).dump_json(
+            value, by_alias=self.by_alias, exclude_defaults=self.exclude_defaults, exclude_none=self.exclude_none
+        )
+        return document.decode()
+
+
+class ValueKey(_Declaration[T]):
+    """The key of one value, such as `ValueKey("kill-switch", KillSwitch)`."""
+
+    def read(self, document: str) -> T | None:
+        """Return the value in a JSON text like `parse`, or None if the text counts as a missing value."""
+        return None if self.empty_is_missing and document == "{}" else self.parse(document)
+
+
+class ReadableKey(Protocol[T_co]):
+    """A `ValueKey` that is only read. It is covariant, so that the result can be used in any expression."""
+
+    @property
+    def name(self) -> str: ...
+
+    def read(self, document: str) -> T_co | None: ...
+
+
+class KeyFamily(_Declaration[T]):
+    """The keys of many values of one type. `name` has a `{}` for each part that varies, as in `round/{}/{}`.
+
+    A value is archived with an incident if the incident's ID follows a slash in its name.
+    """
+
+    @property
+    def prefix(self) -> str:
+        """The text with which all names of this family begin."""
+        return self.name.partition("{")[0]
+
+    def of(self, *parts: str | int) -> ValueKey[T]:
+        """Return the key with these parts in place of the placeholders."""
+        return self.with_name(self.name.format(*parts))
+
+    def with_name(self, name: str) -> ValueKey[T]:
+        """Return the key of the member that has this whole name."""
+        return ValueKey(**{**vars(self), "name": name})
+
+
+class PresenceMarker(BaseModel):
+    """A value without content. Its existence records that something has happened."""
+
+
+class StoredMoment(BaseModel):
+    """A value that is only a time. It is written with its offset, as in `+00:00`."""
+
+    at: Annotated[datetime, PlainSerializer(datetime.isoformat)]
+
+
+def _discard_if_damaged(value: object, validate: Callable[[object], object]) -> object:
+    try:
+        return validate(value)
+    except ValidationError:
+        return None
+
+
+NoneIfDamaged = Annotated[T | None, WrapValidator(_discard_if_damaged)]
+"""A part of a value that is read as None if it is damaged, so that the other parts can still be used."""
+
+AnyText = Annotated[str, BeforeValidator(str)]
+"""A text in a value. Anything else in its place is converted to text, so that the other parts can still be used."""
