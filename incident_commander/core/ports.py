@@ -420,8 +420,8 @@ class Environment:
         capacities: The sources that can be scanned for risks.
         hosts: The host probes. None if there is no hosts file.
         host_services: Verifies actions on hosts. None if there is no hosts file.
-        traits: How incidents in this environment are handled. The value must equal what `traits_of` returns for the
-            environment.
+        traits: How incidents in this environment are handled. The value must equal what `get_environment_traits`
+            returns for the environment.
         voter_faults: The faults to inject into the voters. If it is None, the faults injected by operators are used.
         is_shut_down: A function that returns whether the environment has ended permanently, in which case its open
             incidents must be closed.

@@ -121,7 +121,7 @@ class PluginExecutor(JournalExecutor):
 
 @dataclass(frozen=True, slots=True)
 class _Task:
-    """Implements `Running` for a plugin. A call is never repeated, because the effect of a second call is unknown."""
+    """Implements `RunningOperation` for a plugin. A call is never repeated, because that could have any effect."""
 
     plugin: Plugin
     controller: Controller

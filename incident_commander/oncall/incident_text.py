@@ -209,7 +209,7 @@ def format_incident_body(
     Args:
         page: The URL of the incident's page.
         paged_for: The alert that the recipient is paged for. Its text and its links come first.
-        opinion: The model's conclusion, as `for_message` returns it.
+        opinion: The model's conclusion, as `prepare_opinion_for_message` returns it.
         approvers: The people who are asked for the approval, if the recipient cannot give it.
         cause_first: Whether to begin with the cause, because it is the news and a phone shows only the first lines.
         for_responder: Whether the recipient was added as a responder, and is asked to answer.

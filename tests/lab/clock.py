@@ -11,7 +11,15 @@ from types import FunctionType, ModuleType, SimpleNamespace
 
 from incident_commander.core.base import get_utc_now
 
-_MODULES = ("incident_commander.telemetry", "incident_commander.alerts.intake")
+_MODULES = (
+    "incident_commander.alerts.intake",
+    "incident_commander.platforms.aws.checkup",
+    "incident_commander.platforms.aws.resource_types",
+    "incident_commander.platforms.aws.telemetry",
+    "incident_commander.platforms.hosts.telemetry",
+    "incident_commander.platforms.kubernetes.telemetry",
+    "incident_commander.telemetry",
+)
 _WITHOUT_TIMEOUTS = {
     "timeout": lambda delay: asyncio.timeout(None),
     "wait": lambda tasks, timeout=None, **options: asyncio.wait(tasks, **options),

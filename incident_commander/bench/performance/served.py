@@ -64,7 +64,7 @@ def open_temporary_server(
 def open_temporary_workers(count: int, *, postgresql: bool) -> Iterator[list[Product]]:
     """Start servers without pages that share a temporary database. The first one is the leader.
 
-    More than one server needs PostgreSQL. This raises the same errors as `served`.
+    More than one server needs PostgreSQL. This raises the same errors as `open_temporary_server`.
     """
     with contextlib.ExitStack() as stack:
         env = {**os.environ, **WITHOUT_PAGES}

@@ -1,8 +1,8 @@
 """Removes the log lines, diffs and model's text that the current reader may not see.
 
 The store applies this to the events, summaries and pins that it reads, so every route, tool and page inherits it. Data
-from elsewhere needs a call of `conceal`. So does a cache that readers share, which must be filled with full access.
-Fields keep their types, and a changed event no longer matches its hash.
+from elsewhere needs a call of `conceal_quotations`. So does a cache that readers share, which must be filled with
+full access. Fields keep their types, and a changed event no longer matches its hash.
 """
 
 import re

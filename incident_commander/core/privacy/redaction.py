@@ -49,7 +49,7 @@ def redact_text(text: str, substitute: Substitute = _hide) -> str:
 
 
 def redact_secrets(text: str, substitute: Substitute = _hide) -> str:
-    """Mask a text like `redact`, but keep email addresses and phone numbers, by which responders name each other."""
+    """Mask a text like `redact_text`, but keep email addresses and phone numbers, which identify the responders."""
     return _replace(text, substitute, hides_contacts=False)
 
 
@@ -70,7 +70,7 @@ def redact_contacts(text: str, contacts: Container[str]) -> str:
 
 
 def redact_field(name: str, value: str, substitute: Substitute = _hide) -> str:
-    """Mask the value of a label, an attribute or a header like `redact`, and also judge it by its name."""
+    """Mask the value of a label, an attribute or a header like `redact_text`, and also judge it by its name."""
     if is_secret_field(name, value) and not PLACEHOLDER.search(value):
         return substitute("SECRET", value)
     if value.isalnum() and is_identifier(name):
@@ -97,7 +97,7 @@ def restore_fields(fields: Mapping[str, str], originals: Mapping[str, str]) -> d
 
 
 def redact_diff(diff: str) -> str:
-    """Mask a unified diff like `redact`, but keep each line and its `+` or `-`, so that no change disappears."""
+    """Mask a unified diff like `redact_text`, but keep each line and its `+` or `-`, so that no change disappears."""
     return "".join(redact_text(hunk, _hide_lines) for hunk in _HUNK_START.split(diff))
 
 

@@ -58,7 +58,7 @@ def chain_event(
 
 
 def build_chained_fields(new: NewEvent, sequence: int, recorded_at: datetime, previous_hash: Digest) -> StoredFields:
-    """Return the same columns as `chained`, without the event. This takes a third of the time."""
+    """Return the same columns as `chain_event`, without the event. This takes a third of the time."""
     # The keys are in canonical order around the payload, which is so serialised only once.
     before: StoredFields = {
         "actor": new.actor,

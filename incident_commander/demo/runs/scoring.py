@@ -104,7 +104,7 @@ class HindsightScorer:
         self._hindsight = partial(load_or_compute_hindsight, cache) if cache else simulator.compute_hindsight
 
     async def hindsight(self, scenario: str, seed: int, figures: Assumptions) -> simulator.Hindsight:
-        """See simulator.hindsight_of."""
+        """See simulator.compute_hindsight."""
         return (await self._workers.run(self._hindsight, scenario, seed, figures, self._company)).value
 
     async def outcome(
@@ -116,6 +116,6 @@ class HindsightScorer:
         figures: Assumptions,
         escalation: SimulatedEscalation | None = None,
     ) -> simulator.RunOutcome:
-        """See simulator.outcome_of."""
+        """See simulator.compute_run_outcome."""
         outcome = partial(simulator.compute_run_outcome, company=self._company)
         return (await self._workers.run(outcome, scenario, seed, received, predictions, figures, escalation)).value

@@ -1,7 +1,7 @@
 """Detects when and how far a series left its normal range within one window.
 
 There are three steps. `screening` computes the baselines of many series at once and selects those that may be abnormal.
-`excursions` finds the abnormal period of each, and `materiality` judges how much the change matters.
+`excursions` finds the abnormal period of each, and `compute_materiality` judges how much the change matters.
 """
 
 from collections import defaultdict
@@ -48,7 +48,7 @@ class Deviation:
     """An excursion together with the meaning of its metric and its practical importance.
 
     Attributes:
-        effect: The practical importance of the change, in [0, 1]. See `materiality`.
+        effect: The practical importance of the change, in [0, 1]. See `compute_materiality`.
         harmful: Whether the metric moved in the direction that is bad for its kind.
         capacity: The upper limit of the metric in its own unit, or None if it has no limit.
         onset: The start time, in seconds since the epoch.

@@ -63,8 +63,8 @@ def select_whole_template(template: PodTemplate) -> object:
 class DetectedDefect:
     """A defect that a check has detected in a cluster or an AWS account.
 
-    A check sets the fields up to `made_at`. The `causes_in` functions merge the defects that have one cause, and set
-    the fields after it. `stored` returns the part that is saved with a diagnosis and shown to people.
+    A check sets the fields up to `made_at`. The functions that find causes merge the defects that have one cause,
+    and set the fields after it. `stored` returns the part that is saved with a diagnosis and shown to people.
 
     Attributes:
         app: The workload that has the defect, or None if the defect is attributed to `name`.

@@ -45,7 +45,7 @@ def format_stage_name(stage: str) -> str:
 
 
 def describe_service_fault(fault: FaultKind, service: str) -> str:
-    """Describe a fault in a service in the same format as `cause_words`."""
+    """Describe a fault in a service in the same format as `format_cause_label`."""
     return format_fault_phrase(fault, service).removeprefix("a ").removeprefix("an ")
 
 

@@ -119,7 +119,7 @@ def build_escalation_message(
     """Build the Slack message for an incident that needs a person, with buttons to acknowledge and to close it.
 
     Args:
-        opinion: The model's conclusion, as `for_message` returns it.
+        opinion: The model's conclusion, as `prepare_opinion_for_message` returns it.
     """
     subject = format_as_one_line(f"Needs you: {incident.title}", HEADER_CHARACTERS)
     blocks: list[JsonValue] = [
@@ -149,7 +149,7 @@ def build_escalation_list(incidents: Sequence[Incident], page: str) -> JsonObjec
 
 
 def build_conclusion_message(incident: Incident, opinion: ModelOpinion, page: str) -> JsonObject:
-    """Build the message that reports a model's conclusion, as `for_message` returns it."""
+    """Build the message that reports a model's conclusion, as `prepare_opinion_for_message` returns it."""
     said = escape_slack_text(f"{format_quoted_opinion(opinion)} {describe_built_in_result(opinion)}")
     return {"text": said, "blocks": [_section(said), _link(page, incident.id, incident.title, incident.severity)]}
 

@@ -277,7 +277,7 @@ class Routing:
     def unreachable(self, now: datetime) -> tuple[str, ...]:
         """Return a warning for each person without a channel who is in a route, or is on call within a week.
 
-        Many such people share one warning. `unconnected_warning` covers those whose addresses are skipped.
+        Many such people share one warning. `check_unconnected_addresses` covers those whose addresses are skipped.
         """
         names = [name for name, each in self.by_name.items() if not each.is_reachable and not each.unconnected]
         if not names or self.file is None:

@@ -1,7 +1,7 @@
 """Writes PromQL for metrics and labels with any name, such as OpenTelemetry's `http.server.request.duration`.
 
 Prometheus 3 needs quotes around a label name that is not an identifier, and Prometheus 2 rejects those quotes. So a
-query may only mention such a label if the server has it: see `spellings`.
+query may only mention such a label if the server has it: see `list_name_spellings`.
 """
 
 import json

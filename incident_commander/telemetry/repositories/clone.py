@@ -32,7 +32,7 @@ _REMEDY = "give the path of a clone in IC_REPOSITORIES, and fetch there after ea
 
 
 class Clones:
-    """Reads local Git clones. Implements `Host`. A repository's name is the path of its clone, which may be bare."""
+    """A `RepositoryHost` for local Git clones. A repository's name is the path of its clone, which may be bare."""
 
     def __init__(self, seconds: float = COMMAND_SECONDS) -> None:
         self._seconds = seconds

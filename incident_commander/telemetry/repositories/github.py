@@ -18,7 +18,7 @@ MAX_COMPARED_FILES = 300
 
 
 class GitHub(RestClient):
-    """Reads repositories through GitHub's REST API. Implements `Host`.
+    """Reads repositories through GitHub's REST API. Implements `RepositoryHost`.
 
     Args:
         url: https://api.github.com, or https://HOST/api/v3 for GitHub Enterprise Server.

@@ -14,7 +14,7 @@ from .rest import AnyJson, RestClient
 
 
 class GitLab(RestClient):
-    """Reads repositories through GitLab's REST API. Implements `Host`.
+    """Reads repositories through GitLab's REST API. Implements `RepositoryHost`.
 
     Args:
         url: The URL of the GitLab server, without `/api/v4`.

@@ -36,7 +36,7 @@ BY_ROW = frozenset((
 ))  # fmt: skip
 """The names of the long lists that are sent one row at a time.
 
-The browser can only replace a whole var, so each row has its own var. Use `by_row` to read these lists.
+The browser can only replace a whole var, so each row has its own var. Use `create_row_list_var` to read these lists.
 """
 
 PUSH_INTERVAL_SECONDS = 0.2

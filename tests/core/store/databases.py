@@ -50,7 +50,7 @@ def _template() -> Path:
 
 
 def migrate_from_template(url: str) -> None:
-    """Like `migrate`, but a new SQLite file is a copy of one that is already migrated."""
+    """Like `upgrade_schema`, but a new SQLite file is a copy of one that is already migrated."""
     if (file := find_sqlite_file(url)) and not file.exists():
         file.parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(_template(), file)

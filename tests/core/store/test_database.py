@@ -212,7 +212,7 @@ def test_the_alembic_command_migrates_what_the_settings_name_and_finds_no_differ
 @pytest.mark.usefixtures("processes")
 def test_a_copy_of_the_package_without_its_checkout_migrates(tmp_path: Path) -> None:
     shutil.copytree(ROOT / "incident_commander", tmp_path / "site" / "incident_commander")
-    code = "import sys; from incident_commander.core.store import migrate; migrate(sys.argv[1])"
+    code = "import sys; from incident_commander.core.store import upgrade_schema; upgrade_schema(sys.argv[1])"
     environment = {**os.environ, "PYTHONPATH": str(tmp_path / "site")}
     url = url_of(tmp_path / "app.db")
     done = subprocess.run(

@@ -36,7 +36,7 @@ class Clock:
 
 @contextmanager
 def settable_clock():
-    """Yield the clock that `time.time`, the product's `utc_now` and its caches read until the block ends.
+    """Yield the clock that `time.time`, the product's `get_utc_now` and its caches read until the block ends.
 
     Timeouts keep the real monotonic clock.
     """

@@ -74,7 +74,7 @@ async def test_a_rotation_during_the_read_loses_and_repeats_nothing(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, how: str, is_opened: bool
 ) -> None:
     path, old = tmp_path / "web.log", line("same") * 2
-    name = "content" if is_opened else "is_old_archive"
+    name = "read_log_content" if is_opened else "is_old_archive"
     step = getattr(reading, name)
 
     def rotating(*arguments: object) -> object:

@@ -96,7 +96,7 @@ class AwsLookupsPort(Protocol):
         ...
 
     async def call(self, name: str, parameters: JsonObject, budget: CallBudget) -> LookupFindings:
-        """Make a listed call, and return its allowed fields. The parameters come from `checked_parameters`."""
+        """Make a listed call, and return its allowed fields. The parameters come from `validate_call_parameters`."""
         ...
 
     async def metrics(self, query: MetricQuery, budget: CallBudget) -> MetricsFound:

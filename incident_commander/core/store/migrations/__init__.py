@@ -36,7 +36,10 @@ def upgrade_schema(url: str, revision: str = "head") -> None:
 
 
 def has_schema(url: str) -> bool:
-    """Return whether the database was ever migrated, without creating anything. Raises the same errors as `migrate`."""
+    """Return whether the database was ever migrated, without creating anything.
+
+    Raises the same errors as `upgrade_schema`.
+    """
     if (file := find_sqlite_file(url)) and not file.exists():
         return False
     engine = create_migration_engine(url)

@@ -255,7 +255,7 @@ class ResourceType:
         return ()
 
     def settings(self, resource: Document, /) -> Json:
-        """Return what people configure, under the names that AWS's API uses. `settings_in` flattens the result."""
+        """Return what people configure, under the names in AWS's API. `extract_aws_settings` flattens the result."""
         return None
 
     def status(self, resource: Document, /) -> Json:

@@ -44,7 +44,7 @@ class Statuses(Value):
 
 
 class HostRollout:
-    """The operation of an action on hosts. It implements `Running`.
+    """The operation of an action on hosts. It implements `RunningOperation`.
 
     Each step has a token of its own. A probe runs a token at most once, so any request can be repeated.
     """

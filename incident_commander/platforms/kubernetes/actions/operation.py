@@ -68,7 +68,7 @@ class ObjectState(Value):
 
 
 class KubernetesOperation(ABC, Generic[T]):
-    """One action on one Kubernetes object. It implements the journal's `Running` interface."""
+    """One action on one Kubernetes object. It implements the journal's `RunningOperation` interface."""
 
     kind: type[T]
     subresource = ""

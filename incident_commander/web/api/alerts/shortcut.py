@@ -20,7 +20,7 @@ _ENDPOINTS = {endpoint.path: endpoint for endpoint in ENDPOINTS}
 
 @dataclass(frozen=True, slots=True)
 class AlertShortcut:
-    """Handles alert requests with the same checks, headers and error responses as the routes of `alerts_router`."""
+    """Handles alert requests with the same checks, headers and error responses as `build_alerts_router`."""
 
     api: FastAPI
     services: ApiServices

@@ -14,7 +14,7 @@ from ..problems import Refused
 
 FileFormat = Literal["md", "pdf"]
 FILES: dict[int | str, dict[str, object]] = {200: {"content": {"text/markdown": {}, "application/pdf": {}}}}
-"""The OpenAPI response definition for routes that call `download`."""
+"""The OpenAPI response definition for routes that call `build_download_response`."""
 _TYPESETTER = ThreadPoolExecutor(1, "typesetter")
 """The thread that renders PDFs.
 

@@ -11,7 +11,7 @@ from .state import CONTROL, OnCallState
 def render_confirmation_dialog(
     name: str, title: str, handler: EventHandler, *fields: rx.Component, dismiss: str = "Cancel"
 ) -> rx.Component:
-    """Render a dialog like `form_dialog`, which withdraws its request for a confirmation when it closes."""
+    """Render a dialog like `render_form_dialog`, which withdraws its request for a confirmation when it closes."""
     return ReportingDialog.create(
         render_dialog_head(title, dismiss),
         render_control_form(*fields, render_submit_button(title, CONTROL), on_submit=handler, reset=False),

@@ -89,7 +89,7 @@ def _connect_button(row: ProviderRow) -> rx.Component:
 
 
 def _form_button(row: ProviderRow, label: rx.Var[str] | str, style: str) -> rx.Component:
-    """Render a button like `opener`, whose prefilled fields are known only at run time."""
+    """Render a button like `render_dialog_button`, whose prefilled fields are known only at run time."""
     return rx.el.button(
         label,
         type="button",

@@ -106,7 +106,7 @@ def build_schedule_card(
 
     Args:
         people: The place of each person in the routes file, which determines their colour.
-        offers: The result of `backup_offers`.
+        offers: The result of `find_backup_offers`.
     """
     now = schedule.now.start
     midnight = convert_to_reader_zone(now).replace(hour=0, minute=0, second=0, microsecond=0)
