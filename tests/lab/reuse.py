@@ -39,16 +39,16 @@ def reused_results() -> Iterator[None]:
     """Cache the functions in the whole process until the block ends. A nested block shares the outer results."""
     level_in = cache(line_levels.infer_text_level)
     replacements = (
-        (seeking, "parse", _once_a_day(seeking.parse_log_line)),
-        (entries, "level", cache(entries.find_line_level)),
-        (line_levels, "level_in", level_in),
-        (records, "level_in", level_in),
+        (seeking, "parse_log_line", _once_a_day(seeking.parse_log_line)),
+        (entries, "find_line_level", cache(entries.find_line_level)),
+        (line_levels, "infer_text_level", level_in),
+        (records, "infer_text_level", level_in),
         (reading, "read_line", cache(reading.read_line)),
-        (mining, "Scanner", cache(_caching(mining.LogTokeniser))),
-        (varying, "condensed", cache(varying.condense_tokens)),
+        (mining, "LogTokeniser", cache(_caching(mining.LogTokeniser))),
+        (varying, "condense_tokens", cache(varying.condense_tokens)),
         (SplitSeries, "of", staticmethod(cache(SplitSeries.of))),
-        (stages, "observe", _once_at_each_moment(stages.collect_telemetry)),
-        (diagnosis, "analyse", _once_for_each_reading(diagnosis.analyse_incident)),
+        (stages, "collect_telemetry", _once_at_each_moment(stages.collect_telemetry)),
+        (diagnosis, "analyse_incident", _once_for_each_reading(diagnosis.analyse_incident)),
     )
     with contextlib.ExitStack() as stack:
         for owner, name, replacement in replacements:

@@ -26,7 +26,7 @@ ACTIONS = (
     "redrive",
 )
 REPOSITORY = Path(__file__).resolve().parents[3]
-CATALOGUE = "incident_commander/core/fixes/actions.toml"
+CATALOGUE = "incident_commander/**/actions.toml"  # its folder depends on the version
 
 
 def settings(account, folder, options):
@@ -62,7 +62,8 @@ def settings(account, folder, options):
 
 def actions(command):
     """The actions that the policy lists. A server refuses a policy with an action that its catalogue lacks."""
-    catalogue = tomllib.loads((source_of(command) / CATALOGUE).read_text())
+    (file,) = source_of(command).glob(CATALOGUE)
+    catalogue = tomllib.loads(file.read_text())
     return [*ACTIONS, "restore_setting"] if "restore_setting" in catalogue else list(ACTIONS)
 
 
