@@ -88,7 +88,8 @@ class Assumptions(Value):
 
 def build_assumed_provenance(reason: str) -> Provenance:
     """Return the provenance of a figure that is based on these assumptions."""
-    return Provenance(kind="assumed", source="demo/simulator/assumptions.toml", reason=reason)
+    # Ballots sign a digest of the source, so it keeps the file's earlier path. The pages show the current one.
+    return Provenance(kind="assumed", source="sandbox/assumptions.toml", reason=reason)
 
 
 def load_assumptions(path: Path = ASSUMPTIONS_FILE) -> Assumptions:

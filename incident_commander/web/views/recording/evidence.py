@@ -24,7 +24,7 @@ MAX_CLAIM_ID_LENGTH = 40
 """The maximum length of a claim ID."""
 _SHOWN_DIGEST = 12
 _MOVED_FILES = {"sandbox/assumptions.toml": "demo/simulator/assumptions.toml"}
-"""The current paths of the files that recordings of earlier versions cite."""
+"""The current paths of the files that stored evidence cites by an earlier path."""
 
 
 class NoSuchClaim(LookupError):
