@@ -3,7 +3,6 @@
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from itertools import chain
 from typing import ClassVar
 
 from pydantic import BaseModel, Field
@@ -33,7 +32,7 @@ class ReaderScope:
         """Return the known and allowed component with a name or an alias. No other text is sent to a source."""
         seen = self.seen
         parts = (seen.metrics, seen.discovered, seen.logs, seen.traces, seen.alerts)
-        names = {item.service for item in chain(*parts) if item.service}
+        names = {item.service for part in parts for item in part if item.service}
         names.update(ServiceName(machine.name) for machine in seen.topology.machines)
         known = seen.topology.main_names() | {service.lower(): service for service in sorted(names)}
         component = known.get(name.lower())
