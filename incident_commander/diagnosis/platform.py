@@ -50,6 +50,6 @@ class DiagnosedPlatform(ABC):
     def find_defects(self, incident: DiagnosedIncident) -> Iterable[DetectedDefect]:
         """Return the defects that the platform's state proves, whether or not they explain the alerts."""
 
-    @abstractmethod
     def find_observations(self, telemetry: Observations, period: IncidentPeriod) -> Iterable[Observation]:
         """Return the facts in the platform's state that are weighed like those in metrics and logs."""
+        return ()

@@ -22,7 +22,6 @@ if TYPE_CHECKING:
     from incident_commander.core.store import Database
     from incident_commander.core.telemetry import Observations
     from incident_commander.diagnosis.defects.detected import DetectedDefect
-    from incident_commander.diagnosis.observations import IncidentPeriod, Observation
     from incident_commander.diagnosis.platform import DiagnosedIncident
     from incident_commander.fixes.actions.platform_fixes import PlatformFixes
     from incident_commander.fixes.catalogue import Catalogue
@@ -74,9 +73,6 @@ class AwsPlatform(Platform):
                 incident.first_symptoms,
             )
             yield from find_account_causes(account)
-
-    def find_observations(self, telemetry: Observations, period: IncidentPeriod) -> Iterable[Observation]:
-        return ()
 
     def list_readers(self) -> Readers:
         from .tools.readers import AwsResourceReader

@@ -22,7 +22,6 @@ if TYPE_CHECKING:
     from incident_commander.core.store import Database
     from incident_commander.core.telemetry import Gap, Observations
     from incident_commander.diagnosis.defects.detected import DetectedDefect
-    from incident_commander.diagnosis.observations import IncidentPeriod, Observation
     from incident_commander.diagnosis.platform import DiagnosedIncident
     from incident_commander.fixes.actions.platform_fixes import PlatformFixes
     from incident_commander.fixes.catalogue import Catalogue
@@ -65,9 +64,6 @@ class KubernetesPlatform(Platform):
                 state, seen.logs, incident.graph.callees, incident.alerted, incident.first_symptoms
             )
             yield from find_cluster_causes(cluster)
-
-    def find_observations(self, telemetry: Observations, period: IncidentPeriod) -> Iterable[Observation]:
-        return ()
 
     def list_readers(self) -> Readers:
         from .tools.readers import ClusterObjectReader

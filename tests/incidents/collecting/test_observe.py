@@ -1,11 +1,13 @@
 """What is read for an incident, and who is named for it."""
 
+import asyncio
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
 import numpy as np
 
 from incident_commander.core.base import ServiceName
+from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.telemetry import Gap, Incomplete, MetricSeries, Topology, Window
 from incident_commander.fixes.policy.policy import DenyAll
@@ -48,3 +50,21 @@ async def test_a_part_that_is_missing_is_a_gap_once_and_every_statement_names_it
     assert seen.provenance_of("metrics").source == "one; two; three"
     assert seen.provenance_of("topology", CART).source == "a map"
     assert seen.provenance_of("logs", CART) == seen.provenance
+
+
+async def test_a_cluster_is_read_at_the_same_time_as_the_metrics_and_its_failure_is_a_gap() -> None:
+    both_asked = asyncio.Barrier(2)
+    refused = Gap(signal="cluster", reason="it refused the request", remedy="renew the token")
+
+    class Waiting:
+        async def metrics(self, window: Window) -> tuple[MetricSeries, ...]:
+            await both_asked.wait()
+            return ()
+
+        async def cluster(self) -> None:
+            await both_asked.wait()
+            raise SourceUnavailable(refused)
+
+    environment = replace(build_live_environment(DenyAll()), metrics=Waiting(), clusters=(Waiting(),))
+    seen, _ = await collect_telemetry(environment, NOON, NOON + timedelta(minutes=5))
+    assert refused in seen.gaps

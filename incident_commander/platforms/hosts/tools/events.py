@@ -4,7 +4,8 @@ from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import replace
 
-from incident_commander.core.hosts import FileChange, Permissions, ProbeEvent, ServiceEvent
+from incident_commander.core.hosts import FileChange, ProbeEvent, ServiceEvent
+from incident_commander.core.texts.host_texts import format_file_permissions
 from incident_commander.llm.investigation.briefing.platform_states import HostFact
 
 from .facts import InspectedHost
@@ -60,17 +61,15 @@ def _file_facts(change: FileChange, host: InspectedHost) -> Iterator[HostFact]:
     subject = f"the {'folder' if change.is_folder else 'file'} {change.subject}{owners} on {host.name}"
     text = f"{subject} was {change.what if change.what in ('created', 'deleted') else 'changed'}"
     if change.before and change.now and change.before != change.now:
-        text += f"; its owner and mode went from {_owner_and_mode(change.before)} to {_owner_and_mode(change.now)}"
+        before = format_file_permissions(change.before)
+        after = format_file_permissions(change.now)
+        text += f"; its owner and mode went from {before} to {after}"
     if change.what == "content" and not change.diff:
         text += "; no diff is available"
     if change.manager:
         text += f"; a configuration manager owns it ({change.manager})"
     users = [name for name in change.services if host.is_component(name)] or change.services[:1] or [""]
     return (_fact(host, "file", change, text, name, diff=change.diff) for name in users)
-
-
-def _owner_and_mode(permissions: Permissions) -> str:
-    return f"{permissions.user}:{permissions.group} {permissions.mode}"
 
 
 def _fact(
