@@ -129,7 +129,7 @@ class IncidentTimes(Value):
 def compute_incident_times(record: IncidentRecord) -> IncidentTimes:
     """Return the key times of an incident. A reopened incident lasts from its first start to its last resolution."""
     incident, comparison = record.incident, record.comparison
-    started_at, basis = start_of(incident.began_at, incident.opened_at, comparison or record.assessment)
+    started_at, basis = find_incident_start(incident.began_at, incident.opened_at, comparison or record.assessment)
     responses = (each.occurred_at for each in record.events if is_response(each.kind, each.payload))
     handed_over = incident.status == "escalated"
     return IncidentTimes(
@@ -145,7 +145,7 @@ def compute_incident_times(record: IncidentRecord) -> IncidentTimes:
     )
 
 
-def start_of(
+def find_incident_start(
     alerted_at: datetime, opened_at: datetime, impact: Comparison | Assessment | None = None
 ) -> tuple[datetime, StartBasis]:
     """Return an incident's start time and what determined it.

@@ -15,7 +15,7 @@ from incident_commander.core.telemetry import LogRecord
 from incident_commander.telemetry.case_folder.logs import read_logs
 from incident_commander.telemetry.log_parsing.lines import read_line
 from incident_commander.telemetry.log_parsing.search_words import PATTERN
-from incident_commander.telemetry.opensearch.documents import record_of
+from incident_commander.telemetry.opensearch.documents import convert_log_document
 
 AT = datetime(2026, 3, 4, 5, 6, 7, tzinfo=UTC)
 NOW, MILLISECONDS = AT.isoformat(), int(AT.timestamp() * 1000)
@@ -136,7 +136,7 @@ def from_file(folder: Path, line: JsonValue) -> LogRecord:
 def test_the_cause_is_near_the_beginning_of_the_message(logger: str, tmp_path: Path) -> None:
     line = json.dumps(LOGGERS[logger])
     stored = from_file(tmp_path, LOGGERS[logger])
-    indexed = record_of({"@timestamp": NOW, "service": "billing", "message": line}, None, "")
+    indexed = convert_log_document({"@timestamp": NOW, "service": "billing", "message": line}, None, "")
     assert indexed is not None
     for record in (stored, read_line(line, AT, BILLING), indexed):
         assert (record.at, record.service, record.level) == (AT, BILLING, "ERROR")

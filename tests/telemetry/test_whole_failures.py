@@ -16,7 +16,7 @@ from incident_commander.telemetry.log_files.seeking import Log
 from incident_commander.telemetry.log_parsing.continuations import join_header_lines
 from incident_commander.telemetry.log_parsing.lines import read_line
 from incident_commander.telemetry.log_parsing.search_words import PATTERN
-from incident_commander.telemetry.opensearch.documents import record_of
+from incident_commander.telemetry.opensearch.documents import convert_log_document
 
 from .log_files.logs import AT, messages, read
 
@@ -71,7 +71,7 @@ def from_case(folder: Path, *documents: dict[str, str]) -> list[tuple[str, str]]
 @pytest.mark.parametrize(("level", "line"), LEVELS)
 def test_a_line_has_the_same_level_in_every_source(level: str, line: str, tmp_path: Path) -> None:
     (entry,) = group_log_entries([parse_log_line(docker(line)[0], AT.timestamp())], 0, 1e10)
-    indexed = record_of({"@timestamp": STAMP, "service": "web", "message": line}, None, "")
+    indexed = convert_log_document({"@timestamp": STAMP, "service": "web", "message": line}, None, "")
     assert indexed is not None
     levels = entry.level, read_line(line, AT, WEB).level, indexed.level, from_case(tmp_path, {"log": line})[0][0]
     assert levels == (level,) * 4
@@ -88,7 +88,7 @@ def test_a_log_store_is_searched_for_failed_requests(line: str) -> None:
 def test_a_request_without_a_message_gets_one_and_keeps_its_backend() -> None:
     line = {"DownstreamStatus": 502, "RequestMethod": "GET", "RequestPath": "/cart?key=1", "level": "info", "msg": ""}
     backend = {"ServiceName": "cart@file", "ServiceAddr": "10.0.0.2:80"}
-    indexed = record_of({"@timestamp": STAMP, "app": "proxy", **line, **backend}, None, "")
+    indexed = convert_log_document({"@timestamp": STAMP, "app": "proxy", **line, **backend}, None, "")
     assert indexed is not None
     assert indexed.service == "proxy"
     for record in (indexed, read_line(json.dumps(line | backend), AT, WEB)):

@@ -187,7 +187,7 @@ def build_unusable_database_error(url: str, error: DatabaseError) -> DatabaseUnu
     return DatabaseUnusable(f"{describe_database_url(url)} cannot be used: {reason}")
 
 
-async def bulk_insert_rows(session: AsyncSession, table: Table, rows: Sequence[Mapping[str, object]]) -> None:
+async def insert_rows_in_bulk(session: AsyncSession, table: Table, rows: Sequence[Mapping[str, object]]) -> None:
     """Insert one or more rows. All rows must have the same columns, containing text, numbers or timezone-aware times.
 
     Many rows share one statement. The drivers would otherwise run one statement per row.

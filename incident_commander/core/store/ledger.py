@@ -48,7 +48,7 @@ from .chain import (
     build_seal_message,
     read_fields,
 )
-from .dialect import bulk_insert_rows
+from .dialect import insert_rows_in_bulk
 from .earlier_workers import has_earlier_worker
 from .ledger_key import LedgerKey
 from .ledger_verification import HEAD_ID, SIGNED_HEAD, LedgerReport, check_head, read_signed_head, verify_ledger
@@ -361,7 +361,7 @@ class Ledger:
                 )
         if rows:
             sealed = [{**row, "seal": self._key.seal(build_seal_message(str(row["hash"])))} for row in rows.values()]
-            await bulk_insert_rows(self._session, _TABLE, sealed)
+            await insert_rows_in_bulk(self._session, _TABLE, sealed)
             notes = {each.key: each for each in new if each.kind == "incident.noted" and each.key in rows}
             await add_notes(self._session, [build_appended_event(each, rows[key]) for key, each in notes.items()])
             self._head = head

@@ -15,7 +15,7 @@ from ..alert import Alert
 from ..base import Fingerprint, JsonObject, Value
 from ..event import EventKind
 from ..privacy.masking import PLACEHOLDER_START, mask_alert, mask_payload, restore_json
-from .dialect import bulk_insert_rows
+from .dialect import insert_rows_in_bulk
 from .earlier_workers import has_earlier_worker
 from .ledger_key import LedgerKey
 from .tables import ValueRow
@@ -77,7 +77,7 @@ class MaskedValues:
         for start in range(0, len(rows), MAX_NAMES_PER_QUERY):
             batch = rows[start : start + MAX_NAMES_PER_QUERY]
             await self._session.execute(delete(_TABLE).where(_TABLE.c.name.in_([row["name"] for row in batch])))
-            await bulk_insert_rows(self._session, _TABLE, batch)
+            await insert_rows_in_bulk(self._session, _TABLE, batch)
 
     async def read(self, documents: Sequence[str]) -> list[Alert]:
         """Read stored alerts like `parse`, and give them their `originals`."""

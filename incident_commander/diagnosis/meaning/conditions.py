@@ -1,18 +1,18 @@
 """Derives from a metric's name which condition it reports, and which statistic keeps that visible.
 
 CloudWatch gives a metric no type, unit or help text. This module applies the `conditions` and `statistics` of
-`grammar.toml` to what `grammar.measure_of` makes of the name.
+`grammar.toml` to what `infer_metric_measure` makes of the name.
 """
 
 from collections.abc import Mapping
 
-from .grammar import Measure, measure_of
+from .grammar import Measure, infer_metric_measure
 from .lexicon import Condition, Statistic, apply_first_matching_rule, load_grammar
 
 
 def measure_of_bare_name(name: str, labels: Mapping[str, str] | None = None, type: str = "") -> Measure:
     """Work out what a metric measures whose name, unlike an exporter's, does not begin with that of a program."""
-    return measure_of(f"aws_{name}", labels, type)
+    return infer_metric_measure(f"aws_{name}", labels, type)
 
 
 def infer_metric_condition(measure: Measure) -> Condition | None:

@@ -106,7 +106,7 @@ class Measure:
         return len(phrases)
 
 
-def measure_of(
+def infer_metric_measure(
     name: str, labels: Mapping[str, str] | None = None, type: str = "", help: str = "", unit: str = ""
 ) -> Measure:
     """Work out what a series measures. Only its name is required.

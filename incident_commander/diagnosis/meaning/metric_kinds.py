@@ -1,6 +1,6 @@
 """Derives what a metric says about a service from what it measures.
 
-`grammar.measure_of` reads the name. This module only applies the `signals`, `resources` and `topics` of `grammar.toml`
+`infer_metric_measure` reads the name. This module only applies the `signals`, `resources` and `topics` of `grammar.toml`
 to that result, in this order. Each step builds on the earlier ones, so that they cannot contradict each other.
 """
 
@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import Literal
 
-from .grammar import Measure, measure_of
+from .grammar import Measure, infer_metric_measure
 from .lexicon import MetricKind, Resource, apply_first_matching_rule, load_grammar
 
 Harm = Literal["up", "down", "either"]
@@ -82,7 +82,7 @@ class Meaning:
 @lru_cache(maxsize=4096)
 def infer_metric_meaning(metric: str, unit: str = "") -> Meaning:
     """Return what a metric says about a service. An unrecognised metric has the kind `other`."""
-    measure = measure_of(metric, unit=unit)
+    measure = infer_metric_measure(metric, unit=unit)
     tags = measure.tags | {f"kind:{measure.kind}"}
     signal = apply_first_matching_rule(load_grammar().signals[measure.kind], tags) or "other"
     tags |= {f"signal:{signal}"}

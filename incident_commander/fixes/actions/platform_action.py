@@ -65,7 +65,7 @@ class CandidatePlan:
 
     Attributes:
         change: The change that the action undoes, or that caused the defect, if it is known.
-        defect: The defect that the action cures, if there is one.
+        defect: The defect that the action fixes, if there is one.
     """
 
     plan: Plan

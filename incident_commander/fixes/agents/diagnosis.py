@@ -120,7 +120,7 @@ def find_first_alert_times(case: Case) -> dict[ServiceName, datetime]:
 def justifies_plan(diagnosis: Diagnosis | None, plan: Plan) -> bool:
     """Return whether the diagnosis is certain enough to run a plan.
 
-    The diagnosis must either identify a cause that the plan can cure, or identify the failing service and show that the
+    The diagnosis must either identify a cause that the plan can fix, or identify the failing service and show that the
     plan will probably fix that service.
     """
     if diagnosis is None or plan.action is None:

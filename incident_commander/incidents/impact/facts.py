@@ -16,7 +16,7 @@ from incident_commander.core.reason_codes import read_coded_reason
 from incident_commander.core.record import Comparison
 from incident_commander.core.store.chain import Archived
 from incident_commander.core.store.repositories.milestones import IncidentScope, Milestone
-from incident_commander.core.times import is_response, measure_seconds_between, start_of
+from incident_commander.core.times import find_incident_start, is_response, measure_seconds_between
 from incident_commander.core.traits import get_environment_traits
 
 from .model_facts import MODEL_FACT_EVENTS, ModelFacts
@@ -211,7 +211,7 @@ def _create_facts(event: Milestone) -> IncidentFacts:
         practice=practice,
         counted_at=event.recorded_at if practice else event.occurred_at,
         opened_at=event.occurred_at,
-        began_at=start_of(alerted_at, event.occurred_at)[0],
+        began_at=find_incident_start(alerted_at, event.occurred_at)[0],
         onset_known=not event.payload.get("declared"),
         alerted_at=min(alerted_at, event.occurred_at),
         severity=str(event.payload.get("severity", "high")),
@@ -230,7 +230,7 @@ def _add(facts: IncidentFacts, event: Milestone) -> None:
             facts.title = str(payload["to"])
         case "incident.edited" if payload.get("field") == "start":
             facts.opened_at = datetime.fromisoformat(str(payload["detected_at"]))
-            facts.began_at, _ = start_of(datetime.fromisoformat(str(payload["to"])), facts.opened_at)
+            facts.began_at, _ = find_incident_start(datetime.fromisoformat(str(payload["to"])), facts.opened_at)
             facts.alerted_at = facts.began_at
         case "alert.resolved" | "alert.expired" if not facts.practice:
             _alert_stopped(facts, event)
@@ -305,14 +305,14 @@ def _record_comparison(facts: IncidentFacts, comparison: Comparison) -> None:
     facts.cost_usd, facts.avoided_usd = Bounds(ours, ours), Bounds(human - ours, human - ours)
     facts.recovered_at, facts.recovery_unknown = comparison.recovered_at, False
     facts.onset_known = comparison.mttd_seconds is not None
-    facts.began_at, _ = start_of(facts.began_at, facts.opened_at, comparison)
+    facts.began_at, _ = find_incident_start(facts.began_at, facts.opened_at, comparison)
 
 
 def _record_assessment(facts: IncidentFacts, found: Assessment) -> None:
     def bounds(amount: Range | None) -> Bounds | None:
         return Bounds(amount.low, amount.high) if amount else None
 
-    facts.began_at, _ = start_of(found.began_at, facts.opened_at)
+    facts.began_at, _ = find_incident_start(found.began_at, facts.opened_at)
     facts.onset_known |= facts.alerted_at is not None and facts.began_at < facts.alerted_at
     facts.cost_usd, facts.measured_usd = bounds(found.cost_usd), bounds(found.measured_usd)
     facts.avoided_usd, facts.ai_usd = bounds(found.avoided_usd), found.ai_usd

@@ -8,7 +8,7 @@ from incident_commander.core.diagnosis.risk import Risk, RiskKind
 from incident_commander.core.incident import Incident
 from incident_commander.core.store import Unit
 from incident_commander.core.utilities.time_slices import iterate_in_time_slices
-from incident_commander.diagnosis.meaning import measure_of
+from incident_commander.diagnosis.meaning import infer_metric_measure
 from incident_commander.diagnosis.meaning.lexicon import split_metric_name
 from incident_commander.telemetry.prometheus.expressions import extract_link_metrics
 
@@ -58,6 +58,6 @@ def _is_about(alert: Alert, risk: Risk) -> bool:
     metrics = (alert.labels["metric"],) if "metric" in alert.labels else extract_link_metrics(alert.generator_url)
     if not {*map(split_metric_name, metrics)}.isdisjoint(map(split_metric_name, risk.metric.split(" - "))):
         return True
-    if measures := [each for each in map(measure_of, metrics) if each.risk_kind]:
+    if measures := [each for each in map(infer_metric_measure, metrics) if each.risk_kind]:
         return any(each.risk_kind == risk.kind and each.kind in ("usage", "limit") for each in measures)
     return bool(re.search(_ALERT_NAMES.get(risk.kind, re.escape(risk.metric)), alert.name, re.IGNORECASE))

@@ -318,8 +318,8 @@ def _with_names(record: Escalation, episodes: Iterable[FiringEpisode]) -> Escala
     return record.updated({"alerts": tuple(names)})
 
 
-def _list_named_alerts(records: Iterable[Escalation]) -> list[str]:
-    names: list[str] = []
+def _list_named_alerts(records: Iterable[Escalation]) -> list[tuple[str, str]]:
+    names: list[tuple[str, str]] = []
     for record in records:
         names += record.alerts
     return names

@@ -260,7 +260,7 @@ def parse_request(mode: str, line: str) -> Json:
         raise Refused("The request is not JSON in base64.") from None
     operation = request.get("operation") if isinstance(request, dict) else None
     if not isinstance(operation, str) or operation not in OPERATIONS[mode]:
-        raise Refused(only_operations_of(mode))
+        raise Refused(describe_mode_refusal(mode))
     fields = OPERATIONS[mode][operation]
     if request.keys() != {"operation", *fields}:
         raise Refused(f"The operation {operation} takes exactly these fields: {', '.join(fields)}.")
@@ -270,7 +270,7 @@ def parse_request(mode: str, line: str) -> Json:
     return dict(request)
 
 
-def only_operations_of(mode: str) -> str:
+def describe_mode_refusal(mode: str) -> str:
     """Return the refusal of an operation that a mode does not have."""
     return f"This key or document allows only these operations: {', '.join(OPERATIONS[mode])}."
 

@@ -58,7 +58,7 @@ class DatadogLogs(LogPages[str]):
         return LogLinePage(records, page.cursor or None, tuple(gaps))
 
     def _records(self, events: Sequence[LogAttributes]) -> tuple[tuple[LogRecord, ...], int]:
-        read = [(record_of(event, self.name), event) for event in events]
+        read = [(convert_log_event(event, self.name), event) for event in events]
         records = tuple(replace(record, link=self._link(event)) for record, event in read if record is not None)
         return records, len(read) - len(records)
 
@@ -68,7 +68,7 @@ class DatadogLogs(LogPages[str]):
         return DatadogLogsLink(address, f"{self._in_env}{tag}:{json.dumps(value)}") if address else None
 
 
-def record_of(event: LogAttributes, source: str) -> LogRecord | None:
+def convert_log_event(event: LogAttributes, source: str) -> LogRecord | None:
     """Convert a log event to a record. Return None if it has no time or its service cannot be identified."""
     at, service = parse_time_field(event.timestamp), _service(event)
     if at is None or service is None:

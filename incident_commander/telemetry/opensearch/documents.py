@@ -17,7 +17,7 @@ UNUSED = (
 """The fields that are ignored because they describe the log collector or the machine."""
 
 
-def record_of(document: Mapping[str, JsonValue], indexed: JsonValue, source: str) -> LogRecord | None:
+def convert_log_document(document: Mapping[str, JsonValue], indexed: JsonValue, source: str) -> LogRecord | None:
     """Convert a document to a log record. Return None if it has no time or its service cannot be identified.
 
     Args:

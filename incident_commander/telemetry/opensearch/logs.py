@@ -9,7 +9,7 @@ from incident_commander.core.telemetry import Gap, LogRecord
 
 from ..json_api import ApiError
 from ..log_pages import A_PAGE, LogLinePage, LogPages
-from .documents import record_of
+from .documents import convert_log_document
 from .queries import TIME
 from .search import Hit, OpenSearchClient, SearchResponse, TimeField
 
@@ -126,7 +126,7 @@ class OpenSearchLogs(LogPages[tuple[Before, ...]]):
         ]
 
     def _records(self, hits: Sequence[Hit], gaps: list[Gap]) -> tuple[LogRecord, ...]:
-        read = [record_of(hit.document, hit.sort[0] if hit.sort else None, self.name) for hit in hits]
+        read = [convert_log_document(hit.document, hit.sort[0] if hit.sort else None, self.name) for hit in hits]
         records = tuple(record for record in read if record is not None)
         if nameless := read.count(None):
             reason = f"{self.name}: {nameless} lines have no time or name no service"

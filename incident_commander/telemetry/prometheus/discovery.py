@@ -10,7 +10,7 @@ from itertools import islice
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import Details, Gap, Suspect
 from incident_commander.core.texts.messages import format_shortened_list
-from incident_commander.diagnosis.meaning import measure_of
+from incident_commander.diagnosis.meaning import infer_metric_measure
 
 from ..json_api import ApiError
 from ..ttl_cache import TtlCache
@@ -284,7 +284,9 @@ def _own_series(answers: Sequence[RangeAnswer], listing: _Listing) -> list[Range
 
 def _is_limit(name: str, metadata: Mapping[str, MetricMetadata]) -> bool:
     about = metadata.get(name)
-    return measure_of(name, type=about.type if about else "", help=about.help if about else "").kind == "limit"
+    return (
+        infer_metric_measure(name, type=about.type if about else "", help=about.help if about else "").kind == "limit"
+    )
 
 
 def _of_exporter(labels: Labels, exporters: frozenset[tuple[str, ...]]) -> bool:

@@ -65,10 +65,10 @@ class EventGate(rx.Middleware):
         else:
             return None
         if name.endswith((".enter", ".look")):  # the page itself says what it needs
-            return internals.update_of(None)
+            return internals.build_state_update(None)
         shown = await state.get_state(OperatorState)
         shown.told_by, shown.notice, shown.problem, shown.about = REFUSED, "", problem, ""
-        return internals.update_of(shown)
+        return internals.build_state_update(shown)
 
 
 async def review_viewers() -> None:

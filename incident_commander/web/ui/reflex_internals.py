@@ -80,7 +80,7 @@ def delta(state: "type[rx.State]", values: Mapping[str, JsonValue]) -> "StateUpd
     return StateUpdate(delta={state.get_full_name(): {name + FIELD_MARKER: value for name, value in values.items()}})
 
 
-def update_of(state: "BaseState | None") -> "StateUpdate":
+def build_state_update(state: "BaseState | None") -> "StateUpdate":
     """Return the message that carries the changes of a state, or an empty message if `state` is None."""
     from reflex.state import StateUpdate
 

@@ -4,7 +4,7 @@ import json
 import re
 from dataclasses import dataclass
 
-from incident_commander.diagnosis.meaning import Measure, measure_of
+from incident_commander.diagnosis.meaning import Measure, infer_metric_measure
 
 _SAMPLE = re.compile(r"([a-zA-Z_:][\w:]*)(?:\{(.*)\})?(?: .*)?")
 _LABEL = re.compile(r'(\w+)=("(?:[^"\\]|\\.)*")')
@@ -30,7 +30,7 @@ class Exposition:
         name, labels = _SAMPLE.fullmatch(series).groups()
         family = name if name in self.types or name in self.helps else name.rpartition("_")[0]
         read = {label: json.loads(value, strict=False) for label, value in _LABEL.findall(labels or "")}
-        return measure_of(name, read, self.types.get(family, ""), self.helps.get(family, ""))
+        return infer_metric_measure(name, read, self.types.get(family, ""), self.helps.get(family, ""))
 
     def measures(self) -> dict[str, Measure]:
         """What it makes of the first series of each name."""

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.diagnosis.meaning import find_metric_pairs, measure_of
+from incident_commander.diagnosis.meaning import find_metric_pairs, infer_metric_measure
 
 from .corpus import expositions
 
@@ -35,12 +35,12 @@ def test_a_metric_gets_its_meaning(kind):
 
 
 def test_labels_and_help_texts_decide_what_a_name_leaves_open():
-    assert measure_of("app_requests_total", {"code": "200"}).kind == "requests"
-    assert measure_of("app_requests_total", {"code": "503"}).kind == "errors"
-    assert measure_of("app_jobs", {"state": "queued"}, "gauge").kind == "backlog"
-    assert measure_of("app_frobs_total").kind == "none"
-    assert measure_of("app_frobs_total", help="Frobs that failed.").kind == "errors"
-    assert measure_of("app_frobbing", type="gauge", help="Whether frobs are read.").kind == "state"
+    assert infer_metric_measure("app_requests_total", {"code": "200"}).kind == "requests"
+    assert infer_metric_measure("app_requests_total", {"code": "503"}).kind == "errors"
+    assert infer_metric_measure("app_jobs", {"state": "queued"}, "gauge").kind == "backlog"
+    assert infer_metric_measure("app_frobs_total").kind == "none"
+    assert infer_metric_measure("app_frobs_total", help="Frobs that failed.").kind == "errors"
+    assert infer_metric_measure("app_frobbing", type="gauge", help="Whether frobs are read.").kind == "state"
 
 
 def test_calls_to_a_dependency_are_told_from_the_components_own_work():
@@ -66,5 +66,5 @@ def test_metrics_that_belong_together_are_paired(program, first, second):
 @settings(derandomize=True, max_examples=100, deadline=None)
 @given(st.text(), st.dictionaries(st.text(), st.text(), max_size=2), st.text(), st.text())
 def test_any_text_can_be_interpreted(name, labels, type, help):
-    measure = measure_of(name, labels, type, help)
+    measure = infer_metric_measure(name, labels, type, help)
     assert measure.qualifiers <= {word.removesuffix("s") for word in measure.words}

@@ -1,6 +1,6 @@
 import pytest
 
-from incident_commander.diagnosis.meaning import measure_of
+from incident_commander.diagnosis.meaning import infer_metric_measure
 from incident_commander.diagnosis.meaning.lexicon import load_grammar
 from incident_commander.diagnosis.meaning.metric_kinds import infer_metric_meaning
 from incident_commander.diagnosis.meaning.topics import load_topics
@@ -97,13 +97,13 @@ def test_a_share_ends_at_one_or_at_a_hundred_by_its_unit_else_by_its_values() ->
 
 def test_a_start_time_is_not_a_latency() -> None:
     meaning = infer_metric_meaning("process_start_time_seconds", "seconds")
-    assert measure_of("process_start_time_seconds").kind == "restarts"
+    assert infer_metric_measure("process_start_time_seconds").kind == "restarts"
     assert (meaning.kind, meaning.topic) == ("other", None)
 
 
 def test_blocked_clients_are_waiting_connections_and_not_refused_requests() -> None:
     meaning = infer_metric_meaning("redis_blocked_clients", "count")
-    assert measure_of("redis_blocked_clients").kind == "waiting"
+    assert infer_metric_measure("redis_blocked_clients").kind == "waiting"
     assert (meaning.kind, meaning.resource, meaning.topic) == ("saturation", "pool", "pool")
 
 
@@ -111,7 +111,7 @@ def test_the_signal_and_the_topic_agree_with_what_a_real_metric_measures() -> No
     names = {name for program in expositions("development").values() for name in program.types}
     for name in names:
         meaning = infer_metric_meaning(name)
-        assert meaning.kind in SIGNALS_BY_KIND[measure_of(name).kind], name
+        assert meaning.kind in SIGNALS_BY_KIND[infer_metric_measure(name).kind], name
         if meaning.topic in SIGNALS_BY_TOPIC:
             assert meaning.kind in SIGNALS_BY_TOPIC[meaning.topic], name
 

@@ -8,7 +8,7 @@ import pytest
 from incident_commander.core.telemetry import Incomplete, Window
 from incident_commander.telemetry.datadog import DatadogSource
 from incident_commander.telemetry.datadog.client import LogAttributes
-from incident_commander.telemetry.datadog.logs import record_of
+from incident_commander.telemetry.datadog.logs import convert_log_event
 
 from ..json_server import JsonServer, Reply
 from .organisation import Organisation, event
@@ -92,7 +92,7 @@ async def test_lines_without_a_service_are_counted(organisation: Organisation, s
     ],
 )
 def test_a_time_is_read_in_every_spelling(written: str | float) -> None:
-    record = record_of(LogAttributes(timestamp=written, service="a", message="x"), "Datadog")
+    record = convert_log_event(LogAttributes(timestamp=written, service="a", message="x"), "Datadog")
     assert record is not None
     assert record.at == AT
 
@@ -111,9 +111,11 @@ def test_a_time_is_read_in_every_spelling(written: str | float) -> None:
     ],
 )
 def test_the_level_is_the_status_or_what_the_text_says(status: str | None, message: str, level: str) -> None:
-    record = record_of(LogAttributes(timestamp=1, status=status, service="a", message=message), "Datadog")
+    record = convert_log_event(LogAttributes(timestamp=1, status=status, service="a", message=message), "Datadog")
     assert record is None, "a clock that was never set"
-    record = record_of(LogAttributes(timestamp=AT.timestamp(), status=status, service="a", message=message), "Datadog")
+    record = convert_log_event(
+        LogAttributes(timestamp=AT.timestamp(), status=status, service="a", message=message), "Datadog"
+    )
     assert record is not None
     assert record.level == level
 
@@ -127,7 +129,9 @@ def test_the_level_is_the_status_or_what_the_text_says(status: str | None, messa
     ],
 )
 def test_the_service_is_the_reserved_attribute_or_a_tag(known: dict[str, object], service: str) -> None:
-    record = record_of(LogAttributes.model_validate({"timestamp": AT.timestamp(), "message": "x", **known}), "Datadog")
+    record = convert_log_event(
+        LogAttributes.model_validate({"timestamp": AT.timestamp(), "message": "x", **known}), "Datadog"
+    )
     assert record is not None
     assert record.service == service
 
@@ -135,7 +139,7 @@ def test_the_service_is_the_reserved_attribute_or_a_tag(known: dict[str, object]
 def test_a_structured_line_keeps_its_attributes() -> None:
     attributes = {"error": {"kind": "Timeout"}, "msg": "no answer", "http.status_code": 504}
     event = LogAttributes(timestamp=AT.timestamp(), service="a", status="error", attributes=attributes)
-    record = record_of(event, "Datadog")
+    record = convert_log_event(event, "Datadog")
     assert record is not None
     assert record.message == "no answer: Timeout"
     assert ("http.status_code", "504") in record.attributes

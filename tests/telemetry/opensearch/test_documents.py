@@ -5,7 +5,7 @@ from datetime import UTC, datetime
 import pytest
 from pydantic import JsonValue
 
-from incident_commander.telemetry.opensearch.documents import record_of
+from incident_commander.telemetry.opensearch.documents import convert_log_document
 
 AT = datetime(2026, 5, 1, 12, 0, 0, 250_000, tzinfo=UTC)
 WRITTEN = "2026-05-01T12:00:00.250Z"
@@ -60,7 +60,7 @@ WRITTEN = "2026-05-01T12:00:00.250Z"
     ],
 )
 def test_common_fields_are_known(document: dict[str, JsonValue], service: str, level: str, message: str) -> None:
-    record = record_of({"@timestamp": WRITTEN, **document}, None, "OpenSearch")
+    record = convert_log_document({"@timestamp": WRITTEN, **document}, None, "OpenSearch")
     assert record is not None
     assert (record.service, record.level, record.message, record.at) == (service, level, message, AT)
 
@@ -79,18 +79,18 @@ def test_common_fields_are_known(document: dict[str, JsonValue], service: str, l
     ],
 )
 def test_a_time_is_read_in_every_spelling(written: JsonValue, indexed: JsonValue) -> None:
-    record = record_of({"@timestamp": written, "message": "x", "service": "a"}, indexed, "OpenSearch")
+    record = convert_log_document({"@timestamp": written, "message": "x", "service": "a"}, indexed, "OpenSearch")
     assert record is not None
     assert record.at == AT
 
 
 @pytest.mark.parametrize("document", [{"message": "x"}, {"service": "a", "@timestamp": "yesterday"}, {}])
 def test_a_document_without_time_or_service_is_no_line(document: dict[str, JsonValue]) -> None:
-    assert record_of(document, None, "OpenSearch") is None
+    assert convert_log_document(document, None, "OpenSearch") is None
 
 
 def test_other_fields_are_attributes() -> None:
     document: dict[str, JsonValue] = {"service": "a", "message": "x", "http": {"response": {"status_code": 503}}}
-    record = record_of(document, AT.timestamp(), "OpenSearch")
+    record = convert_log_document(document, AT.timestamp(), "OpenSearch")
     assert record is not None
     assert record.attributes == (("http.response.status_code", "503"),)

@@ -27,7 +27,7 @@ from sqlmodel import col
 from incident_commander.core.alert import Alert, AlertSource, AlertStatus
 from incident_commander.core.base import Fingerprint, IncidentId, RunId, ServiceName, UtcDatetime, Value
 
-from ..dialect import bulk_insert_rows
+from ..dialect import insert_rows_in_bulk
 from ..masked_values import MaskedValues
 from ..search import writing as search
 from ..sqlite import SCANS
@@ -230,7 +230,7 @@ class Alerts:
         new = [_row(stored, documents[key]) for key, stored in unsaved.items() if key not in self._stored]
         changed = [_row(stored, documents[key]) for key, stored in unsaved.items() if key in self._stored]
         if new:
-            await bulk_insert_rows(self._session, _TABLE, new)
+            await insert_rows_in_bulk(self._session, _TABLE, new)
         if changed:
             rows = [{f"new_{name}": value for name, value in row.items()} for row in changed]
             await self._session.execute(_UPDATE, rows)

@@ -33,7 +33,7 @@ class Waiting(NamedTuple):
     requested: bool
 
 
-class DiagnosedIncident(NamedTuple):
+class ChangedIncident(NamedTuple):
     """An incident with the sequence number of its newest diagnosis, or of a later change that concerns a model."""
 
     id: IncidentId
@@ -73,7 +73,7 @@ class IncidentBacklog(Repository):
         """Return the real incidents that have not ended."""
         return await self._real(col(IncidentRow.ended_at).is_(None))
 
-    async def changed_since_model(self, incidents: Collection[IncidentId]) -> list[DiagnosedIncident]:
+    async def changed_since_model(self, incidents: Collection[IncidentId]) -> list[ChangedIncident]:
         """Filter the incidents to real, open ones that no model has investigated since they last changed.
 
         A change is a new diagnosis or a new status, as after a failed fix. A new alert or a request leads to a new
@@ -93,7 +93,7 @@ class IncidentBacklog(Repository):
         )
         rows = [row for some in _in_parts(incidents) for row in await self._session.execute(query.where(some))]
         return [
-            DiagnosedIncident(IncidentId(id), cast(Severity, severity), max(changed)) for id, severity, *changed in rows
+            ChangedIncident(IncidentId(id), cast(Severity, severity), max(changed)) for id, severity, *changed in rows
         ]
 
     async def without_postmortem(self) -> list[IncidentId]:

@@ -13,7 +13,7 @@ from incident_commander.core.privacy.concealment import conceal_incident
 from incident_commander.core.privacy.redaction import redact_text
 from incident_commander.core.telemetry import Window
 
-from ..dialect import bulk_insert_rows
+from ..dialect import insert_rows_in_bulk
 from ..repository import is_for_limited_reader
 from ..search.finding import build_search_condition
 from ..search.words import fold_case_and_accents
@@ -132,7 +132,7 @@ class Incidents:
         if unsaved:
             self._titled.clear()
         if added := [{"id": id, "recorded_at": at, **_columns(unsaved[id])} for id, at in new.items()]:
-            await bulk_insert_rows(self._session, _TABLE, added)
+            await insert_rows_in_bulk(self._session, _TABLE, added)
         if changed := [{"incident": id, **_columns(each)} for id, each in unsaved.items() if id not in new]:
             await self._session.execute(_UPDATE, changed)
 

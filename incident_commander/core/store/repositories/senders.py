@@ -8,7 +8,7 @@ from sqlalchemy import bindparam, select, update
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlmodel import col
 
-from ..dialect import bulk_insert_rows
+from ..dialect import insert_rows_in_bulk
 from ..tables import SenderRow, SenderValueRow
 
 _VALUES = SenderValueRow.metadata.tables["sender_values"]
@@ -89,7 +89,7 @@ class SenderRepository:
         unsaved, self._unsaved, counts = self._unsaved, set(), self._values
         if new := unsaved - self._stored:
             rows = [{"sender": sender, "value": value, "incidents": counts[sender, value]} for sender, value in new]
-            await bulk_insert_rows(self._session, _VALUES, rows)
+            await insert_rows_in_bulk(self._session, _VALUES, rows)
         if changed := unsaved & self._stored:
             rows = [{"of": sender, "counted": value, "incidents": counts[sender, value]} for sender, value in changed]
             await self._session.execute(_UPDATE, rows)

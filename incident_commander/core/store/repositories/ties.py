@@ -18,7 +18,7 @@ from sqlmodel import col
 from incident_commander.core.base import IncidentId, RunId
 from incident_commander.core.incident import Incident
 
-from ..dialect import bulk_insert_rows
+from ..dialect import insert_rows_in_bulk
 from ..tables import AlertRow, IncidentRow, IncidentTieRow
 from .alerts import TAKES_ALERTS
 from .incidents import Incidents
@@ -208,7 +208,7 @@ class Ties:
                 new.append({"incident_id": incident_id, "key": key, **columns})
             row.stored = True
         if new:
-            await bulk_insert_rows(self._session, _TABLE, new)
+            await insert_rows_in_bulk(self._session, _TABLE, new)
         if changed:
             await self._session.execute(_UPDATE, changed)
 

@@ -10,7 +10,7 @@ from incident_commander.core.alert import Alert
 from incident_commander.core.base import Fingerprint, IncidentId
 from incident_commander.core.event import Event
 
-from ..dialect import bulk_insert_rows
+from ..dialect import insert_rows_in_bulk
 from .index import TEXTS
 from .indexed_words import IndexedWords
 from .words import FIELDS, build_index_text, list_label_words, list_searchable_texts
@@ -30,7 +30,7 @@ async def add_alerts(session: AsyncSession, alerts: Sequence[tuple[IncidentId, A
     """Index alerts that are new in their incidents."""
     if alerts:
         known = get_indexed_words(session)
-        await bulk_insert_rows(session, TEXTS, [_row(known, key, alert) for key, alert in alerts])
+        await insert_rows_in_bulk(session, TEXTS, [_row(known, key, alert) for key, alert in alerts])
 
 
 async def replace_alerts(session: AsyncSession, alerts: Sequence[tuple[IncidentId, Alert]]) -> None:
@@ -49,7 +49,9 @@ async def add_notes(session: AsyncSession, notes: Sequence[Event]) -> None:
     """Index new events of the kind `incident.noted`."""
     for note in notes:
         row = {"incident_id": note.incident_id, "source": f"{NOTE}{note.sequence}"}
-        await bulk_insert_rows(session, TEXTS, [row | {"words": build_index_text([str(note.payload.get("text", ""))])}])
+        await insert_rows_in_bulk(
+            session, TEXTS, [row | {"words": build_index_text([str(note.payload.get("text", ""))])}]
+        )
 
 
 async def replace_note(session: AsyncSession, incident_id: IncidentId, source: str, text: str) -> None:

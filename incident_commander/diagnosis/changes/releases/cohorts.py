@@ -18,7 +18,7 @@ from incident_commander.core.telemetry import (
 )
 from incident_commander.diagnosis.call_graph import CallGraph
 
-from .measures import MINUTE, ReleaseMeasure, measure_of
+from .measures import MINUTE, ReleaseMeasure, find_release_measure
 
 _MAX_AGE_SECONDS = 3600.0
 """Releases that ended more than this long before the incident began are ignored."""
@@ -231,7 +231,7 @@ def _split_into_cohorts(
 ) -> Iterator[Cohorts]:
     times = np.arange(minutes.start, minutes.stop) * MINUTE
     for of_metric in _by_metric(instances).values():
-        measure = measure_of(of_metric, graph.callee_in(of_metric[0]))
+        measure = find_release_measure(of_metric, graph.callee_in(of_metric[0]))
         if measure is None:
             continue
         values = np.array([measure.by_minute(series, minutes) for series in of_metric])

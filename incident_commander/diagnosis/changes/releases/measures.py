@@ -75,7 +75,7 @@ class ReleaseMeasure:
         return format_rounded_amount(round(value, 4), self.unit)
 
 
-def measure_of(instances: list[MetricSeries], callee: ServiceName | None = None) -> ReleaseMeasure | None:
+def find_release_measure(instances: list[MetricSeries], callee: ServiceName | None = None) -> ReleaseMeasure | None:
     """Return the conversion for one metric of one service, or None if the metric is irrelevant to releases.
 
     Args:

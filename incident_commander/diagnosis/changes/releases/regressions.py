@@ -13,7 +13,7 @@ from incident_commander.diagnosis.call_graph import CallGraph
 
 from .cohorts import DeployedRelease
 from .comparison import MIN_LASTING_MINUTES
-from .measures import EPSILON, MINUTE, MeasureKind, ReleaseMeasure, Thresholds, measure_of
+from .measures import EPSILON, MINUTE, MeasureKind, ReleaseMeasure, Thresholds, find_release_measure
 
 WINDOW_MINUTES = 6
 """The length of the beginning, or of the end, of a regression. It is long enough that one odd sample does not count."""
@@ -104,7 +104,7 @@ def _all_regressions(
 
 
 def _regression_in(series: MetricSeries, minutes: range, began: float) -> Regression | None:
-    measure = measure_of([series])
+    measure = find_release_measure([series])
     if measure is None or not measure.is_of_requests:
         return None
     by_minute = measure.by_minute(series, minutes)

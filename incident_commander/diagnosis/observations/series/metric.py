@@ -9,7 +9,7 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.privacy.redaction import redact_text
 from incident_commander.core.telemetry import MetricSeries, convert_epoch_to_utc
 from incident_commander.core.texts.wording import format_service_metric
-from incident_commander.diagnosis.meaning import Measure, measure_of
+from incident_commander.diagnosis.meaning import Measure, infer_metric_measure
 from incident_commander.diagnosis.meaning.conditions import infer_metric_condition, measure_of_bare_name
 from incident_commander.diagnosis.meaning.lexicon import Condition, split_metric_name
 from incident_commander.diagnosis.meaning.metric_kinds import infer_metric_meaning
@@ -139,12 +139,12 @@ def split_name_and_labels(metric: str) -> tuple[str, dict[str, str]]:
 def _measure(series: MetricSeries, name: str, labels: dict[str, str]) -> Measure:
     """Classify the exporter's metric from which a series was computed, since counters arrive here as rates."""
     if name.endswith("_mean"):
-        return measure_of(name.removesuffix("_mean") + "_sum", labels, "histogram", series.help)
+        return infer_metric_measure(name.removesuffix("_mean") + "_sum", labels, "histogram", series.help)
     is_share_of_time = series.unit == "ratio" and series.reach > 0 and bool(series.help)
     is_counter = series.unit.endswith("per_second") or is_share_of_time
     if is_counter and name.endswith("_count"):
-        return measure_of("requests_total", labels, "counter")
-    return measure_of(name, labels, "counter" if is_counter else "gauge", series.help)
+        return infer_metric_measure("requests_total", labels, "counter")
+    return infer_metric_measure(name, labels, "counter" if is_counter else "gauge", series.help)
 
 
 @lru_cache(maxsize=16384)

@@ -28,7 +28,7 @@ def format_absence_period(absence: Absence, now: datetime) -> str:
     return format_schedule_period(absence.starts_at, absence.ends_at, ZoneInfo(absence.time_zone), now)
 
 
-def start_of(absence: Absence) -> str:
+def format_absence_start(absence: Absence) -> str:
     """Return the day on which an absence starts, as `from 5 Jan`."""
     start = absence.starts_at.astimezone(ZoneInfo(absence.time_zone))
     return f"from {start.day} {start:%b}"

@@ -17,7 +17,7 @@ from ..overrides import Overrides
 from ..threads import compute_in_thread
 from . import decisions
 from .decisions import AbsenceDecision, AbsenceSituation
-from .messages import Letter, start_of
+from .messages import Letter, format_absence_start
 from .requests import AbsenceAsked, Actor, CoverAsked
 from .stored import StoredAbsence, parse_stored_absences, read_absences_text, store_absences
 
@@ -153,7 +153,7 @@ class Absences:
         if letter.offers_cover or (is_covering and absence.ends_at > max(absence.starts_at, self._database.now())):
             link = notifications.links.cover_link(absence.id, letter.person, absence.ends_at)
         # Of several waiting messages with one subject, only the newest is sent.
-        subject = f"{letter.subject} ({start_of(absence)})"
+        subject = f"{letter.subject} ({format_absence_start(absence)})"
         await notifications.tell(unit, [letter.person], subject, letter.body, link=link)
 
 

@@ -71,7 +71,7 @@ class AwsExecutor(JournalExecutor):
             ActionFailed: The resources file has no resource for the action.
         """
         try:
-            return not self._task(self._listed(action)[0], action).reversible
+            return not self._task(self._require_resources(action)[0], action).reversible
         except NoSecret as error:
             raise ActionFailed(str(error)) from error
 
@@ -80,11 +80,11 @@ class AwsExecutor(JournalExecutor):
         await self._http.aclose()
 
     def _lock_name(self, action: Action, known: Execution | None) -> str:
-        return known.resource if known is not None else self._listed(action)[0].id
+        return known.resource if known is not None else self._require_resources(action)[0].id
 
     async def _prepare(self, action: Action, token: str, undone: Execution | None) -> Prepared:
         refusals: list[Impossible] = []
-        for resource in self._listed(action) if undone is None else (self._same_resource(undone),):
+        for resource in self._require_resources(action) if undone is None else (self._same_resource(undone),):
             try:
                 return await self._read(resource, action, token, undone)
             except Impossible as refusal:
@@ -112,7 +112,7 @@ class AwsExecutor(JournalExecutor):
         )
         return Prepared(resource.id, task, start, goal, "" if self._live(action.name) else said)
 
-    def _listed(self, action: Action) -> tuple[AnyResource, ...]:
+    def _require_resources(self, action: Action) -> tuple[AnyResource, ...]:
         if not (resources := self._resources.for_action(action)):
             raise Impossible(
                 f"the resources file has no resource of {action.target!r} for {action.name}; add one, or choose "

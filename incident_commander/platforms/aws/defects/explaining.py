@@ -1,4 +1,4 @@
-"""Completes what a check found with the change that caused it, the fix, the command and the actions that cure it."""
+"""Completes what a check found with the change that caused it, the fix, the command and the actions that remove it."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

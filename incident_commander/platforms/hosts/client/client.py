@@ -16,7 +16,7 @@ from incident_commander.core.hosts import ActionStatus, HostReport, LogsAnswer, 
 from incident_commander.core.ports import CallFailed
 from incident_commander.core.telemetry import Window
 
-from ..probe import MAX_LOGS, MAX_REQUEST_CHARACTERS, MAX_TIME, MAX_UNPACKED_BYTES, only_operations_of
+from ..probe import MAX_LOGS, MAX_REQUEST_CHARACTERS, MAX_TIME, MAX_UNPACKED_BYTES, describe_mode_refusal
 
 Mode = Literal["read", "act"]
 AnswerType = TypeVar("AnswerType", bound=ProbeAnswer)
@@ -156,7 +156,7 @@ _SWAP_KEYS = "the keys seem to be swapped, so exchange read_key and act_key in t
 
 def _refusal(reason: str, expected: type[ProbeAnswer]) -> ProbeFailed:
     other_mode = "read" if expected is ActionStatus else "act"
-    remedy = _SWAP_KEYS if reason == only_operations_of(other_mode) else _CHECK_PROBE
+    remedy = _SWAP_KEYS if reason == describe_mode_refusal(other_mode) else _CHECK_PROBE
     return ProbeFailed(f"its probe refused the request: {reason.rstrip('.')}", remedy, nothing_done=True)
 
 

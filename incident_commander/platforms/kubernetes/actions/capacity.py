@@ -62,7 +62,7 @@ class Cordon(KubernetesOperation[Node]):
         require_action_mode(action, "cordon")
         if found.spec.unschedulable:
             raise Impossible(f"{self.target.id} is already cordoned")
-        nodes = (await self.target.kube.listed(Node, "nodes", "")).items
+        nodes = (await self.target.kube.fetch_list(Node, "nodes", "")).items
         if all(each.path == found.path or each.spec.unschedulable or each.problems for each in nodes):
             raise Impossible(f"no healthy node but {found.path} takes new pods; add one first")
         return {"unschedulable": True}, "a cordon"

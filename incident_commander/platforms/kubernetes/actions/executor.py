@@ -144,9 +144,9 @@ async def target_of(action: Action, clusters: Iterable[Kube]) -> KubernetesTarge
 
 
 async def _workload(action: Action, clusters: Iterable[Kube]) -> KubernetesTarget:
-    async def named(kube: Kube, resource: str, namespace: str) -> list[KubernetesTarget]:
+    async def list_targets(kube: Kube, resource: str, namespace: str) -> list[KubernetesTarget]:
         query = {} if kube.cluster.names else {"fieldSelector": f"metadata.name={action.target}"}
-        listed = (each.metadata for each in (await kube.listed(Object, resource, namespace, **query)).items)
+        listed = (each.metadata for each in (await kube.fetch_list(Object, resource, namespace, **query)).items)
         return [
             KubernetesTarget(kube, resource, each.namespace, each.name)
             for each in listed
@@ -154,7 +154,9 @@ async def _workload(action: Action, clusters: Iterable[Kube]) -> KubernetesTarge
         ]
 
     places = ((kube, namespace) for kube in clusters for namespace in kube.cluster.namespaces or ("",))
-    lists = await asyncio.gather(*(named(kube, each, namespace) for kube, namespace in places for each in WORKLOADS))
+    lists = await asyncio.gather(
+        *(list_targets(kube, each, namespace) for kube, namespace in places for each in WORKLOADS)
+    )
     found = [each for targets in lists for each in targets]
     if len(found) != 1:
         # The evidence of namesakes is mixed, so the healthy one could be changed for the other's trouble.

@@ -47,7 +47,7 @@ class KubernetesTarget:
     async def selected(self, kind: type[T], resource: str, workload: Workload) -> list[T]:
         """Return the objects that match a workload's label selector."""
         labels = ",".join(f"{key}={value}" for key, value in workload.spec.selector.match_labels.items())
-        return (await self.kube.listed(kind, resource, self.namespace, labelSelector=labels)).items
+        return (await self.kube.fetch_list(kind, resource, self.namespace, labelSelector=labels)).items
 
 
 class ObjectState(Value):

@@ -66,8 +66,8 @@ class RollBack(TemplateRollout):
         self.require_rolling(found)
         revisions = await self._history(found)
         reference, newest = parse_rollback_reference(str(action.arguments["reference"]))
-        release = self._named(revisions, reference)
-        if not is_same_release(self._named(revisions, newest)[-1].template, found.spec.template):
+        release = self._find_revisions(revisions, reference)
+        if not is_same_release(self._find_revisions(revisions, newest)[-1].template, found.spec.template):
             raise Impossible(f"{newest} is no longer the release of {self.target.id}; a person must decide")
         undone = (release[-1].template, found.spec.template)
         earlier = [
@@ -90,7 +90,7 @@ class RollBack(TemplateRollout):
                 return {"template": each.template}
         raise Impossible(f"{self.target.id} no longer stores the revision to restore")
 
-    def _named(self, revisions: list[WorkloadRevision], reference: str) -> list[WorkloadRevision]:
+    def _find_revisions(self, revisions: list[WorkloadRevision], reference: str) -> list[WorkloadRevision]:
         if named := [each for each in revisions if _is_named(each, reference)]:
             return named
         known = ", ".join(each.reference for each in revisions) or "none"

@@ -62,7 +62,7 @@ class Kube:
         """Fetch one object by name."""
         return self.parsed(kind, await self.request("get", resource, namespace, name))
 
-    async def listed(self, kind: type[T], resource: str, namespace: str, **query: str) -> ObjectPage[T]:
+    async def fetch_list(self, kind: type[T], resource: str, namespace: str, **query: str) -> ObjectPage[T]:
         """Fetch all pages of a list. If the list expires before its last page, retry once from the first page."""
         try:
             return await self._pages(kind, resource, namespace, query)

@@ -41,7 +41,7 @@ class ObjectMirror(Generic[T]):
         """Return the current objects, reusing the existing instances for unchanged objects. Raises KubeError."""
         watchable = len(self._objects) > PAGE and time.monotonic() - self._listed_at < _LIST_SECONDS
         if not (watchable and await self._caught_up()):
-            page = await self._kube.listed(self._kind, self._resource, self._namespace)
+            page = await self._kube.fetch_list(self._kind, self._resource, self._namespace)
             self._objects = {each.path: self._known(each) for each in page.items}
             self._version, self._listed_at = page.metadata.resource_version, time.monotonic()
         return list(self._objects.values())

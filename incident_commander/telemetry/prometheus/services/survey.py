@@ -15,7 +15,7 @@ from incident_commander.core.discovery.programs import (
     find_program_by_name,
     get_program,
 )
-from incident_commander.diagnosis.meaning import Measure, find_metric_pairs, list_peer_labels, measure_of
+from incident_commander.diagnosis.meaning import Measure, find_metric_pairs, infer_metric_measure, list_peer_labels
 from incident_commander.telemetry.json_api import ApiError
 
 from ..client import MetricMetadata, PrometheusClient, Warnings
@@ -246,7 +246,7 @@ def interpret_metrics(names: frozenset[str], metadata: Mapping[str, MetricMetada
         if ":" not in name and end not in ("bucket", "created") and not (is_distribution and end == "sum"):
             about = metadata.get(name) or (end in ("total", "count") and metadata.get(family)) or MetricMetadata()
             type = "histogram" if is_distribution and end == "count" else about.type
-            measures[name] = measure_of(name, None, type, about.help, about.unit)
+            measures[name] = infer_metric_measure(name, None, type, about.help, about.unit)
     return {name: each for name, each in measures.items() if f"{name}_count" not in measures}
 
 

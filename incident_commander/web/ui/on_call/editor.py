@@ -24,7 +24,7 @@ from ..components.panels import (
     render_rows,
 )
 from .editor_state import EDIT, SAVE, UNDO, EditorState
-from .import_report import import_report, render_report_download_button
+from .import_report import render_import_report, render_report_download_button
 from .route_rows import RouteRow
 from .rows import TurnRow
 from .state import OnCallState
@@ -203,7 +203,7 @@ def _review(has_form: rx.Var[bool] | bool) -> rx.Component:
     )
     is_import, routes_title = review.report.tool != "", "Who would be paged now"
     imported = rx.fragment(
-        import_report(review.report),
+        render_import_report(review.report),
         rx.cond(OnCallState.has_routes & ~review.report.is_unchanged, shifts),
         render_expandable(routes_title, render_rows(review.routes, render_route_steps, class_name="routes")),
     )

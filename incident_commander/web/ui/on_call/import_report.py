@@ -17,7 +17,7 @@ from .import_state import ImportState
 _DIFFERENCES_SHOWN = 5
 
 
-def import_report(report: ImportReportView) -> rx.Component:
+def render_import_report(report: ImportReportView) -> rx.Component:
     """Render the report, with what affects paging first."""
     proof = rx.el.div(
         rx.el.p(rx.el.strong(report.verdict)),

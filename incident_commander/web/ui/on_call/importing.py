@@ -28,7 +28,7 @@ _HEARTBEATS_SHOWN = 2
 _SAME_PEOPLE = "Same people (optional pairs such as alex@example.com=alex, separated by commas)"
 
 
-def import_button(style: str) -> rx.Component:
+def render_import_button(style: str) -> rx.Component:
     """Render the button that opens the form, for admins. With a routes file, they can still see the preview."""
     return rx.cond(
         has_viewer_right("administer"),
@@ -36,19 +36,19 @@ def import_button(style: str) -> rx.Component:
     )
 
 
-def import_offer() -> rx.Component:
+def render_import_offer() -> rx.Component:
     """Render the invitation to import, for a team without routes."""
     return render_panel(
         "Moving from Opsgenie, PagerDuty or Grafana OnCall?",
         rx.el.p(
             "Import your people, schedules and escalations with an API key. You review everything before it is saved."
         ),
-        render_operator_controls(import_button("primary"), to="import", right="administer"),
+        render_operator_controls(render_import_button("primary"), to="import", right="administer"),
         name="import-offer",
     )
 
 
-def import_form() -> rx.Component:
+def render_import_form() -> rx.Component:
     """Render the form and the progress in the editor's dialog. The key leaves the page together with the form."""
     tools = [(each.name, each.title) for each in SOURCES.values()]
     key = rx.el.input(

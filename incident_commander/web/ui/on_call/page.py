@@ -31,7 +31,13 @@ from .editor import (
 )
 from .editor_state import UNDO
 from .escalation import render_escalation_tab
-from .importing import import_button, import_form, import_offer, render_last_import_panel, render_resume_dialog
+from .importing import (
+    render_import_button,
+    render_import_form,
+    render_import_offer,
+    render_last_import_panel,
+    render_resume_dialog,
+)
 from .loading import TABS, OnCallChangeRow
 from .people import render_people_tab
 from .providers import render_provider_dialogs, render_provider_warning, render_providers_panel
@@ -67,7 +73,7 @@ def render_on_call_page() -> rx.Component:
         _menu(),
         dialogs(),
         render_absence_dialogs(),
-        render_editor_dialog(import_form()),
+        render_editor_dialog(render_import_form()),
         render_resume_dialog(),
         render_provider_dialogs(),
         class_name="console on-call",
@@ -80,7 +86,7 @@ def render_on_call_page() -> rx.Component:
 
 
 def _empty() -> rx.Component:
-    main = rx.el.div(import_offer(), render_first_setup(), class_name="column")
+    main = rx.el.div(render_import_offer(), render_first_setup(), class_name="column")
     return rx.el.div(main, rx.el.div(render_providers_panel(), class_name="column"), class_name="main-and-side")
 
 
@@ -112,7 +118,7 @@ def _menu() -> rx.Component:
         "on-call-menu",
         "On-call setup",
         rx.cond(OnCallState.may_undo, render_edit_button("Undo the last change", UNDO, style="")),
-        rx.cond(OnCallState.has_routes, import_button("")),
+        rx.cond(OnCallState.has_routes, render_import_button("")),
         render_edit_button("Import a file", "import", style=""),
         rx.cond(OnCallState.may_edit & OnCallState.has_routes, export),
         render_trial_mode_button(),

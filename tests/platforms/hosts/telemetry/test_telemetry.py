@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 from incident_commander.core.diagnosis.risk import HISTORY
 from incident_commander.core.telemetry import LogRecord, MetricSeries, Suspect, Window
-from incident_commander.diagnosis.meaning import measure_of
+from incident_commander.diagnosis.meaning import infer_metric_measure
 from incident_commander.incidents.collecting.observe import has_telemetry
 from incident_commander.incidents.model.wider_telemetry import WiderTelemetry
 from incident_commander.incidents.risks.assessing import assess_capacities
@@ -141,7 +141,7 @@ async def test_samples_become_series_that_are_understood_unless_another_source_h
     others = build_host_details(seen.hosts, [Suspect("shop")], seen.window, known).discovered
 
     assert set(series["process_cpu_seconds_total"].values) == {0.5}
-    assert {each.metric: measure_of(each.metric).kind for each in others} == {
+    assert {each.metric: infer_metric_measure(each.metric).kind for each in others} == {
         "process_open_fds": "usage",
         "process_max_fds": "limit",
     }

@@ -69,7 +69,7 @@ def prefers_important_rules(policies: Sequence[shapes.GrafanaEscalationStep]) ->
     return paging.count(True) > paging.count(False)
 
 
-def wait_of(seconds: int | None) -> timedelta:
+def convert_wait(seconds: int | None) -> timedelta:
     return timedelta(seconds=seconds) if seconds else _DEFAULT_WAIT
 
 
@@ -84,7 +84,7 @@ def _escalation(
     last_wait: timedelta | None = None  # set once the chain repeats
     for number, policy in enumerate(policies, 1):
         if policy.type == "wait":
-            elapsed += wait_of(policy.duration)
+            elapsed += convert_wait(policy.duration)
         elif policy.type == "repeat_escalation":
             last_wait = elapsed - max(targets, default=elapsed)
         elif problem := _problem(policy, follows_repeats=last_wait is not None):

@@ -7,7 +7,7 @@ from datetime import timedelta
 from incident_commander.oncall.importing import model
 
 from . import shapes
-from .escalations import wait_of
+from .escalations import convert_wait
 
 _MAX_LISTED_NAMES = 20
 _ROLES_WITHOUT_PAGES = ("viewer", "none")
@@ -86,7 +86,7 @@ def _contacts(email: str, rules: Sequence[shapes.GrafanaNotificationRule]) -> tu
     after = timedelta()
     for rule in rules:
         if rule.type == "wait":
-            after += wait_of(rule.duration)
+            after += convert_wait(rule.duration)
         elif rule.type in _BY_PUSH:
             contacts.append(model.ImportedContact(method="push", after=after))
         elif email:

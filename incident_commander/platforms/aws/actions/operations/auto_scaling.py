@@ -209,7 +209,7 @@ class RaiseLimits(AwsOperation[ScalableTarget, ScalingRange, ScalingRange]):
     goal_type = ScalingRange
 
     async def read(self, token: str, goal: ScalingRange | None) -> ScalingRange:
-        asked = {**self._named(), "ResourceIds": [self.resource.resource_id]}
+        asked = {**self._identify(), "ResourceIds": [self.resource.resource_id]}
         del asked["ResourceId"]
         answer = await self.aws.read(_Targets, "application-autoscaling", "DescribeScalableTargets", asked)
         if not answer.scalable_targets:
@@ -233,13 +233,13 @@ class RaiseLimits(AwsOperation[ScalableTarget, ScalingRange, ScalingRange]):
         return MutatingCall(
             service="application-autoscaling",
             operation="RegisterScalableTarget",
-            parameters={**self._named(), **limits},
+            parameters={**self._identify(), **limits},
         )
 
     def judge(self, start: ScalingRange, goal: ScalingRange, now: ScalingRange) -> Progress:
         return Progress.of(start, goal, now, f"the limits are {now.least} to {now.most}")
 
-    def _named(self) -> dict[str, str]:
+    def _identify(self) -> dict[str, str]:
         return {
             "ServiceNamespace": self.resource.namespace,
             "ResourceId": self.resource.resource_id,

@@ -103,7 +103,7 @@ class _OfRule(AwsOperation[WafRule, WafRuleState, G], Generic[G]):
         acl = found.web_acl
         rules = [self._with(goal, rule) if rule.get("Name") == self.resource.rule else rule for rule in acl.rules]
         kept = {name: value for name, value in (acl.model_extra or {}).items() if name in KEPT}
-        parameters = {**self._named(), **kept, "Rules": rules, "LockToken": found.lock_token}
+        parameters = {**self._identify(), **kept, "Rules": rules, "LockToken": found.lock_token}
         return await self.aws.write("wafv2", "UpdateWebACL", parameters)
 
     def _with(self, goal: G, rule: dict[str, object]) -> dict[str, object]:
@@ -112,14 +112,14 @@ class _OfRule(AwsOperation[WafRule, WafRuleState, G], Generic[G]):
 
     def _shown(self, changed: JsonObject) -> MutatingCall:
         """Return a short form of the call for display. The real call sends the whole web ACL with this rule changed."""
-        parameters: JsonObject = {**self._named(), "Rules": [{"Name": self.resource.rule, **changed}]}
+        parameters: JsonObject = {**self._identify(), "Rules": [{"Name": self.resource.rule, **changed}]}
         return MutatingCall(service="wafv2", operation="UpdateWebACL", parameters=parameters)
 
-    def _named(self) -> dict[str, str]:
+    def _identify(self) -> dict[str, str]:
         return {"Name": self.resource.web_acl, "Id": self.resource.web_acl_id, "Scope": self.resource.scope}
 
     async def _web_acl(self) -> "_Found":
-        return await self.aws.read(_Found, "wafv2", "GetWebACL", self._named())
+        return await self.aws.read(_Found, "wafv2", "GetWebACL", self._identify())
 
     def _state_in(self, found: "_Found") -> WafRuleState:
         rules = [_Rule.model_validate(each) for each in found.web_acl.rules]

@@ -136,7 +136,7 @@ class PauseRule(AwsOperation[ListedEventRule, EventRuleState, EventRuleState]):
     goal_type = EventRuleState
 
     async def read(self, token: str, goal: EventRuleState | None) -> EventRuleState:
-        rule = await self.aws.read(_Rule, "events", "DescribeRule", self._named())
+        rule = await self.aws.read(_Rule, "events", "DescribeRule", self._identify())
         if rule.managed_by:
             raise Impossible(f"{self.resource.id} is managed by {rule.managed_by}; change it there")
         return EventRuleState(state=rule.state)
@@ -152,12 +152,12 @@ class PauseRule(AwsOperation[ListedEventRule, EventRuleState, EventRuleState]):
 
     def call(self, now: EventRuleState, goal: EventRuleState, token: str) -> MutatingCall:
         operation = "EnableRule" if goal.state == "ENABLED" else "DisableRule"
-        return MutatingCall(service="events", operation=operation, parameters={**self._named()})
+        return MutatingCall(service="events", operation=operation, parameters={**self._identify()})
 
     def judge(self, start: EventRuleState, goal: EventRuleState, now: EventRuleState) -> Progress:
         return Progress.of(start, goal, now, f"the rule is {now.state}")
 
-    def _named(self) -> dict[str, str]:
+    def _identify(self) -> dict[str, str]:
         return {"Name": self.resource.name, "EventBusName": self.resource.bus}
 
 

@@ -32,7 +32,7 @@ class KubernetesScaleOut(KubernetesAction, ScaleOutKind):
         return Rating(SHOWN, f"Scaling out raises the limits of {name}, which is at its maximum.")
 
     async def find_target(self, action: Action, workload: KubernetesTarget) -> KubernetesTarget:
-        for autoscaler in (await workload.kube.listed(Autoscaler, _AUTOSCALERS, workload.namespace)).items:
+        for autoscaler in (await workload.kube.fetch_list(Autoscaler, _AUTOSCALERS, workload.namespace)).items:
             scaled = autoscaler.spec.scale_target_ref
             if (scaled.kind, scaled.name) == (WORKLOADS[workload.resource], workload.name):
                 return KubernetesTarget(workload.kube, _AUTOSCALERS, workload.namespace, autoscaler.metadata.name)

@@ -82,7 +82,7 @@ def build_route_removal_form(draft: RoutesDraft, subject: str) -> Form:
     return Form(f"Remove route {subject}", [], lambda _: draft.routes["routes"].pop(int(subject) - 1))
 
 
-def import_form(draft: RoutesDraft, _: str) -> Form:
+def build_import_form(draft: RoutesDraft, _: str) -> Form:
     """Return the form that replaces all people, schedules and routes with those of a routes file."""
 
     def apply(answers: SubmittedValues) -> None:
