@@ -1,6 +1,6 @@
 """Derives what a metric says about a service from what it measures.
 
-`infer_metric_measure` reads the name. This module only applies the `signals`, `resources` and `topics` of `grammar.toml`
+`infer_metric_measure` reads the name. This module applies the `signals`, `resources` and `topics` of `grammar.toml`
 to that result, in this order. Each step builds on the earlier ones, so that they cannot contradict each other.
 """
 

@@ -129,7 +129,7 @@ async def test_what_can_be_confirmed_is_what_the_person_saw_of_a_real_incident(t
         await diagnosed(database, "inc-open", FOUND.updated({"verdict": "inconclusive"}))
         await diagnosed(database, "inc-practice", practice_run="run-1", clock="simulated")
         for id, seen, why in (
-            ("inc-open", "", "no cause that could be confirmed"),
+            ("inc-open", "", "no cause to confirm"),
             ("inc-practice", "", "demo incident"),
             (ONE, FOUND.content_digest(), "a new diagnosis"),
         ):
