@@ -11,9 +11,9 @@ from incident_commander.core.terminal.layout import format_gap_lines, format_ter
 from incident_commander.core.terminal.printing import print_text, refuse_input
 
 from ..commands import PlatformReport
-from .connections import choose_aws_sources
 from .report import AccountReport, check_accounts
 from .report_text import format_aws_account_report
+from .sources import choose_aws_sources
 
 
 def diagnose_accounts() -> PlatformReport:

@@ -96,7 +96,7 @@ class AwsPlatform(Platform):
     def add_sources(self, sources: Sources, settings: Settings) -> Sources:
         if settings.resources_file is None and not settings.aws_regions:
             return sources
-        from .connections import add_configured_accounts
+        from .sources import add_configured_accounts
 
         return add_configured_accounts(sources, settings)
 

@@ -1,21 +1,46 @@
-"""Adds AWS accounts to the telemetry sources, and gives reported changes the accounts' names for their services."""
+"""Connects the AWS accounts as telemetry sources, and gives reported changes the accounts' names for services."""
 
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING
 
+from incident_commander.core.aws.sdk import Aws, Handlers
 from incident_commander.core.ports import ChangesPort
+from incident_commander.core.settings import Settings
 from incident_commander.core.telemetry import Change, Window, copy_result_gaps
+from incident_commander.telemetry.connected import get_file_topology
 from incident_commander.telemetry.merging import PlacedMetrics
 from incident_commander.telemetry.sources import OptionalChanges, Sources
 
-if TYPE_CHECKING:
-    from .telemetry import AwsSource
-    from .telemetry.names import AwsServiceNames
+from .actions import ResourcesFile, load_resources
+from .telemetry import AwsAt, AwsSource, create_aws_sources
+from .telemetry.names import AwsServiceNames
 
 
-def add_aws_sources(sources: Sources, aws: Sequence["AwsSource"]) -> Sources:
+def add_configured_accounts(sources: Sources, settings: Settings) -> Sources:
+    """Add the configured AWS accounts and regions to the telemetry sources."""
+    stated = frozenset(service.name for service in get_file_topology(sources).services)
+    return add_aws_sources(sources, _create_sources(settings, stated=stated))
+
+
+async def choose_aws_sources(settings: Settings, handlers: Handlers | None = None) -> tuple[AwsSource, ...]:
+    """Return the sources of the configured accounts or, if there are none, the source of the default region.
+
+    Raises:
+        AwsError: No region is set.
+    """
+    is_configured = settings.resources_file is not None or settings.aws_regions
+    if is_configured and (places := _create_sources(settings, handlers)):
+        return places
+    aws = Aws(settings.ai_region or None)
+    try:
+        region = (await aws.place("cloudwatch")).region
+    finally:
+        aws.close()
+    return _create_sources(settings.model_copy(update={"aws_regions": [region]}), handlers)
+
+
+def add_aws_sources(sources: Sources, aws: Sequence[AwsSource]) -> Sources:
     """Add all AWS accounts and regions to the other sources."""
     if not aws:
         return sources
@@ -33,6 +58,29 @@ def add_aws_sources(sources: Sources, aws: Sequence["AwsSource"]) -> Sources:
     )
 
 
+def _create_sources(
+    settings: Settings, handlers: Handlers | None = None, stated: frozenset[str] = frozenset()
+) -> tuple[AwsSource, ...]:
+    """Return the AWS accounts and regions to read, as listed in the resources file and IC_AWS_REGIONS.
+
+    Args:
+        stated: The services in the topology file.
+    """
+    named = ResourcesFile() if settings.resources_file is None else load_resources(settings.resources_file)
+    return create_aws_sources(
+        AwsAt(
+            accounts=tuple(account for account in named.accounts.values() if account.read),
+            regions=tuple(settings.aws_regions),
+            services=named.services,
+            metrics=settings.cloudwatch_metrics,
+            handlers=handlers,
+            listed=named.listed,
+            stated=stated | {resource.service for resource in named.resources},
+            labels={account.id: label for label, account in reversed(named.accounts.items())},
+        )
+    )
+
+
 class NamedChanges:
     """Renames the changes of a source. Implements `ChangesPort`.
 
@@ -40,7 +88,7 @@ class NamedChanges:
         skipped: The accounts whose changes are left out.
     """
 
-    def __init__(self, accounts: Sequence["AwsSource"], changes: ChangesPort, skipped: Collection[str]) -> None:
+    def __init__(self, accounts: Sequence[AwsSource], changes: ChangesPort, skipped: Collection[str]) -> None:
         self._accounts = [source for source in accounts if source.account not in skipped]
         self._changes, self._skipped = changes, skipped
 
@@ -53,7 +101,7 @@ class NamedChanges:
         return copy_result_gaps(read, named)
 
 
-def _rename_change_service(change: Change, known: Sequence["AwsServiceNames"]) -> Change:
+def _rename_change_service(change: Change, known: Sequence[AwsServiceNames]) -> Change:
     own = change.service or ""
     candidates = (names.of(own) for names in known if own and names.place and names.place[0] == change.account)
     return change.updated({"service": next((name for name in candidates if name != own), change.service)})

@@ -2,15 +2,13 @@
 
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 from incident_commander.telemetry.sources import Sources, add_change_sources
 
-if TYPE_CHECKING:
-    from .telemetry import KubernetesSource
+from .telemetry import KubernetesSource
 
 
-def add_kubernetes_sources(sources: Sources, clusters: Sequence["KubernetesSource"]) -> Sources:
+def add_kubernetes_sources(sources: Sources, clusters: Sequence[KubernetesSource]) -> Sources:
     """Add Kubernetes clusters to the other sources."""
     if not clusters:
         return sources

@@ -4,7 +4,6 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from functools import partial
-from typing import TYPE_CHECKING
 
 import httpx
 from fastapi import FastAPI
@@ -16,9 +15,11 @@ from incident_commander.core.telemetry import Signal
 from incident_commander.demo.runs.scoring import HindsightScorer, RunHindsight
 from incident_commander.demo.simulator import POLICY_FILE, Assumptions, DemoCompany
 from incident_commander.demo.simulator.topology import Company
+from incident_commander.fixes.journal import JournalExecutor
 from incident_commander.fixes.policy.irreversible import PersonForIrreversible
 from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.fixes.policy.policy_file import load_policy
+from incident_commander.fixes.routing import RoutingExecutor
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.telemetry.recorded_changes import RecordedChanges
 from incident_commander.telemetry.sources import Sources
@@ -30,10 +31,6 @@ from incident_commander.web.ui.hosting.cache import get_cache_folder
 
 from ..connections import create_live_environment, create_routing, create_telemetry_sources
 from .foundation import Foundation
-
-if TYPE_CHECKING:
-    from incident_commander.fixes.journal import JournalExecutor
-    from incident_commander.fixes.routing import RoutingExecutor
 
 
 class OwnEndpoint:
@@ -65,7 +62,7 @@ class AllEnvironments:
     database: Database
     connections: LiveConnections
     connect: Callable[[], Sources]
-    executor: "JournalExecutor | RoutingExecutor | None"
+    executor: JournalExecutor | RoutingExecutor | None
     routing: Routing
     company: DemoCompany
     own_endpoint: OwnEndpoint

@@ -16,7 +16,7 @@ from incident_commander.core.texts.wording import format_count
 from incident_commander.llm.services_check import ServicesCheck, check_ai_services
 from incident_commander.platforms.commands import DoctorOptions
 
-from ..connections import choose_aws_sources
+from ..sources import choose_aws_sources
 from ..telemetry.logs import MAX_SAMPLED_GROUPS
 from .results import (
     AccountCheck,

@@ -17,8 +17,7 @@ from incident_commander.incidents.collecting.observe import collect_telemetry
 from incident_commander.llm.services_check import ServicesCheck, ServiceTestResult, check_ai_services
 from incident_commander.telemetry.sources import Sources, open_live_environment
 
-from ..connections import choose_aws_sources
-from ..sources import add_aws_sources
+from ..sources import add_aws_sources, choose_aws_sources
 
 
 def print_services(settings: Settings, *, as_json: bool, handlers: Handlers | None = None) -> bool:

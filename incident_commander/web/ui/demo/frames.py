@@ -10,7 +10,14 @@ from typing import Literal
 from incident_commander.core.base import Value
 from incident_commander.core.practice import Course
 from incident_commander.core.texts import wording as text
-from incident_commander.core.times import TO_ACKNOWLEDGE, TO_DETECT, TO_HAND_OVER, TO_RECOVER, TO_RESOLVE
+from incident_commander.core.times import (
+    TO_ACKNOWLEDGE,
+    TO_DETECT,
+    TO_HAND_OVER,
+    TO_RECOVER,
+    TO_RESOLVE,
+    measure_seconds_between,
+)
 from incident_commander.demo.replay.recording import Recording
 from incident_commander.incidents.impact.cost import (
     compute_cumulative_at,
@@ -22,7 +29,6 @@ from .narration import (
     NarratedSentence,
     format_elapsed_time,
     measure_comparison_length,
-    measure_seconds_since,
     narrate_agent_response,
     narrate_engineer_response,
     start_of_run,
@@ -105,7 +111,7 @@ class Played:
         self.recording = recording
         self.start = start_of_run(recording)
         self._times = recording.times
-        self._lead_seconds = measure_seconds_since(
+        self._lead_seconds = measure_seconds_between(
             courses.start, self.start
         )  # the fault begins within the first scrape
         self.seconds = measure_comparison_length(courses)
@@ -179,7 +185,7 @@ class Played:
 
     def _status(self, name: CourseName, now: float) -> str:
         course, alerted_at = self._courses[name], self.recording.courses.alerted_at
-        if alerted_at is None or now < measure_seconds_since(self.start, alerted_at):
+        if alerted_at is None or now < measure_seconds_between(self.start, alerted_at):
             return _NO_ALERT
         statuses = [(alerted_at, _AFTER_ALERT[name]), (course.acted_at, "Fix applied")]
         if name == "human":
@@ -188,7 +194,7 @@ class Played:
             statuses += [(course.handover.called_at, "Handed over"), (course.handover.acted_at, "Fix applied")]
         statuses.append((course.well_at, "Recovered"))
         reached_by_now = {
-            at: words for at, words in statuses if at is not None and measure_seconds_since(self.start, at) <= now
+            at: words for at, words in statuses if at is not None and measure_seconds_between(self.start, at) <= now
         }
         return reached_by_now[max(reached_by_now)]
 
@@ -218,7 +224,7 @@ class Played:
         if at is None:
             needed = name == "ours" and self.recording.report.status == "escalated"
             return FigureCell(text="Not simulated" if needed else "Not needed", state="never")
-        seconds = measure_seconds_since(self.start, at)
+        seconds = measure_seconds_between(self.start, at)
         state: Literal["running", "reached"] = "reached" if now >= min(seconds, self.seconds) else "running"
         return FigureCell(text=format_elapsed_time((seconds if state == "reached" else now) - alerted), state=state)
 
@@ -260,4 +266,4 @@ class Played:
         return FigureCell(text=format_elapsed_time(now), state="running")
 
     def _since_start(self, moment: datetime | None) -> float | None:
-        return None if moment is None else measure_seconds_since(self.start, moment)
+        return None if moment is None else measure_seconds_between(self.start, moment)

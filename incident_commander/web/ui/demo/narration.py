@@ -14,6 +14,7 @@ from incident_commander.core.event import Event, EventKind
 from incident_commander.core.practice import Courses
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
+from incident_commander.core.times import measure_seconds_between
 from incident_commander.demo.replay.recording import Recording
 from incident_commander.incidents.event_text import EventText, Tone, describe_ledger_event
 from incident_commander.incidents.event_text.words import describe_prediction
@@ -72,11 +73,6 @@ def measure_comparison_length(courses: Courses) -> float:
     return len(courses.ours.requests_per_second) * courses.interval_seconds
 
 
-def measure_seconds_since(start: datetime, moment: datetime) -> float:
-    """Return the simulated seconds from `start` to `moment`, or 0 if `moment` is before `start`."""
-    return max(0.0, (moment - start).total_seconds())
-
-
 def measure_handover_mttr(recording: Recording) -> float | None:
     """Return the simulated seconds from the start of the fault until the paged engineer fixed it.
 
@@ -85,7 +81,7 @@ def measure_handover_mttr(recording: Recording) -> float | None:
     ours = recording.courses.ours
     if ours.handover is None or ours.handover.acted_at is None or ours.well_at is None:
         return None
-    return measure_seconds_since(start_of_run(recording), ours.well_at)
+    return measure_seconds_between(start_of_run(recording), ours.well_at)
 
 
 def narrate_agent_response(recording: Recording) -> tuple[NarratedSentence, ...]:
@@ -151,7 +147,7 @@ def list_checked_predictions(recording: Recording) -> tuple[PredictionLine, ...]
             PredictionLine(
                 text=describe_prediction(prediction),
                 probability=text.format_probability(prediction.probability),
-                by=format_elapsed_time(measure_seconds_since(start, prediction.by)),
+                by=format_elapsed_time(measure_seconds_between(start, prediction.by)),
                 state=outcome,
                 outcome=_came_out(outcome, prediction.reference() in scores.happened),
             )
@@ -242,7 +238,7 @@ def _sentences(start: datetime, courses: Courses, told: list[Told]) -> tuple[Nar
     """Return the events as sentences in chronological order."""
 
     def seconds(moment: datetime) -> float:
-        return measure_comparison_length(courses) if moment >= _end(courses) else measure_seconds_since(start, moment)
+        return measure_comparison_length(courses) if moment >= _end(courses) else measure_seconds_between(start, moment)
 
     return tuple(
         NarratedSentence(

@@ -13,6 +13,7 @@ from incident_commander.core.fixes.ballot import VOTERS, Tally
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.titles import format_diagnosis_title
+from incident_commander.core.times import measure_seconds_between
 from incident_commander.demo.replay.recording import Recording
 from incident_commander.incidents.event_text import EventText, Tone, describe_ledger_event
 
@@ -85,9 +86,7 @@ def _step(name: StepName, entries: list[_Entry], recording: Recording) -> Respon
     after_end = end + 1
     groups = [
         (at, list(group))
-        for at, group in groupby(
-            entries, key=lambda entry: min(end, narration.measure_seconds_since(start, entry.moment))
-        )
+        for at, group in groupby(entries, key=lambda entry: min(end, measure_seconds_between(start, entry.moment)))
     ]
     untils = [*(at for at, _ in groups[1:]), after_end]
     updates = [_update(group, at, until) for (at, group), until in zip(groups, untils, strict=False)]

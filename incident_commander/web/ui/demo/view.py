@@ -9,6 +9,7 @@ from incident_commander.core.practice import TrueCause
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.missing_data import describe_missing_data
 from incident_commander.core.texts.titles import format_diagnosis_title
+from incident_commander.core.times import measure_seconds_between
 from incident_commander.demo.replay.recording import Recording
 
 from ..components.charts import ChartSeries, ChartView, Tone, draw_line_chart
@@ -18,7 +19,6 @@ from .narration import (
     PredictionLine,
     list_checked_predictions,
     measure_handover_mttr,
-    measure_seconds_since,
 )
 from .steps import ResponseStep
 
@@ -147,7 +147,7 @@ def _chart(played: Played) -> ChartView:
         unit="USD",
         least_top=1.0,
         marks=[
-            (measure_seconds_since(played.start, moment), words, tone)
+            (measure_seconds_between(played.start, moment), words, tone)
             for moment, words, tone in moments
             if moment is not None
         ],

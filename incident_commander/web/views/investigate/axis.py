@@ -2,12 +2,12 @@
 
 import math
 from dataclasses import dataclass
-from datetime import UTC, datetime
+from datetime import datetime
 from typing import Self
 
 from incident_commander.core.base import Value
 from incident_commander.core.diagnosis.telemetry_summary import Item, TelemetrySummary
-from incident_commander.core.telemetry import MetricTrace
+from incident_commander.core.telemetry import MetricTrace, convert_epoch_to_utc
 from incident_commander.core.texts.reader_zone import convert_to_reader_zone, format_zone_name
 
 from ..charts import Tick
@@ -72,7 +72,9 @@ class Axis:
 
     def clock(self, moment: datetime) -> str:
         """Write a time to the second. Add its date unless it is on the day on which the axis ends."""
-        is_same_day = convert_to_reader_zone(moment).date() == convert_to_reader_zone(_moment(self.end)).date()
+        is_same_day = (
+            convert_to_reader_zone(moment).date() == convert_to_reader_zone(convert_epoch_to_utc(self.end)).date()
+        )
         return (
             f"{convert_to_reader_zone(moment):%H:%M:%S}"
             if is_same_day
@@ -82,7 +84,7 @@ class Axis:
     @property
     def text(self) -> str:
         """The time range in words."""
-        start, end = _moment(self.start), _moment(self.end)
+        start, end = convert_epoch_to_utc(self.start), convert_epoch_to_utc(self.end)
         return f"{self.clock(start)} to {self.clock(end)} {format_zone_name(end)}"
 
     def view(self, onset: datetime, alerted_at: datetime) -> AxisView:
@@ -102,7 +104,7 @@ class Axis:
         step = next(
             (each for each in _TICK_SECONDS if each >= shortest), math.ceil(shortest / _DAY_SECONDS) * _DAY_SECONDS
         )
-        offset = convert_to_reader_zone(_moment(self.start)).utcoffset()
+        offset = convert_to_reader_zone(convert_epoch_to_utc(self.start)).utcoffset()
         shift = int(offset.total_seconds()) if offset else 0  # ticks are at round times of the reader's clock
         first = math.ceil((self.start + shift) / step) * step - shift
         layout = "%H:%M:%S" if step < _MINUTE_SECONDS else "%H:%M"
@@ -110,7 +112,8 @@ class Axis:
             layout = "%d %b"
         times = range(first, math.ceil(self.start + _LAST_TICK_SHARE * (self.end - self.start)), step)
         return tuple(
-            Tick(at=self.percent(each), text=convert_to_reader_zone(_moment(each)).strftime(layout)) for each in times
+            Tick(at=self.percent(each), text=convert_to_reader_zone(convert_epoch_to_utc(each)).strftime(layout))
+            for each in times
         )
 
 
@@ -123,7 +126,3 @@ def get_item_trace(item: Item) -> MetricTrace | None:
 
 def _end_of(trace: MetricTrace) -> float:
     return trace.start.timestamp() + trace.interval_seconds * (len(trace.values) - 1)
-
-
-def _moment(seconds: float) -> datetime:
-    return datetime.fromtimestamp(seconds, UTC)
