@@ -16,6 +16,7 @@ PACKAGE = "incident_commander"
 _TABLES = tomllib.loads(Path(__file__).with_suffix(".toml").read_text("utf-8"))
 MOVED: dict[str, str] = _TABLES["modules"]
 RENAMED: dict[str, dict[str, str]] = _TABLES["names"]
+_OLD_ENTRY_POINT = f"{PACKAGE}.cli"  # Installed commands still import it, and their users cannot act on a warning.
 
 
 def install_import_hook() -> None:
@@ -51,7 +52,8 @@ class _MovedModuleLoader(Loader):
 
     def exec_module(self, module: ModuleType) -> None:
         old_path = module.__name__
-        warnings.warn(f"{old_path} is now {self._new_path}; import it from there", DeprecationWarning, stacklevel=2)
+        if old_path != _OLD_ENTRY_POINT:
+            warnings.warn(f"{old_path} is now {self._new_path}; import it from there", DeprecationWarning, stacklevel=2)
         moved = import_module(self._new_path)
         if hasattr(moved, "__path__"):
             # A package stays an object of its own, because its modules may have moved to different places.

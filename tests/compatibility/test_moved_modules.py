@@ -2,7 +2,6 @@
 
 import subprocess
 import sys
-import warnings
 from importlib import import_module
 from pathlib import Path
 from typing import Literal, get_origin
@@ -11,26 +10,48 @@ import pytest
 
 from incident_commander.moved_modules import RENAMED
 
-VERSION_1 = Path(__file__).with_name("modules_1.txt").read_text().split()
+LINES = Path(__file__).with_name("modules.txt").read_text().splitlines()[1:]
+CLASSES = {module: classes for module, *classes in map(str.split, LINES)}
+del CLASSES["incident_commander.incident_commander"]  # Importing it builds the server. It has not moved.
+OLD_NAMES_ALLOWED = pytest.mark.filterwarnings("ignore:.* is now .*:DeprecationWarning")
 
 
+def run_python(*arguments: str) -> subprocess.CompletedProcess[str]:
+    return subprocess.run([sys.executable, *arguments], capture_output=True, text=True, check=False)
+
+
+@OLD_NAMES_ALLOWED
 @pytest.mark.usefixtures("processes")  # importing croniter runs the program `file`
-def test_every_module_of_version_1_can_be_imported() -> None:
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore", DeprecationWarning)
-        modules = [import_module(path) for path in VERSION_1]
-    assert len(modules) == len(VERSION_1) > 500
+def test_every_released_module_can_be_imported_in_both_ways_and_has_its_classes() -> None:
+    modules, missing = [], []
+    for path, classes in CLASSES.items():
+        try:
+            module = import_module(path)
+        except ModuleNotFoundError:
+            missing.append(path)
+            continue
+        modules.append(module)
+        missing += [f"{path}.{name}" for name in classes if not hasattr(module, name)]
+    assert missing == []
     assert len({module.__name__ for module in modules}) == len({id(module) for module in modules}), "loaded twice"
-
-
-def test_the_modules_that_moved_into_the_paging_package_can_be_imported_in_both_ways() -> None:
-    paths = Path(__file__).with_name("modules_3.txt").read_text().split()
-    assert len(paths) > 50
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore", DeprecationWarning)
-        for path in paths:
-            package, _, name = path.rpartition(".")
+    for path in CLASSES:
+        package, _, name = path.rpartition(".")
+        if package in ("incident_commander.notify", "incident_commander.response"):
             assert getattr(__import__(package, fromlist=[name]), name) is import_module(path)
+
+
+@pytest.mark.usefixtures("processes")
+def test_a_module_can_be_run_by_its_earlier_path() -> None:
+    ran = run_python("-m", "incident_commander.hosts.probe", "--help")
+    assert (ran.returncode, ran.stderr) == (0, "")
+    assert "--policy" in ran.stdout
+
+
+@pytest.mark.usefixtures("processes")
+def test_the_command_that_an_earlier_version_installed_runs_without_a_warning() -> None:
+    ran = run_python("-c", "from incident_commander.cli import main; main()", "--help")
+    assert (ran.returncode, ran.stderr) == (0, "")
+    assert "Diagnose a recorded incident" in ran.stdout
 
 
 @pytest.mark.usefixtures("processes")
@@ -39,26 +60,20 @@ def test_the_modules_that_moved_into_the_paging_package_can_be_imported_in_both_
     [
         (
             "from incident_commander.response.views import HealthRow",
-            "incident_commander.response.views is now incident_commander.views.ops; import it from there",
+            "incident_commander.response.views is now incident_commander.web.views.ops; import it from there",
         ),
         (
             "from incident_commander.response import view_text",
-            "incident_commander.response.view_text is now incident_commander.domain.texts.wording; "
-            "import it from there",
+            "incident_commander.response.view_text is now incident_commander.core.texts.wording; import it from there",
         ),
         (
             "import incident_commander.response.explain.claims",
-            "incident_commander.response.explain.claims is now incident_commander.views.recording.claims",
+            "incident_commander.response.explain.claims is now incident_commander.web.views.recording.claims",
         ),
     ],
 )
 def test_an_earlier_path_gives_todays_module_and_names_its_place(statement: str, warning: str) -> None:
-    ran = subprocess.run(
-        [sys.executable, "-W", "always::DeprecationWarning", "-c", statement],
-        capture_output=True,
-        text=True,
-        check=False,
-    )
+    ran = run_python("-W", "always::DeprecationWarning", "-c", statement)
     assert (ran.returncode, ran.stdout) == (0, "")
     assert warning in ran.stderr
     assert "<string>:1" in ran.stderr
@@ -66,9 +81,9 @@ def test_an_earlier_path_gives_todays_module_and_names_its_place(statement: str,
 
 def test_the_module_is_the_same_by_both_paths() -> None:
     sys.modules.pop("incident_commander.analysis.log_patterns", None)
-    with pytest.warns(DeprecationWarning, match=r"analysis\.logs\.patterns"):
+    with pytest.warns(DeprecationWarning, match=r"diagnosis\.logs\.patterns"):
         earlier = import_module("incident_commander.analysis.log_patterns")
-    assert earlier is import_module("incident_commander.analysis.logs.patterns")
+    assert earlier is import_module("incident_commander.diagnosis.logs.patterns")
 
 
 @pytest.mark.parametrize("path", ["analysis.anomalies.second_opinion", "response.suggested_actions"])

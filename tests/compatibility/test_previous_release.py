@@ -1,21 +1,28 @@
 """Runs the previous release, from this repository's history, on the data of this release."""
 
+import base64
 import contextlib
+import os
+import pickle
 import re
+import sqlite3
 import subprocess
 import sys
 from datetime import UTC, datetime
+from pathlib import Path
 
 import pytest
 
 from incident_commander.bench.chaos.installation import Installation
 from incident_commander.bench.chaos.servers import open_http_receiver
+from incident_commander.core.fixes.plan import ApprovalAnswer
 from incident_commander.core.store import upgrade_schema
 from incident_commander.core.store.data_version import DATA_VERSION, RELEASE_SERIES
 from incident_commander.core.store.migrations import downgrade_schema
+from incident_commander.fixes.policy.gate import GateRefused
 
 from ..postgres import LONG_POSTGRESQL
-from ..running import REPOSITORY, wait_until
+from ..running import REPOSITORY, ProcessGroup, wait_until
 
 pytestmark = pytest.mark.usefixtures("processes")
 
@@ -38,6 +45,16 @@ notify = "cho"
 notify = "ana"
 then = ["ben"]
 take_within_minutes = 1
+"""
+EXPIRED = ApprovalAnswer(answer="expired", by="response", reason="late", answered_at=datetime(2026, 1, 1, tzinfo=UTC))
+"""The only result of a workflow's step that is pickled with a class. The errors of a failed step are pickled too."""
+PICKLE_STEP_RESULTS = f"""
+import pickle, sys
+from incident_commander.actions.gate import Refused
+from incident_commander.domain.plan import ApprovalAnswer
+
+answer = ApprovalAnswer.model_validate_json({EXPIRED.model_dump_json()!r})
+pickle.dump((answer, Refused("no")), sys.stdout.buffer)
 """
 
 
@@ -155,6 +172,71 @@ def test_the_previous_release_refuses_upgraded_data_and_resumes_from_the_copy_as
     team.fire(old, "back")
     team.wait_for_page("ana", "back")
     assert site.client.get(f"{old.url}/api/ledger/verify").json()["valid"]
+
+
+@pytest.mark.filterwarnings("ignore:.* is now .*:DeprecationWarning")
+def test_the_step_results_that_the_previous_release_pickled_can_be_loaded(previous, tmp_path):
+    command = [sys.executable, "-c", PICKLE_STEP_RESULTS]
+    answer, error = pickle.loads(subprocess.check_output(command, cwd=tmp_path, env=previous))
+    assert answer == EXPIRED
+    assert (type(error), str(error)) == (GateRefused, "no")
+
+
+@pytest.mark.full
+def test_a_step_result_that_the_previous_release_cannot_unpickle_does_not_stop_it(team, previous):
+    site = team.site
+
+    def run_sql(statement, *parameters):
+        with contextlib.closing(sqlite3.connect(site.database_file.with_name("workflows.db"))) as database, database:
+            return database.execute(statement, parameters).fetchall()
+
+    def wait_for_workflow(incident):
+        ended = "SELECT status FROM workflow_status WHERE workflow_uuid = ? AND status IN ('SUCCESS', 'ERROR')"
+        return wait_until(lambda: run_sql(ended, f"respond/{incident}"), 200, "the end of its workflow")
+
+    old = site.start(variables=previous)
+    team.fire(old, "interrupted")
+    interrupted = team.incidents_of(old)["interrupted"]
+    wait_for_workflow(interrupted)
+    old.group.kill()
+    run_sql("UPDATE workflow_status SET status = 'PENDING'")
+    run_sql("UPDATE operation_outputs SET output = ?", base64.b64encode(pickle.dumps(EXPIRED)).decode())
+
+    old = site.start(variables=previous)
+    team.fire(old, "afterwards")
+    team.wait_for_page("ana", "afterwards")
+    assert wait_for_workflow(team.incidents_of(old)["afterwards"]) == [("SUCCESS",)]
+    team.wait_for_page("ben", "interrupted")
+
+
+@pytest.mark.full
+def test_an_escalation_an_approval_and_a_running_action_of_the_previous_release_continue(team, previous):
+    site, log = team.site, team.site.folder / "previous.log"
+    command = [sys.executable, "-P", Path(__file__).with_name("previous_worker.py")]
+    old = ProcessGroup(command, log=log, cwd=site.folder, env={"PATH": os.environ["PATH"]} | site.settings | previous)
+    site.stack.callback(old.kill)
+    acting = old.wait_until(lambda: re.search(r"acting on (\S+)\n", log.read_text()), 500, "a running action")[1]
+    team.wait_for_page("ana", "unanswered")
+    old.kill()
+    assert team.inboxes["ben"] == []
+
+    site.start()
+    (request,) = site.get("/api/approvals").raise_for_status().json()["approvals"]
+    approved = request["incident_id"]
+    site.post(f"/api/incidents/{approved}/approval", {"plan": request["plan"], "answer": "approved"})
+    team.wait_for_page("ben", "unanswered")
+
+    def list_event_kinds(incident):
+        events = site.get(f"/api/incidents/{incident}/timeline").raise_for_status().json()["events"]
+        return [event["kind"] for event in events]
+
+    for incident in (acting, approved):
+        path = f"/api/incidents/{incident}"
+        wait_until(lambda path=path: site.get(path).json()["incident"]["status"] == "resolved", 300, "its resolution")
+        assert list_event_kinds(incident).count("action.received") == 1
+    with contextlib.closing(sqlite3.connect(site.database_file)) as database:
+        assert database.execute("SELECT applied, deliveries FROM practice_journal").fetchall() == [(1, 1), (1, 1)]
+    assert site.get("/api/ledger/verify").json()["valid"]
 
 
 @pytest.mark.full

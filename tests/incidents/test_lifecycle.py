@@ -11,7 +11,6 @@ from incident_commander.core.fixes.plan import Action, Receipt
 from incident_commander.core.incident import Incident, Stage
 from incident_commander.core.ports import ActionFailed, OutcomeUnknown
 from incident_commander.demo.simulator.ports import DemoExecutor
-from incident_commander.fixes.agents import communication
 from incident_commander.incidents.impact.periods import parse_reporting_period
 from incident_commander.incidents.lifecycle import Lifecycle
 from incident_commander.incidents.stage_context import Next, StageContext
@@ -51,7 +50,7 @@ async def test_a_last_stage_that_always_fails_is_left_out_and_says_so(
     def fail(incident: Incident, events: object) -> str:
         raise ValueError("no postmortem today")
 
-    monkeypatch.setattr(communication, "write_postmortem", fail)
+    monkeypatch.setattr("incident_commander.incidents.stages.write_postmortem", fail)
     async with commander(home) as serving:
         (incident_id,) = await post(serving, {"alertname": "DiskFull", "service": "billing"})
         await handed_over(serving, incident_id)

@@ -89,7 +89,7 @@ async def test_an_override_that_spoils_a_separate_backup_is_confirmed_on_the_pag
     added = await old_page.team.operator.post("/api/on-call/overrides", json=asked)
     assert "dev would be both on call and the backup" in added.json()["warnings"][0]
     shown = (await old_page.team.operator.get("/api/on-call")).json()
-    assert "dev will be both on call and the backup" in shown["describe_missing_backups"][0]
+    assert "dev will be both on call and the backup" in shown["missing_backups"][0]
 
 
 async def test_two_rotations_are_converted_without_changing_a_shift(old_page):
@@ -237,7 +237,7 @@ async def test_previews_and_the_overview_are_computed_outside_the_event_loop(pag
         monkeypatch.setattr(module, name, lambda *all_: threads.append(threading.current_thread()) or original(*all_))
 
     watch(routes_review, "describe_route_changes")
-    watch(overview, "missing_backups")
+    watch(overview, "describe_missing_backups")
     await page.team.operator.post(f"{PATH}/preview", json={})
     await page.team.operator.get("/api/on-call")
     assert [each is threading.current_thread() for each in threads] == [False, False]
