@@ -50,6 +50,7 @@ from .reports.postmortems import build_postmortems_router
 from .reports.status_page import build_status_page_router
 from .results import build_results_router
 from .risks import build_risks_router
+from .schema_names import keep_released_schema_names
 from .services import ApiServices
 from .slack import build_slack_router
 from .trial_mode import build_trial_mode_router
@@ -79,6 +80,7 @@ def build_api(services: ApiServices) -> FastAPI:
         dependencies=[Depends(gate), Depends(limit_to_reader)],
     )
     map_errors(app)
+    keep_released_schema_names(app)
     opsgenie = (opsgenie_alerts_router(services), opsgenie_heartbeats_router(services))
     app.add_middleware(NearMisses, services=services, gate=gate)
     app.add_middleware(OpsgeniePaths, routers=opsgenie)
