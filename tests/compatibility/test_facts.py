@@ -35,6 +35,7 @@ def test_a_form_has_its_earlier_fields(facts):
     assert facts.has_requirements(form.kinds[0], seen={"out_of_files"})
 
 
+@pytest.mark.filterwarnings("ignore:Period is now .*:DeprecationWarning")
 def test_the_facts_in_telemetry_have_a_form(facts):
     alerted = ALERTED.timestamp()
     period = facts.Period(onset=alerted - 60, first_alert=alerted, last_alert=alerted, now=NOW.timestamp())

@@ -4,23 +4,22 @@ import subprocess
 import sys
 from importlib import import_module
 from pathlib import Path
-from typing import Literal, get_origin
 
 import pytest
 
 from incident_commander.moved_modules import RENAMED
 
 LINES = Path(__file__).with_name("modules.txt").read_text().splitlines()[1:]
-CLASSES = {module: classes for module, *classes in map(str.split, LINES)}
-del CLASSES["incident_commander.incident_commander"]  # Importing it builds the server. It has not moved.
-OLD_NAMES_ALLOWED = pytest.mark.filterwarnings("ignore:.* is now .*:DeprecationWarning")
+NOT_IMPORTED = ("incident_commander.incident_commander", "incident_commander.deploy.stacks")
+"""Importing the first builds the server, and importing the second starts Node.js."""
+CLASSES = {module: classes for module, *classes in map(str.split, LINES) if not module.startswith(NOT_IMPORTED)}
 
 
 def run_python(*arguments: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run([sys.executable, *arguments], capture_output=True, text=True, check=False)
 
 
-@OLD_NAMES_ALLOWED
+@pytest.mark.filterwarnings("ignore:.* is now .*:DeprecationWarning")
 @pytest.mark.usefixtures("processes")  # importing croniter runs the program `file`
 def test_every_released_module_can_be_imported_in_both_ways_and_has_its_classes() -> None:
     modules, missing = [], []
@@ -98,12 +97,24 @@ def test_a_path_that_never_was_is_not_found() -> None:
         import_module("incident_commander.response.nothing")
 
 
+@pytest.mark.usefixtures("processes")
+@pytest.mark.filterwarnings("ignore:.*facts is now .*:DeprecationWarning")
 def test_a_renamed_class_is_found_by_its_earlier_name() -> None:
-    for module, names in RENAMED.items():
+    for path, names in RENAMED.items():
+        if path.startswith("server.deploy.stacks"):
+            continue
+        module = import_module(f"incident_commander.{path}")
         for old, new in names.items():
+            home, _, name = new.rpartition(".")
+            current = getattr(import_module(f"incident_commander.{home or path}"), name)
             with pytest.warns(DeprecationWarning, match=f"{old} is now .*{new}"):
-                found = getattr(import_module(f"incident_commander.{module}"), old)
-            assert get_origin(found) is Literal or found.__name__ == new.rpartition(".")[2]
+                assert module.__getattr__(old) is current
     with pytest.warns(DeprecationWarning, match="is now"):
         from incident_commander.response.desk import Desk
     assert Desk.__name__ == "StageContext"
+
+
+@pytest.mark.usefixtures("processes")
+def test_a_renamed_function_is_not_hidden_by_the_module_of_the_same_name() -> None:
+    ran = run_python("-c", "from incident_commander.analysis.risks import headroom; print(headroom.__name__)")
+    assert ran.stdout == "compute_headroom\n", ran.stderr
