@@ -27,7 +27,7 @@ CHOOSE_THE_EXECUTOR = (
 
 
 def find_name_comparisons(tree: ast.AST) -> Iterator[int]:
-    """Yield the lines that compare a `name` or an `action` with actions' names, or that define a constant set of them."""
+    """Yield the lines that compare a `name` or an `action` with actions' names, or that define a set of them."""
     for node in ast.walk(tree):
         if isinstance(node, ast.Compare):
             operands = (node.left, *node.comparators)

@@ -13,11 +13,18 @@ from .plan import Action
 
 
 class ActionClass(ABC):
-    """What the layers below `fixes` need to know about an action. `fixes/actions/kind.py` adds the rest."""
+    """What the policy and the layers below it need to know about an action. `fixes/actions/kind.py` adds the rest.
+
+    Class attributes:
+        reverts_setting: It returns one setting of a resource to the value that the diagnosis found.
+        is_allowed_by_target: The target's own system lists what it allows, so the kind of service does not matter.
+        has_fixed_steps: Its plan names exactly what runs where. It cannot be edited, and needs its own approval.
+    """
 
     name: ClassVar[ActionName]
     reverts_setting: ClassVar[bool] = False
-    """Whether it returns one setting of a resource to the value that the diagnosis found."""
+    is_allowed_by_target: ClassVar[bool] = False
+    has_fixed_steps: ClassVar[bool] = False
 
     @abstractmethod
     def describe(self, action: Action) -> str:

@@ -41,8 +41,6 @@ class ActionKind(ActionClass):
         needs_defect: It is proposed only for a defect, because metrics cannot show that it is needed.
         frees_shared_resource: It frees something that all services on a host use, such as a disk. The diagnosis
             attributes such a fault to the host, while the action's target is a service on it.
-        is_allowed_by_target: The target's own system lists what it allows, so the kind of service does not matter.
-        has_fixed_steps: Its plan names exactly what runs where. It cannot be edited, and needs its own approval.
     """
 
     entry: ClassVar[ActionSpec]
@@ -60,8 +58,6 @@ class ActionKind(ActionClass):
     counts_as_release: ClassVar[bool] = False
     needs_defect: ClassVar[bool] = False
     frees_shared_resource: ClassVar[bool] = False
-    is_allowed_by_target: ClassVar[bool] = False
-    has_fixed_steps: ClassVar[bool] = False
 
     @property
     def spec(self) -> ActionSpec:

@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from datetime import datetime, timedelta
 
+from incident_commander.core.fixes.action_classes import find_action_class
 from incident_commander.core.fixes.plan import TRUST_LEVELS, Action, ApprovalAnswer, Authorisation, Plan, TrustLevel
 from incident_commander.core.fixes.plan import TRUST_RULE as TRUST_RULE
 from incident_commander.core.fixes.policy import PastAction
@@ -17,7 +18,6 @@ from incident_commander.core.texts.wording import (
     format_utc_date_time,
 )
 
-from ..actions.kind import get_action_kind
 from ..catalogue import ActionSpec, Catalogue
 from .policy import select_strictest_decision
 from .rules import HOUR, format_rate_limit_end, select_recent_actions
@@ -194,6 +194,6 @@ def covers_plan(approval: ApprovalAnswer, plan: Plan) -> bool:
     """Return whether an approval is for this plan, or for its class of actions. A plan for hosts needs its own."""
     if approval.plan == plan.digest:
         return True
-    if plan.action is None or get_action_kind(plan.action).has_fixed_steps:
+    if plan.action is None or find_action_class(plan.action.name, plan.action.hosts).has_fixed_steps:
         return False
     return approval.scope == "class" and approval.action == plan.action.name

@@ -3,12 +3,11 @@
 from collections.abc import Iterable
 
 from incident_commander.core.base import ServiceName
+from incident_commander.core.fixes.action_classes import find_action_class
 from incident_commander.core.fixes.plan import Action, Plan
 from incident_commander.core.incident import Incident
 from incident_commander.core.ports import Environment
 from incident_commander.core.telemetry import Topology
-
-from ..actions.kind import get_action_kind
 
 
 def plan_as_listed(plan: Plan, incident: Incident, topology: Topology, environment: Environment) -> Plan:
@@ -18,7 +17,7 @@ def plan_as_listed(plan: Plan, incident: Incident, topology: Topology, environme
     """
     if plan.action is None:
         return plan
-    if get_action_kind(plan.action).has_fixed_steps:
+    if find_action_class(plan.action.name, plan.action.hosts).has_fixed_steps:
         in_aws = plan_as_listed(_without_hosts(plan, plan.action), incident, topology, environment)
         return in_aws if in_aws.action and is_listed(in_aws.action, environment) else plan
     target = plan.action.target

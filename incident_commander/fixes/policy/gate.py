@@ -23,6 +23,7 @@ from collections.abc import Callable
 from datetime import datetime
 from typing import Literal, Protocol
 
+from incident_commander.core.fixes.action_classes import find_action_class
 from incident_commander.core.fixes.ballot import Certificate
 from incident_commander.core.fixes.manual import Order
 from incident_commander.core.fixes.plan import Action, ApprovalAnswer, Authorisation, Plan, Receipt
@@ -31,7 +32,6 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.ports import ActionFailed, Clock, Executor, Policy, SourceUnavailable, TopologyPort
 from incident_commander.core.telemetry import ServiceKind, Topology
 
-from ..actions.kind import get_action_kind
 from ..catalogue import Catalogue, OutOfBounds
 from .authority import (
     RATES_RULE,
@@ -237,7 +237,9 @@ class Gate:
         kind = _kind(action, topology)
         is_workload = self._catalogue[action.name].any_workload and any(check.workload for check in plan.checks)
         # A cure identifies its resource, and a host lists what it allows, so the kind of service does not matter.
-        is_any_kind = is_workload or plan.cure is not None or get_action_kind(action).is_allowed_by_target
+        is_any_kind = (
+            is_workload or plan.cure is not None or find_action_class(action.name, action.hosts).is_allowed_by_target
+        )
         self._catalogue.check(action, None if kind == "unknown" or is_any_kind else kind)
         if self._catalogue[action.name].cure_only and (
             plan.cure is None
@@ -353,7 +355,7 @@ async def _check_round(entry: GateTransaction, incident: Incident, round: int, p
 
 async def _known_topology(site: Site, action: Action | None) -> Topology | None:
     """Return what people have stated. That includes a target that a host's policy file lists for the action."""
-    listed = action.target if action and get_action_kind(action).is_allowed_by_target else None
+    listed = action.target if action and find_action_class(action.name, action.hosts).is_allowed_by_target else None
     try:
         return (await site.topology.topology()).established(listed)
     except SourceUnavailable:
