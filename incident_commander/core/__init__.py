@@ -1,1 +1,1 @@
-"""Defines the immutable types that all packages share. The types do no I/O and import no other package."""
+"""Holds what all packages share: types, settings, ports, the database, access control, masking and utilities."""

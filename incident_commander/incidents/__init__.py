@@ -1,1 +1,1 @@
-"""Runs the ten stages of an incident response in order, from detection to the postmortem."""
+"""Responds to incidents in ten stages, handles people's input, and computes impact, risks and backtests."""

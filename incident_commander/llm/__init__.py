@@ -1,1 +1,1 @@
-"""Queries AI services, or their local fallbacks, about an incident, and records the time and cost of each call."""
+"""Calls language models and AI services, gives a model tools to investigate with, and records each call's cost."""

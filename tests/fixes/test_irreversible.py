@@ -9,6 +9,7 @@ import pytest
 
 from incident_commander.core.aws.sdk import Aws
 from incident_commander.core.base import IncidentId, RunId, ServiceName
+from incident_commander.core.fixes.action_names import GENERAL_ACTIONS
 from incident_commander.core.fixes.plan import Action, ActionName, Argument, Authorisation, Check, Plan
 from incident_commander.core.fixes.policy import Circumstances
 from incident_commander.core.incident import Incident
@@ -124,7 +125,7 @@ def test_what_the_file_does_not_name_is_refused(policy: PersonForIrreversible) -
     assert "has no resource of 'search'" in decided.reason
 
 
-@pytest.mark.parametrize("name", [name for name, spec in CATALOGUE.actions.items() if not spec.cure_only])
+@pytest.mark.parametrize("name", [name for name in GENERAL_ACTIONS if not CATALOGUE[name].cure_only])
 def test_in_every_world_what_the_catalogue_cannot_take_back_asks_a_person(name: ActionName) -> None:
     decided = decide(PersonForIrreversible(EVERYTHING, CATALOGUE), plan(name))
     assert decided.decision == ("allow" if CATALOGUE[name].reversible else "needs_approval")
@@ -132,7 +133,7 @@ def test_in_every_world_what_the_catalogue_cannot_take_back_asks_a_person(name: 
 
 def test_the_practice_companys_own_policy_asks_for_all_that_stays() -> None:
     shipped = load_policy(POLICY_FILE)
-    stays = {name for name, spec in CATALOGUE.actions.items() if not spec.reversible}
+    stays = {name for name in GENERAL_ACTIONS if not CATALOGUE[name].reversible}
     decisions = {name: decide(shipped, plan(name), RunId("run-1")).decision for name in stays}
     assert set(decisions.values()) == {"needs_approval", "deny"}
     assert {name for name, decision in decisions.items() if decision == "deny"} == {"redrive", "runbook"}

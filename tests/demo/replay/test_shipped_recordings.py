@@ -70,7 +70,7 @@ def test_the_recordings_are_made_again_for_each_release() -> None:
     """Between releases, those of the previous release are accepted too."""
     accepted = {RELEASE.version} if os.environ.get("RELEASING") else {RELEASE.version, PREVIOUS_VERSION}
     outdated = [file.name for file in FILES if kept(file.name).version not in accepted]
-    assert outdated == [], "record them again, as the steps for a release in CONTRIBUTING.md describe"
+    assert outdated == [], "record them again, as docs/development/releases.md describes"
 
 
 def test_the_current_code_finds_the_recorded_cause_and_fix(real_run: RealRun, stored_recording: Recording) -> None:

@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from incident_commander.core.fixes.action_names import GENERAL_ACTIONS
 from incident_commander.core.fixes.plan import ActionName
 from incident_commander.platforms.aws.actions.webhook import RunbookWebhook
 from tests.running import REPOSITORY
@@ -19,7 +20,7 @@ def test_every_action_on_every_type_of_resource_has_a_case() -> None:
     assert {(case.type, case.action) for case in CASES} == {
         (kind, name) for name, spec in CATALOGUE.actions.items() for kind in spec.on
     }
-    assert set(RunbookWebhook.operations()) == set(CATALOGUE.actions) - {"restore_setting", "restore_file"}
+    assert set(RunbookWebhook.operations()) == set(GENERAL_ACTIONS) - {"restore_setting", "restore_file"}
 
 
 @pytest.mark.parametrize("name", [name for name, spec in CATALOGUE.actions.items() if spec.on])
