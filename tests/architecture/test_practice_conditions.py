@@ -75,7 +75,8 @@ def test_the_trait_simulated_decides_only_labels() -> None:
         "incidents/learning/memory.py",
         "incidents/slack/message.py",
     }
-    assert {path for path in found("simulated") if path.startswith(PRODUCTION)} == labelling
+    filters = {"incidents/backtest/history.py"}  # A backtest leaves out the alerts of demo runs.
+    assert {path for path in found("simulated") if path.startswith(PRODUCTION)} == labelling | filters
 
 
 @pytest.mark.parametrize(

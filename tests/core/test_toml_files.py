@@ -123,4 +123,5 @@ def test_any_text_is_parsed_or_refused_with_a_place(text):
 def test_only_one_module_parses_toml():
     package = Path(incident_commander.__file__).parent
     parsing = [path for path in package.rglob("*.py") if b"import tomllib" in path.read_bytes()]
-    assert parsing == [package / "core" / "files" / "toml.py"]
+    # The import hook is installed before any other module of the package can be imported.
+    assert sorted(parsing) == [package / "core" / "files" / "toml.py", package / "moved_modules.py"]
