@@ -94,7 +94,6 @@ class Clock(Protocol):
 
         The timestamp changes only if a demo run is running faster than real time.
         """
-        ...
 
     async def advance_to(self, moment: datetime) -> None:
         """Return as soon as the clock has reached `moment`. It is safe to call this again with the same moment.
@@ -102,13 +101,11 @@ class Clock(Protocol):
         A stopped simulated clock jumps to that moment. With a running simulated clock or the wall clock, this method
         waits.
         """
-        ...
 
 
 class MetricsPort(Protocol):
     async def metrics(self, window: Window) -> tuple[MetricSeries, ...]:
         """Return all metric series that have a sample inside the window."""
-        ...
 
 
 @runtime_checkable
@@ -123,7 +120,6 @@ class AlertRulesPort(Protocol):
         Args:
             metrics: The series that were already read for this window.
         """
-        ...
 
 
 @runtime_checkable
@@ -133,7 +129,6 @@ class DetailsPort(Protocol):
 
         A source may limit the number of series that it returns.
         """
-        ...
 
 
 class QueryFailed(Exception):
@@ -152,58 +147,49 @@ class QueryPort(Protocol):
             QueryFailed: The query failed, or was rejected because it might be too expensive or return values that were
                 not measured.
         """
-        ...
 
 
 class LogsPort(Protocol):
     async def logs(self, window: Window) -> tuple[LogRecord, ...]:
         """Return the log records inside the window, oldest first."""
-        ...
 
 
 @runtime_checkable
 class RoutineLogsPort(Protocol):
     async def routine_logs(self, suspect: Suspect, window: Window) -> tuple[LogRecord, ...]:
         """Return a service's lines other than errors and warnings, which `LogsPort` may not have read."""
-        ...
 
 
 class TracesPort(Protocol):
     async def traces(self, window: Window) -> tuple[Span, ...]:
         """Return a sample of the spans that start inside the window."""
-        ...
 
 
 class ChangesPort(Protocol):
     async def changes(self, window: Window) -> tuple[Change, ...]:
         """Return the window's deployments, commits and changes to flags, configuration or scaling, oldest first."""
-        ...
 
 
 class TopologyPort(Protocol):
     async def topology(self) -> Topology:
         """Return the current call graph of the services."""
-        ...
 
 
 @runtime_checkable
 class KnownTopologyPort(Protocol):
     async def known_topology(self) -> Topology:
         """Return the call graph without waiting for services to be discovered. Alerts are grouped with this."""
-        ...
 
 
 @runtime_checkable
 class NamesPort(Protocol):
     async def service_names(self) -> Topology:
         """Return a topology with the aliases of services, and the names that are not services. This never fails."""
-        ...
 
 
 class ClusterPort(Protocol):
     async def cluster(self) -> tuple[ClusterState, ...]:
         """Return a current snapshot of each Kubernetes cluster. Secrets are not included."""
-        ...
 
 
 class AccountPort(Protocol):
@@ -212,7 +198,6 @@ class AccountPort(Protocol):
 
         If not everything can be read, the first services take precedence.
         """
-        ...
 
 
 @dataclass(frozen=True, slots=True)
@@ -232,23 +217,19 @@ class HostsPort(Protocol):
 
         A host that gives no report is listed too, and has a gap.
         """
-        ...
 
     async def logs(
         self, hosts: Sequence[HostState], services: Sequence[ServiceName], window: Window
     ) -> tuple[LogRecord, ...]:
         """Return the lines of all levels that some services wrote on these hosts. Earlier services go first."""
-        ...
 
     async def changes(self, hosts: Sequence[HostState], window: Window) -> tuple[Change, ...]:
         """Return the changes on these hosts in a window, which may be earlier than their reports go back."""
-        ...
 
 
 class ImpactPort(Protocol):
     async def impact(self, window: Window) -> Impact:
         """Return the impact on customers in the window, including its cost per minute."""
-        ...
 
 
 class Executor(Protocol):
@@ -258,7 +239,6 @@ class Executor(Protocol):
         Raises:
             OutcomeUnknown: An action with this key was started, but its result cannot be read at the moment.
         """
-        ...
 
     async def execute(self, action: Action, idempotency_key: str) -> Receipt:
         """Carry out the action and return its receipt.
@@ -269,7 +249,6 @@ class Executor(Protocol):
             ActionFailed: The action was rejected, and it is certain that nothing was changed.
             OutcomeUnknown: The action may have been carried out. Call again with the same key to find out.
         """
-        ...
 
 
 class ActionFailed(Exception):
@@ -299,11 +278,9 @@ class Policy(Protocol):
 
         Plans are denied by default.
         """
-        ...
 
     def notices(self, now: datetime) -> tuple[Notice, ...]:
         """Return the change freezes and maintenance windows that are active at the time `now`."""
-        ...
 
 
 class Approver(Protocol):
@@ -311,13 +288,11 @@ class Approver(Protocol):
 
     async def answer(self, incident: Incident, plan: Plan, asked_at: datetime) -> ApprovalAnswer:
         """Answer an approval request. The answer is timestamped with the incident's clock."""
-        ...
 
 
 class Notifier(Protocol):
     async def send(self, update: Update) -> Update:
         """Send the update, and return it with the results in `delivered_to` and `failures`."""
-        ...
 
 
 class MemoryPort(Protocol):
@@ -328,7 +303,6 @@ class MemoryPort(Protocol):
 
     async def remember(self, outcome: Remembered) -> None:
         """Store how an incident ended. Storing the same incident again changes nothing."""
-        ...
 
     async def similar(self, symptoms: Sequence[str], limit: int, run: RunId | None) -> tuple[Similar, ...]:
         """Return the past incidents whose symptoms are most similar to the given ones, best match first.
@@ -336,7 +310,6 @@ class MemoryPort(Protocol):
         Args:
             run: The demo run of the current incident, or None for a real incident.
         """
-        ...
 
 
 class HindsightPort(Protocol):
@@ -347,14 +320,12 @@ class HindsightPort(Protocol):
 
     async def score(self, incident: Incident, predictions: tuple[Prediction, ...]) -> Scores:
         """Return whether each prediction would have come true if nobody had responded to the incident."""
-        ...
 
     async def compare(self, incident: Incident, predictions: tuple[Prediction, ...]) -> Comparison | None:
         """Compare the incident's duration and cost with the results that other responders would have achieved.
 
         Return None if that cannot be determined.
         """
-        ...
 
 
 class NoHindsight:
@@ -382,7 +353,6 @@ class HostServicesPort(Protocol):
 
     async def running(self, check: Check) -> MetricSeries:
         """Return a series that is 1 since all of a check's `units` have been running. Raises SourceUnavailable."""
-        ...
 
 
 class Listing(Protocol):
@@ -472,4 +442,3 @@ class Environments(Protocol):
         Raises:
             UnknownPracticeRun: There is no such run.
         """
-        ...

@@ -106,11 +106,9 @@ class Chat(Protocol):
 
     async def context_tokens(self) -> int:
         """Return the maximum number of tokens for a request and its answer together."""
-        ...
 
     async def turn(self, asked: Asked, request: TurnRequest) -> MeteredAnswer[ChatTurn]:
         """Return the model's next turn. If the model fails, the turn is empty and `fell_back` gives the reason."""
-        ...
 
 
 class ModelProvider(Protocol):
@@ -118,15 +116,12 @@ class ModelProvider(Protocol):
 
     async def context_tokens(self) -> int:
         """Return the maximum number of tokens for a request and its answer together."""
-        ...
 
     async def price(self, task: ModelTask) -> TokenPrice:
         """Return the price of the model that is preferred for a task."""
-        ...
 
     async def turn(self, request: TurnRequest, left_usd: Decimal | None) -> Iterable[CandidateCall[ChatTurn]]:
         """Return the calls to try, in order. `left_usd` is the remaining budget, or None if there is no limit."""
-        ...
 
 
 class MeteredChat:

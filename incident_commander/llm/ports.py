@@ -17,7 +17,6 @@ class Telemetry(Protocol):
 
         An empty string matches all lines.
         """
-        ...
 
     async def traces(self, service: ServiceName) -> Sequence[str]: ...
 
@@ -29,7 +28,6 @@ class Telemetry(Protocol):
 class Retriever(Protocol):
     async def retrieve(self, asked: Asked, query: str, limit: int) -> MeteredAnswer[tuple[Passage, ...]]:
         """Return the passages that are relevant to a query, starting with the most relevant."""
-        ...
 
 
 class Guard(Protocol):
@@ -43,4 +41,3 @@ class Guard(Protocol):
             grounds: The facts that the text must be based on. If empty, grounding is not checked.
             question: The question that the text answers. The default question asks what happened in the incident.
         """
-        ...

@@ -38,15 +38,12 @@ class Source(Protocol):
 
     def seen(self) -> SourceState:
         """Return the last known state of the source, without a network call."""
-        ...
 
     async def check(self) -> SourceState:
         """Query the source and return its state, which is `ok` only if a real query succeeded."""
-        ...
 
     async def close(self) -> None:
         """Close the source's connections."""
-        ...
 
 
 class RefreshedSource(Source, Protocol):
@@ -75,11 +72,9 @@ class SourceGroup(Protocol):
 
     def seen(self) -> tuple[SourceState, ...]:
         """Return the last known state of each source, without a network call."""
-        ...
 
     async def check(self) -> tuple[SourceState, ...]:
         """Query each source and return its state."""
-        ...
 
 
 def summarise_gaps(gaps: Sequence[Gap]) -> str:

@@ -64,7 +64,6 @@ class Sns(Protocol):
         Raises:
             SnsRefused, SnsUnavailable: The certificate could not be fetched.
         """
-        ...
 
     async def confirm(self, url: str) -> None:
         """Request the URL that confirms a subscription.
@@ -72,7 +71,6 @@ class Sns(Protocol):
         Raises:
             SnsRefused, SnsUnavailable: The subscription could not be confirmed.
         """
-        ...
 
 
 class SnsTrust:

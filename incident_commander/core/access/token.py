@@ -42,7 +42,6 @@ class TokenSource(Protocol):
         Raises:
             TokenUnusable: The stored hash cannot be read.
         """
-        ...
 
 
 def hash_token(token: str) -> Digest:

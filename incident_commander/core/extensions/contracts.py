@@ -140,21 +140,18 @@ class Controller(Protocol):
 
         This method is called once, at startup.
         """
-        ...
 
     def state(self, action: Action) -> JsonObject:
         """Return the current values of the settings that the action changes.
 
         Do not include any other values, because the result is stored and shown to people.
         """
-        ...
 
     def goal(self, action: Action, state: JsonObject) -> JsonObject:
         """Return the values that the `state` method should return once the action has been applied.
 
         Raise ActionFailed if the action is not possible.
         """
-        ...
 
     def apply(self, action: Action, goal: JsonObject, token: str) -> None:
         """Change the system so that its state matches `goal`.
@@ -162,7 +159,6 @@ class Controller(Protocol):
         For a rollback, `goal` is the state from before the action. This method is called at most once for each `token`.
         However, a call that raises ActionFailed may be repeated, because that error means that nothing was changed.
         """
-        ...
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

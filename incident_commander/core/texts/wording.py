@@ -34,7 +34,11 @@ def format_identifier(identifier: str) -> str:
 
 def format_as_label(identifier: str) -> str:
     """Convert an identifier such as `awaiting_approval` to `Awaiting approval`."""
-    text = format_identifier(identifier)
+    return capitalise_first_letter(format_identifier(identifier))
+
+
+def capitalise_first_letter(text: str) -> str:
+    """Capitalise the first letter of a text, and leave the rest as it is."""
     return text[:1].upper() + text[1:]
 
 
@@ -45,7 +49,7 @@ def format_signal_name(signal: str) -> str:
 
 def format_clause_as_sentence(clause: str) -> str:
     """Capitalise a clause and end it with a full stop. A complete sentence or an empty string is returned unchanged."""
-    return add_full_stop(clause[:1].upper() + clause[1:])
+    return add_full_stop(capitalise_first_letter(clause))
 
 
 def add_full_stop(clause: str) -> str:

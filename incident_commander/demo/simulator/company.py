@@ -55,7 +55,6 @@ class Compute(Protocol):
 
     async def hindsight(self, scenario: str, seed: int, figures: Assumptions) -> Hindsight:
         """Return the result of `compute_hindsight`."""
-        ...
 
     async def outcome(
         self,
@@ -67,7 +66,6 @@ class Compute(Protocol):
         escalation: SimulatedEscalation | None = None,
     ) -> RunOutcome:
         """Return the result of `compute_run_outcome`."""
-        ...
 
 
 @dataclass(frozen=True, slots=True)

@@ -102,14 +102,9 @@ class Deviation:
         )
 
 
-def find_significant_deviations(telemetry: Observations, until: float | None = None) -> tuple[Deviation, ...]:
-    """Return the significant deviations in the telemetry, most important first.
-
-    Args:
-        until: An end time to use instead of the window's end, in seconds since the epoch.
-    """
-    end = telemetry.window.end.timestamp() if until is None else until
-    deviations = find_deviations(telemetry.metrics, end, telemetry.onset_hint.timestamp())
+def find_significant_deviations(telemetry: Observations) -> tuple[Deviation, ...]:
+    """Return the significant deviations in the telemetry, most important first."""
+    deviations = find_deviations(telemetry.metrics, telemetry.window.end.timestamp(), telemetry.onset_hint.timestamp())
     return tuple(deviation for deviation in deviations if deviation.score >= MIN_SCORE)
 
 

@@ -3,6 +3,7 @@
 from incident_commander.core.base import Value
 from incident_commander.core.telemetry import Window
 from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.wording import capitalise_first_letter
 
 from .episodes import Episode
 from .outcomes import NOBODY, EpisodeOutcome
@@ -80,7 +81,7 @@ def describe_episode_row(row: EvaluatedEpisode) -> RowText:
     return RowText(
         paged=f"{episode.paged_at:%Y-%m-%d %H:%M}",
         title=episode.title,
-        cause=(_capital(cause.words) if cause.fault else cause.words) if cause else "No cause found",
+        cause=(capitalise_first_letter(cause.words) if cause.fault else cause.words) if cause else "No cause found",
         cause_note="; ".join(filter(None, (*notes, _missing_data(episode)))),
         naming=_NAMINGS[row.named] if row.named else "",
         action=text.describe_action(episode.action) if episode.action else "Nothing",
@@ -153,11 +154,7 @@ def _describe_outcome(outcome: EpisodeOutcome | None) -> str:
         f"{text.format_identifier(outcome.fix or '')} of {outcome.fix_service or outcome.cause_service or '?'}",
     )
     said = "; ".join(filter(None, (cause, done))) or outcome.note or f"rated {outcome.rating or NOT_KNOWN}"
-    return _capital(said)
-
-
-def _capital(said: str) -> str:
-    return said[:1].upper() + said[1:]
+    return capitalise_first_letter(said)
 
 
 def _missing_data(episode: Episode) -> str:

@@ -62,7 +62,6 @@ class Voters(Protocol):
 
         A voter that fails or times out has an error instead of a ballot.
         """
-        ...
 
     def public_keys(self) -> Mapping[Voter, str]:
         """Return every voter's public key in base64.
@@ -72,7 +71,6 @@ class Voters(Protocol):
         Raises:
             UnusableKey: A key cannot be used.
         """
-        ...
 
 
 class VotersHere:

@@ -32,11 +32,9 @@ class LiveSources(Protocol):
     @property
     def signals(self) -> frozenset[Signal]:
         """The kinds of telemetry that have a source."""
-        ...
 
     async def read(self, signal: Signal, component: ServiceName | None, earlier: Window | None) -> Observations:
         """Return the incident's telemetry with more of one signal: about a component, and from an earlier window."""
-        ...
 
 
 @dataclass(slots=True)

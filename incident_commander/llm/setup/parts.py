@@ -46,16 +46,13 @@ class SetupPart(Protocol):
     @property
     def name(self) -> str:
         """The part's name on the command line."""
-        ...
 
     @property
     def service(self) -> AiService | None:
         """The AI service that the part belongs to, if any."""
-        ...
 
     async def step(self, *, apply: bool) -> SetupStep:
         """Read the part's state, and create what is missing if `apply` is set. Raise AwsError if a request fails."""
-        ...
 
 
 @dataclass(frozen=True, slots=True)

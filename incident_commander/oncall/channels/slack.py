@@ -70,7 +70,6 @@ class Slack(Protocol):
         Raises:
             SlackRefused: Slack rejected the message.
         """
-        ...
 
     async def reply(self, url: str, message: JsonObject) -> None:
         """Reply to the person who clicked a button, using the URL from the button's payload.
@@ -78,7 +77,6 @@ class Slack(Protocol):
         Raises:
             SlackRefused: Slack rejected the reply, or the URL does not belong to Slack.
         """
-        ...
 
 
 class SlackOverHttps:

@@ -63,15 +63,12 @@ class Tracker(Protocol):
 
     async def create(self, issue: NewIssue) -> str:
         """Create an issue with one request, and return its URL."""
-        ...
 
     async def find(self, reference: str, since: datetime) -> str:
         """Return the URL of the issue with this reference, created no earlier than `since`, or an empty string."""
-        ...
 
     async def check(self) -> HealthRow:
         """Check whether issues can be created, using only read requests."""
-        ...
 
 
 def create_issue_tracker(settings: Settings) -> Tracker | None:

@@ -24,7 +24,6 @@ class PagingSender(Protocol):
 
     def channel(self, recipient: str) -> Channel:
         """Create the channel for a normalised phone number or email address."""
-        ...
 
 
 Senders = Mapping[Method, PagingSender]

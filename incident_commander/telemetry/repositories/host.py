@@ -22,7 +22,6 @@ class RepositoryHost(Protocol):
         Raises:
             RepositoryError: The repository could not be read.
         """
-        ...
 
     async def compare(self, repository: str, old: str, new: str) -> CommitComparison:
         """Return the files that differ between two commits.
@@ -30,7 +29,6 @@ class RepositoryHost(Protocol):
         Raises:
             RepositoryError: The repository could not be read.
         """
-        ...
 
     async def check(self, repository: str) -> None:
         """Check that a repository can be read.
@@ -38,4 +36,3 @@ class RepositoryHost(Protocol):
         Raises:
             RepositoryError: The repository cannot be read.
         """
-        ...

@@ -38,11 +38,9 @@ class TraceReader(Protocol):
 
     async def read(self, start: float, end: float) -> SampledSpans:
         """Read failed, slow and other traces from the incident period, and normal traces from before it."""
-        ...
 
     async def sample(self, start: float, end: float) -> SampledSpans:
         """Read a sample of traces that shows which services call each other."""
-        ...
 
     async def calls(self, end: float) -> tuple[Call, ...]:
         """Return the calls from the server's own dependency list, or nothing if it has no such list.
@@ -50,11 +48,9 @@ class TraceReader(Protocol):
         Raises:
             ApiError: The list cannot be read.
         """
-        ...
 
     async def look(self, end: float) -> SampledSpans:
         """Test the connection by finding and fetching a few recent traces, as an investigation would."""
-        ...
 
 
 def create_tempo_source(

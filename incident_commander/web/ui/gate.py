@@ -18,10 +18,11 @@ from incident_commander.core.access.rules import load_access_rules
 from incident_commander.core.privacy.log_access import set_log_access
 from incident_commander.core.store import DatabaseClosed
 from incident_commander.core.texts.reader_zone import set_reader_zone
+from incident_commander.core.texts.wording import capitalise_first_letter
 from incident_commander.incidents.people.permission import Fields, TooManyRuns
 
 from . import reflex_internals as internals
-from .operator import CALLER, REFUSED, SIGN_IN, OperatorState, capitalise_first_letter, get_viewer_zone
+from .operator import CALLER, REFUSED, SIGN_IN, OperatorState, get_viewer_zone
 from .services import NotRunning, get_access_service
 
 log = logging.getLogger(__name__)

@@ -61,15 +61,12 @@ class Sockets(Protocol):
         """Set vars of `LiveState` in all browsers of a room. To reach a single socket, pass the socket's id as the
         room.
         """
-        ...
 
     async def move(self, sid: str, leave: tuple[str, ...], enter: tuple[str, ...]) -> None:
         """Move a socket to other rooms."""
-        ...
 
     def present(self, room: str) -> frozenset[str]:
         """Return the sockets in a room."""
-        ...
 
 
 @dataclass(slots=True)

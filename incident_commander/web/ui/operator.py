@@ -22,6 +22,7 @@ from incident_commander.core.health import SETUP_PATH
 from incident_commander.core.release import RELEASE
 from incident_commander.core.store import DatabaseClosed, UnknownIncident
 from incident_commander.core.texts.reader_zone import find_time_zone, get_reader_zone, use_reader_zone
+from incident_commander.core.texts.wording import capitalise_first_letter
 from incident_commander.incidents.fixing.approvals import NotAwaiting
 from incident_commander.incidents.fixing.trust import NotAdvised
 from incident_commander.incidents.learning.memory import NotRemembered
@@ -190,8 +191,3 @@ async def run_control(state: OperatorState, control: str, work: Work) -> None:
 def read_form_answers(form: Mapping[str, object]) -> dict[str, str]:
     """Return the fields of a submitted form as text. A field that is missing reads as an empty string."""
     return defaultdict(str, {name: str(value or "") for name, value in form.items()})
-
-
-def capitalise_first_letter(text: str) -> str:
-    """Capitalise the first letter of the text."""
-    return text[:1].upper() + text[1:]

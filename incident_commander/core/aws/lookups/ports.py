@@ -85,23 +85,18 @@ class AwsLookupsPort(Protocol):
     @property
     def region(self) -> str:
         """The region that is read."""
-        ...
 
     async def account(self) -> str:
         """Return the ID of the account."""
-        ...
 
     def home(self) -> "AwsLookupsPort":
         """Return the same account in the region of its global services."""
-        ...
 
     async def call(self, name: str, parameters: JsonObject, budget: CallBudget) -> LookupFindings:
         """Make a listed call, and return its allowed fields. The parameters come from `validate_call_parameters`."""
-        ...
 
     async def metrics(self, query: MetricQuery, budget: CallBudget) -> MetricsFound:
         """Return the metrics that match a query."""
-        ...
 
 
 @runtime_checkable

@@ -48,7 +48,6 @@ class Lookups(Protocol):
         Raises:
             LookupRefused, LookupFailed, NotRecorded: There is no result.
         """
-        ...
 
 
 @dataclass(frozen=True, slots=True)

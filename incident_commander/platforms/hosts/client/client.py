@@ -46,11 +46,9 @@ class ProbeTransport(Protocol):
     @property
     def max_characters(self) -> int:
         """The length of the longest answer that arrives whole."""
-        ...
 
     async def exchange(self, mode: Mode, request: str) -> str:
         """Send one line to the probe, and return its output. Raise ProbeFailed if that fails or takes too long."""
-        ...
 
 
 class _Refusal(Reported):
@@ -125,7 +123,6 @@ class Fleet(Protocol):
 
     async def hosts(self) -> tuple[ListedHost, ...]:
         """Return the hosts, without contacting any. The result is Incomplete if some could not be listed."""
-        ...
 
 
 def read_answer(output: str, expected: type[AnswerType]) -> AnswerType:

@@ -14,12 +14,7 @@ from incident_commander.demo.replay.recording import Recording
 
 from ..components.charts import ChartSeries, ChartView, Tone, draw_line_chart
 from .frames import CourseName, Played
-from .narration import (
-    NarratedSentence,
-    PredictionLine,
-    list_checked_predictions,
-    measure_handover_mttr,
-)
+from .narration import NarratedSentence, PredictionLine, list_checked_predictions, measure_handover_mttr
 from .steps import ResponseStep
 
 COMMANDER, ENGINEER, NOBODY = "Incident Commander", "Engineer on call", "No response"

@@ -3,9 +3,10 @@
 import reflex as rx
 
 from incident_commander.core.health import HealthRow
+from incident_commander.core.texts.wording import capitalise_first_letter
 from incident_commander.web.views.dashboard.health import build_health_summary
 
-from ..operator import CALLER, capitalise_first_letter
+from ..operator import CALLER
 from ..services import NotRunning, get_running_services
 
 

@@ -10,13 +10,13 @@ from zoneinfo import ZoneInfo
 from incident_commander.core.base import Value
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.texts.reader_zone import convert_to_reader_zone, get_reader_zone
+from incident_commander.core.texts.wording import capitalise_first_letter
 from incident_commander.oncall.duty.changes import ShiftChange
 from incident_commander.oncall.schedules.model import Layer
 from incident_commander.oncall.schedules.wording import format_people, format_schedule_period, format_turns
 from incident_commander.web.views.on_call.addresses import AddressRow
 from incident_commander.web.views.on_call.overview import OnCallTurn, RecipientOverview, ScheduleOverview, TeamOverview
 
-from ..operator import capitalise_first_letter
 from .times import format_shift_time, localise_shift_times
 
 _SOURCES = {"rotation": "Rotation", "ical": "Calendar", "pagerduty": "PagerDuty"}

@@ -11,6 +11,7 @@ from incident_commander.core.health import ON_CALL_PATH
 from incident_commander.core.oncall.matchers import parse_matchers
 from incident_commander.core.store import DatabaseClosed
 from incident_commander.core.texts.reader_zone import find_time_zone, parse_typed_time, use_reader_zone
+from incident_commander.core.texts.wording import capitalise_first_letter
 from incident_commander.oncall.duty.changes import Unconfirmed
 from incident_commander.oncall.duty.overrides import OverrideAsked
 from incident_commander.oncall.duty.subscriptions import reset_subscriptions
@@ -24,15 +25,7 @@ from incident_commander.web.views.on_call.overview import parse_channel_service
 from incident_commander.web.views.operations import Operations
 
 from ..hosting.links import find_server_url
-from ..operator import (
-    CALLER,
-    TOAST,
-    OperatorState,
-    capitalise_first_letter,
-    get_viewer_zone,
-    read_form_answers,
-    run_control,
-)
+from ..operator import CALLER, TOAST, OperatorState, get_viewer_zone, read_form_answers, run_control
 from ..services import NotRunning, get_running_services
 from .absence_rows import AbsenceRow, read_absences
 from .loading import OnCallChangeRow, build_search_href, read_page

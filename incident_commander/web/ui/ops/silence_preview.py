@@ -4,9 +4,10 @@ import reflex as rx
 from reflex.event import EventSpec
 
 from incident_commander.core.oncall.matchers import MAX_MATCHER_LENGTH
+from incident_commander.core.texts.wording import capitalise_first_letter
 from incident_commander.web.views.pages.silence_preview import preview_silence
 
-from ..operator import CALLER, OperatorState, capitalise_first_letter
+from ..operator import CALLER, OperatorState
 from ..services import NotRunning, get_running_services
 
 FIELDS = ("alert", "service", "environment", "matchers")

@@ -14,6 +14,7 @@ from incident_commander.core.base import ServiceName, Value
 from incident_commander.core.health import HealthRow
 from incident_commander.core.store import DatabaseClosed
 from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.wording import capitalise_first_letter
 from incident_commander.oncall.pager_testing import Tested
 from incident_commander.telemetry.connected import get_file_topology
 from incident_commander.web.setup import snippets
@@ -30,7 +31,7 @@ from incident_commander.web.views.setup.checklist import SetupView, build_setup_
 from incident_commander.web.views.setup.services import SetupServicesView, build_services_step_view
 
 from ..hosting.links import find_server_url
-from ..operator import OperatorState, capitalise_first_letter, localise_for_viewer, run_control
+from ..operator import OperatorState, localise_for_viewer, run_control
 from ..services import NotRunning, get_access_service, get_running_services
 
 Form = dict[str, str]

@@ -6,7 +6,7 @@ import reflex as rx
 from reflex.event import EventSpec
 
 from incident_commander.core.base import Value
-from incident_commander.core.fixes.ballot import VOTERS, QuorumRule, Voter
+from incident_commander.core.fixes.ballot import VOTERS, Voter
 from incident_commander.core.fixes.voter_faults import VoterFault
 from incident_commander.core.texts.wording import format_as_label
 from incident_commander.fixes.consensus.faults import DESCRIPTIONS, FAULT_KINDS
@@ -115,9 +115,9 @@ def parse_voter_fault(name: object) -> VoterFault | None:
     return found
 
 
-def describe_faulty_agents_effect(faulty: int, counted_by: QuorumRule | None = None) -> str:
+def describe_faulty_agents_effect(faulty: int) -> str:
     """Describe how the given number of faulty agents affects a decision."""
-    line = counted_by or load_quorum_rule()
+    line = load_quorum_rule()
     if not faulty:
         return f"All {line.n} agents are honest. A plan needs {line.required} votes."
     said, honest = describe_fault_tolerance(line, faulty), line.n - faulty

@@ -1,7 +1,6 @@
 """The state of /transparency: the recording that a viewer has selected, its tab, and the expanded statements."""
 
 import asyncio
-import logging
 from collections.abc import Callable
 from typing import TypeVar
 from urllib.parse import urlencode
@@ -48,8 +47,6 @@ from ..services import NotRunning, get_recording_services
 from .address import PATH, TABS, YOURS, Place
 from .charts import draw_impact, draw_reliability, draw_trace
 from .own_run_state import get_own_recording
-
-log = logging.getLogger(__name__)
 
 View = TypeVar("View")
 

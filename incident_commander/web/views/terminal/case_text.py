@@ -181,9 +181,14 @@ def _remedy(remediation: Remediation, diagnosed: DiagnosedCase) -> str:
 def _others(hypotheses: tuple[Hypothesis, ...]) -> Iterator[str]:
     """Yield the remaining causes with their probabilities. Very unlikely causes share one line."""
     likely = [each for each in hypotheses if each.probability >= _UNLIKELY]
-    yield from (f"{_percent(each.probability)}: {each.defect.what if each.defect else _fault(each)}" for each in likely)
+    yield from (
+        f"{_percent(each.probability)}: {each.defect.what if each.defect else format_hypothesis_phrase(each)}"
+        for each in likely
+    )
     if len(likely) < len(hypotheses):
-        yield "under 1%: " + ", ".join(_fault(each) for each in hypotheses if each.probability < _UNLIKELY)
+        yield "under 1%: " + ", ".join(
+            format_hypothesis_phrase(each) for each in hypotheses if each.probability < _UNLIKELY
+        )
 
 
 def _innocent(diagnosed: DiagnosedCase, lead: Hypothesis | None) -> Iterator[str]:
@@ -246,10 +251,6 @@ def _evidence_lines(pieces: tuple[Evidence, ...]) -> list[str]:
             lines.append(f"{each.signal}: {_short(what, _MAX_EVIDENCE_LENGTH)}")
     more = len(lines) - _MAX_REASONS
     return lines if more <= 1 else [*lines[:_MAX_REASONS], f"and {more} weaker ones (see --json)"]
-
-
-def _fault(hypothesis: Hypothesis) -> str:
-    return format_hypothesis_phrase(hypothesis)
 
 
 def _format_change_name(change: Change) -> str:

@@ -9,6 +9,7 @@ from incident_commander.core.aws.lookups.results import CloudWatchMetric
 from incident_commander.core.aws.sdk import Pascal
 from incident_commander.core.base import JsonObject
 
+from ..metrics.metric_identity import Dimension
 from ..place import AccountRegion
 from .redaction import redact_lookup_text
 
@@ -90,15 +91,10 @@ def _telling_statistic(averages: Points, sums: Points) -> str:
     return "Sum" if is_count else "Average"
 
 
-class _Dimension(Pascal):
-    name: str
-    value: str
-
-
 class _Metric(Pascal):
     namespace: str
     metric_name: str
-    dimensions: tuple[_Dimension, ...] = ()
+    dimensions: tuple[Dimension, ...] = ()
 
     def as_request(self) -> JsonObject:
         return self.model_dump(mode="json", by_alias=True)

@@ -6,12 +6,13 @@ import reflex as rx
 
 from incident_commander.core.base import IncidentId
 from incident_commander.core.store import UnknownIncident
+from incident_commander.core.texts.wording import capitalise_first_letter
 from incident_commander.web.ui.components.badges import render_chip
 from incident_commander.web.ui.components.browser import LongName
 from incident_commander.web.ui.components.dialogs import render_dialog_button
 from incident_commander.web.ui.components.operator import has_viewer_right, render_choice_option
 from incident_commander.web.ui.components.panels import render_empty_state, render_placeholder
-from incident_commander.web.ui.operator import CALLER, OperatorState, capitalise_first_letter, localise_for_viewer
+from incident_commander.web.ui.operator import CALLER, OperatorState, localise_for_viewer
 from incident_commander.web.ui.services import NotRunning, get_running_services
 from incident_commander.web.views.pages.address import MAX_PARAMETER_LENGTH
 from incident_commander.web.views.pages.candidates import IncidentCandidate, find_target_incidents
