@@ -176,8 +176,10 @@ class SavedValues:
         unreadable: list[Part] = []
 
         async def part(name: Part, key: EncryptedKey[T], *, is_overridden: bool = False) -> T | None:
+            if is_overridden:
+                return None
             try:
-                return None if is_overridden else await self._values.get(key)
+                return await self._values.get(key)
             except Unreadable:
                 unreadable.append(name)
                 return None
