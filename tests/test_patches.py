@@ -17,13 +17,17 @@ def patches_a_library(source):
     if REPLACES_A_METHOD.search(source) or CHANGES_SHARED_STATE.search(source):
         return True
     nodes = list(ast.walk(ast.parse(source)))
-    imports = (
-        each for each in nodes if isinstance(each, ast.Import | ast.ImportFrom) and not getattr(each, "level", 0)
-    )
+    imports = filter(imports_a_library, nodes)
     libraries = {(alias.asname or alias.name).partition(".")[0] for each in imports for alias in each.names}
     changed = (ast.unparse(target).removeprefix("vars(") for target in map(changed_by, nodes) if target)
     shared = (each for each in changed if "(" not in each and not each.startswith("os.environ"))  # a call makes its own
     return any(re.match(r"\w*", each)[0] in libraries for each in shared)
+
+
+def imports_a_library(node):
+    if isinstance(node, ast.ImportFrom):
+        return not node.level and node.module.partition(".")[0] != PACKAGE.name
+    return isinstance(node, ast.Import)
 
 
 def changed_by(node):
