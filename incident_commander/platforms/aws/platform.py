@@ -101,7 +101,7 @@ class AwsPlatform(Platform):
         return add_configured_accounts(sources, settings)
 
     def load_fixes(self) -> PlatformFixes:
-        from .actions.fixes import AwsFixes
+        from .fixes import AwsFixes
 
         return AwsFixes()
 

@@ -79,7 +79,7 @@ class HostsPlatform(Platform):
         return add_host_sources(sources, HostsSource(fleet))
 
     def load_fixes(self) -> PlatformFixes:
-        from .actions.fixes import HostFixes
+        from .fixes import HostFixes
 
         return HostFixes()
 

@@ -80,7 +80,7 @@ class KubernetesPlatform(Platform):
         return add_kubernetes_sources(sources, [KubernetesSource(Kube(*named)) for named in clusters.items()])
 
     def load_fixes(self) -> PlatformFixes:
-        from .actions.fixes import KubernetesFixes
+        from .fixes import KubernetesFixes
 
         return KubernetesFixes()
 

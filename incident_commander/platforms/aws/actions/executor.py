@@ -131,8 +131,8 @@ class AwsExecutor(JournalExecutor):
             return create_webhook_task(resource, self._http, self._secrets)
         aws = self._accounts.of(self._resources.account_of(resource))
         # The resources file is loaded without the classes of the actions, which import the diagnosis.
+        from ..fixes import AwsFixes
         from .base import AwsTarget
-        from .fixes import AwsFixes
 
         return (
             AwsFixes().list_actions()[action.name].create_operation(action, AwsTarget(resource, aws, self._catalogue))

@@ -20,7 +20,7 @@ from incident_commander.fixes.journal import (
 from incident_commander.fixes.policy.kill_switch import describe_kill_switch_block, read_kill_switch
 
 from ..client.client import Fleet
-from .fixes import HostFixes
+from ..fixes import HostFixes
 from .operation import HostRollout, Statuses
 
 _PREFIX = "host "

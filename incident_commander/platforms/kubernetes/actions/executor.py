@@ -26,7 +26,7 @@ from ..client.client import Kube
 from ..client.clusters_file import ClusterSettings
 from ..client.errors import KubeError
 from ..client.rights import WORKLOADS
-from .fixes import KubernetesFixes
+from ..fixes import KubernetesFixes
 from .operation import KubernetesOperation, KubernetesTarget
 from .templates import Restart
 

@@ -11,13 +11,13 @@ from incident_commander.core.aws.permission import Where
 from incident_commander.core.fixes.action_names import ClusterActionName
 from incident_commander.core.settings import Settings
 from incident_commander.fixes.catalogue import load_catalogue
-from incident_commander.platforms.kubernetes.actions.fixes import KubernetesFixes
 from incident_commander.platforms.kubernetes.client.clusters_file import (
     ClustersError,
     ClusterSettings,
     load_clusters,
 )
 from incident_commander.platforms.kubernetes.client.errors import KubeError
+from incident_commander.platforms.kubernetes.fixes import KubernetesFixes
 from incident_commander.server.cli import build_command_line
 from incident_commander.server.cli.checks.permissions import build_identity_statements
 from tests.setup.test_docs import shown

@@ -1,6 +1,6 @@
 """Offers the actions on Kubernetes to the agents."""
 
-from typing import cast
+from typing import TYPE_CHECKING, cast
 
 from incident_commander.core.diagnosis.findings import Cure, Defect
 from incident_commander.core.fixes.action_classes import load_platform_actions
@@ -8,12 +8,14 @@ from incident_commander.core.fixes.plan import ActionName
 from incident_commander.core.kubernetes import ClusterState
 from incident_commander.fixes.actions.platform_fixes import PlatformFixes
 
-from ..defects import find_cluster_defects
-from .base import KubernetesAction
+from .defects import find_cluster_defects
+
+if TYPE_CHECKING:  # Loading the actions loads the platform's client, which only its own defects need.
+    from .actions.base import KubernetesAction
 
 
 class KubernetesFixes(PlatformFixes):
-    def list_actions(self) -> dict[ActionName, KubernetesAction]:
+    def list_actions(self) -> "dict[ActionName, KubernetesAction]":
         return cast("dict[ActionName, KubernetesAction]", load_platform_actions("kubernetes"))
 
     def owns_defect(self, defect: Defect) -> bool:

@@ -13,9 +13,9 @@ from incident_commander.diagnosis.root_cause.incident_reading import IncidentRea
 from incident_commander.fixes.actions.platform_action import CandidatePlan, FixContext, PlanOrReason
 from incident_commander.fixes.actions.platform_fixes import PlatformFixes
 
-from .base import HostAction, HostFix
-from .evidence import describe_suspect_configuration, list_host_defects
-from .units import find_failed_units, list_host_units
+from .actions.base import HostAction, HostFix
+from .actions.evidence import describe_suspect_configuration, list_host_defects
+from .actions.units import find_failed_units, list_host_units
 
 
 class HostFixes(PlatformFixes):
