@@ -12,8 +12,8 @@ from incident_commander.incidents.fixing.authorisation import explain_policy_ref
 from incident_commander.platforms.aws.actions import ResourcesFile, build_action_statements
 
 from .consensus.ballot_box import NOW
+from .policy.test_gate import act, refused
 from .sites import ORDERS, ORDERS_DB, SCALE, Place, approval, gate, incident, plan_to
-from .test_gate import act, refused
 
 CATALOGUE = load_catalogue()
 FUNCTION = "arn:aws:lambda:eu-west-1:111122223333:function:orders"

@@ -12,11 +12,11 @@ from incident_commander.oncall.matching import SERVICES, Matcher, RouteCriteria
 from incident_commander.platforms.aws.state import find_alert_accounts
 from incident_commander.telemetry.merging import MergedTopology
 from incident_commander.telemetry.topology import latest
+from tests.core.store.databases import opened
 
-from ..core.store.databases import opened
-from .alarms import ACCOUNT, REGION, message
-from .intake_bench import IntakeBench
-from .worlds import NOON, FixedTopology, Worlds
+from ..alarms import ACCOUNT, REGION, message
+from ..intake_bench import IntakeBench
+from ..worlds import NOON, FixedTopology, Worlds
 
 SHOP = Topology(
     services=tuple(Service(name=name, kind="api", groups=("shop",)) for name in ("cart", "ledger", "images")),

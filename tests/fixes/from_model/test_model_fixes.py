@@ -23,7 +23,7 @@ from incident_commander.fixes.from_model import list_possible_fixes
 from incident_commander.fixes.from_model.first_hand import select_first_hand_telemetry
 from tests.platforms.kubernetes.actions import test_cures as cluster
 
-from .shop import BROKE, CHECKOUT, DATABASE, GATEWAY, NOW, OVERLOADED, SEARCH, Shop, deploy, errors
+from ..agents.shop import BROKE, CHECKOUT, DATABASE, GATEWAY, NOW, OVERLOADED, SEARCH, Shop, deploy, errors
 
 FAILING = {(CHECKOUT, "error_ratio"): 0.4, (GATEWAY, "error_ratio"): 0.2}
 TIMES = NOW.timestamp() - 15.0 * np.arange(240, 0, -1)

@@ -22,8 +22,8 @@ from incident_commander.fixes.policy.gate import (
 from incident_commander.fixes.policy.policy import DenyAll, FilePolicy
 from incident_commander.fixes.policy.rules import Freeze, Limits
 
-from .consensus.ballot_box import NOW
-from .sites import (
+from ..consensus.ballot_box import NOW
+from ..sites import (
     ON,
     ORDERS_DB,
     RESTART,

@@ -15,13 +15,13 @@ from incident_commander.core.ports import ActionFailed
 from incident_commander.fixes.policy.gate import Unauthorised
 from incident_commander.fixes.policy.kill_switch import read_kill_switch, set_kill_switch
 from incident_commander.fixes.policy.register import StoredRegister
+from tests.core.store.databases import Home, opened
+from tests.running import REPOSITORY
+from tests.trial_mode import set_trial_mode
 
-from ..core.store.databases import Home, opened
-from ..running import REPOSITORY
-from ..trial_mode import set_trial_mode
-from .consensus.ballot_box import NOW
-from .sites import incident, plan_to
-from .worker import attempt, decided, ladder, place, stored_gate
+from ..consensus.ballot_box import NOW
+from ..sites import incident, plan_to
+from ..worker import attempt, decided, ladder, place, stored_gate
 
 
 @contextmanager

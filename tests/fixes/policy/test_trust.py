@@ -24,10 +24,10 @@ from incident_commander.fixes.policy.trust import (
     get_trust_decision,
     load_trust,
 )
+from tests.core.store.databases import Home, opened
 
-from ..core.store.databases import Home, opened
-from .sites import CATALOGUE, incident
-from .worker import ladder
+from ..sites import CATALOGUE, incident
+from ..worker import ladder
 
 LIVE, PRACTICE = load_trust(TRUST_FILE, CATALOGUE), load_trust(PRACTICE_TRUST_FILE, CATALOGUE)
 EVENTS = st.lists(st.sampled_from(["agreed", "disagreed", "failed"]), max_size=40)

@@ -5,7 +5,7 @@ from typing import get_args
 from incident_commander.core.event import EventKind
 from incident_commander.incidents.event_text import describe_ledger_event
 
-from .test_reports import Ledger
+from ..postmortem.test_postmortem_and_updates import Ledger
 
 
 def test_every_kind_of_event_has_a_description():

@@ -9,7 +9,7 @@ from incident_commander.demo.replay.recording import load_recording
 from incident_commander.incidents.event_text import describe_ledger_event
 from tests.running import REPOSITORY
 
-from .test_reports import Ledger
+from ..postmortem.test_postmortem_and_updates import Ledger
 
 OLD = "no alert fires any more"
 

@@ -12,9 +12,8 @@ from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.incidents.people.action_items import _short_hash, list_action_items
 from incident_commander.incidents.postmortem import write_postmortem
 from incident_commander.incidents.updates import draft_update
-
-from ..consensus.ballot_box import KEYS
-from .shop import CHECKOUT, NOW, OVERLOADED, SEARCH, causes, incident
+from tests.fixes.agents.shop import CHECKOUT, NOW, OVERLOADED, SEARCH, causes, incident
+from tests.fixes.consensus.ballot_box import KEYS
 
 CATALOGUE = load_catalogue()
 STORED_BY_A_RELEASE = "a certified action ran, its checks are met and no alert fires"

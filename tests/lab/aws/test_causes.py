@@ -14,7 +14,7 @@ from incident_commander.server.cli import build_command_line
 from incident_commander.telemetry.case_folder import CaseAlert, CaseFolder, read_case
 from incident_commander.telemetry.case_folder.writing import write_case
 from tests.fixes.agents.shop import Shop
-from tests.fixes.agents.test_model_fixes import listed
+from tests.fixes.from_model.test_model_fixes import listed
 
 from .reading import diagnosed, use_credentials_of
 

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from tests.core.store.databases import Home
-from tests.fixes.test_register import another_worker, told
+from tests.fixes.policy.test_register import another_worker, told
 
 from .test_mistakes import run
 

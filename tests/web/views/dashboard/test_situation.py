@@ -14,7 +14,7 @@ from tests.core.access.team import team_in
 from tests.core.store.databases import incident
 from tests.web.ui import story
 
-from .test_reading import close, respond
+from .test_loading import close, respond
 
 pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
 ROUTES = """

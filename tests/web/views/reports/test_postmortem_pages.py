@@ -19,7 +19,7 @@ from incident_commander.web.views.pages.incident.data import IncidentData
 from incident_commander.web.views.reports.figure import MAX_LANES, build_postmortem_figure
 from incident_commander.web.views.reports.pdf import convert_markdown_to_pdf
 from tests.fixes.agents.shop import NOW, SEARCH, causes, incident
-from tests.fixes.agents.test_reports import Ledger
+from tests.incidents.postmortem.test_postmortem_and_updates import Ledger
 
 from .test_pdf import text_of
 

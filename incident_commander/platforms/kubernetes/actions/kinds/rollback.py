@@ -1,4 +1,4 @@
-"""Rolls a workload back to the revision before a rollout."""
+"""Rolls a workload back to the revision before a rollout. `RollBack` in `templates.py` builds the patch."""
 
 from incident_commander.core.diagnosis.findings import Defect
 from incident_commander.core.fixes.plan import Action

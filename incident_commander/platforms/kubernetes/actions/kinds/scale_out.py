@@ -7,8 +7,8 @@ from incident_commander.core.texts.wording import format_count
 from incident_commander.fixes.actions.kinds import ScaleOutKind
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.preference import SHOWN, Rating
+from incident_commander.platforms.kubernetes.client.rights import WORKLOADS
 
-from ...client.rights import WORKLOADS
 from ..base import KubernetesAction, WorkloadFix
 from ..capacity import Scale, ScaleAutoscaler
 from ..operation import KubernetesTarget
