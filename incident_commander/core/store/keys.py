@@ -1,5 +1,6 @@
 """Defines the keys of named values. A key has the name of a value, its type, and the form in which it is stored."""
 
+import logging
 from collections.abc import Callable
 from dataclasses import KW_ONLY, dataclass
 from datetime import datetime
@@ -104,8 +105,14 @@ class StoredMoment(BaseModel):
 def _discard_if_damaged(value: object, validate: Callable[[object], object]) -> object:
     try:
         return validate(value)
-    except ValidationError:
+    except ValidationError as error:
+        _warn_of_damage(error.title)
         return None
+
+
+@cache  # Some values are read every few seconds, and one warning is enough.
+def _warn_of_damage(kind: str) -> None:
+    logging.getLogger(__name__).warning("A damaged part of a stored value is ignored. Its type is %s.", kind)
 
 
 NoneIfDamaged = Annotated[T | None, WrapValidator(_discard_if_damaged)]
