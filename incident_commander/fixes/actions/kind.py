@@ -4,7 +4,7 @@ from collections.abc import Callable, Sized
 from typing import TYPE_CHECKING, ClassVar, cast
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.diagnosis.findings import Cure, Defect, FaultKind
+from incident_commander.core.diagnosis.findings import Cure, Defect, FaultKind, Hypothesis
 from incident_commander.core.fixes.action_classes import ActionClass, find_action_class
 from incident_commander.core.fixes.action_names import GENERAL_ACTIONS
 from incident_commander.core.fixes.plan import Action, ActionName, Argument, Plan
@@ -73,6 +73,11 @@ class ActionKind(ActionClass):
     def restores_value(self) -> bool:
         """Whether it puts back a setting or a file whose earlier value was read from the target's own system."""
         return self.undoes_change and not self.undoes_release
+
+    def acts_at_cause(self, action: Action, cause: Hypothesis) -> bool:
+        """Return whether the action applies to the component that a cause blames."""
+        is_on_faulty_host = cause.defect is not None and cause.defect.host in action.host_names
+        return action.target == cause.service or (is_on_faulty_host and self.frees_shared_resource)
 
     def describe(self, action: Action) -> str:
         arguments, verb = dict(action.arguments), self.spec.verb

@@ -28,8 +28,7 @@ def estimate_fix_chance(plan: Plan, hypothesis: Hypothesis) -> float:
         return _REMOVES_CAUSE if fixes_defect(plan, hypothesis.defect) else 0.0
     if any(file.change == hypothesis.change for _, file in action.restored_files):
         return _REMOVES_CAUSE
-    is_on_faulty_host = hypothesis.defect is not None and hypothesis.defect.host in action.host_names
-    if action.target == hypothesis.service or (is_on_faulty_host and get_action_kind(action).frees_shared_resource):
+    if get_action_kind(action).acts_at_cause(action, hypothesis):
         return _chance_at_faulty_service(action, hypothesis)
     # Hostile requests can be blocked wherever they pass.
     blocks_attack = get_action_kind(action).stops_attack and plan.addresses == hypothesis.fault

@@ -39,7 +39,8 @@ def _purpose(plan: Plan, diagnosis: Diagnosis | None) -> str:
 
 def _find_addressed_hypothesis(plan: Plan, action: Action, diagnosis: Diagnosis | None) -> Hypothesis | None:
     """Return the hypothesis that a plan should fix, if the diagnosis has it."""
-    causes = [each for each in (diagnosis.hypotheses if diagnosis else ()) if each.fault == plan.addresses]
+    kind = get_action_kind(action)
+    causes = [cause for cause in (diagnosis.hypotheses if diagnosis else ()) if cause.fault == plan.addresses]
     # An attack is blocked at the edge, and a cure may act on a neighbour, so the target is not always at fault.
-    elsewhere = causes[0] if causes and (get_action_kind(action).stops_attack or plan.cure) else None
-    return next((each for each in causes if each.service == action.target), elsewhere)
+    elsewhere = causes[0] if causes and (kind.stops_attack or plan.cure) else None
+    return next((cause for cause in causes if kind.acts_at_cause(action, cause)), elsewhere)

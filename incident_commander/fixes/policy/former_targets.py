@@ -4,6 +4,7 @@ from collections.abc import Iterable
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.fixes.action_classes import find_action_class
+from incident_commander.core.fixes.action_names import GENERAL_ACTIONS
 from incident_commander.core.fixes.plan import Action, Plan
 from incident_commander.core.incident import Incident
 from incident_commander.core.ports import Environment
@@ -18,13 +19,15 @@ def plan_as_listed(plan: Plan, incident: Incident, topology: Topology, environme
     if plan.action is None:
         return plan
     if find_action_class(plan.action.name, plan.action.hosts).has_fixed_steps:
+        if plan.action.name not in GENERAL_ACTIONS:  # It exists only on hosts, so no resource can take its place.
+            return plan
         in_aws = plan_as_listed(_without_hosts(plan, plan.action), incident, topology, environment)
         return in_aws if in_aws.action and is_listed(in_aws.action, environment) else plan
     target = plan.action.target
     originals = incident.original_names(target)
     former = topology.former_names_of(target)
     # A proxy whose probe is now known to reach the target is still another service.
-    others = {each.name for each in topology.services}.difference(former)
+    others = {service.name for service in topology.services}.difference(former)
     preferred = () if target in originals else (name for name in originals if name not in others)
     action = retarget_to_listed_name(plan.action, (*preferred, target, *former), environment)
     if action.listed_as is None:

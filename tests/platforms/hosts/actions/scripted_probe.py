@@ -6,6 +6,7 @@ import json
 from dataclasses import dataclass, field
 from datetime import timedelta
 
+from incident_commander.core.fixes.action_names import HOST_ACTIONS
 from incident_commander.platforms.hosts.client.client import ListedHost, ProbeClient
 from tests.incidents.scripted import StillClock
 
@@ -50,7 +51,7 @@ class ScriptedProbe:
 @dataclass
 class ScriptedFleet:
     probes: dict[str, ScriptedProbe]
-    live: tuple[str, ...] = ("restart", "restore_file", "runbook")
+    live: tuple[str, ...] = HOST_ACTIONS
 
     async def hosts(self):
         return tuple(
