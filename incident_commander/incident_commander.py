@@ -7,8 +7,8 @@ import sys
 from collections.abc import AsyncIterator
 
 from .core.access import require_safe_bind
-from .core.access.open_intake import open_intake_warnings
-from .core.access.open_reading import open_reading_warnings
+from .core.access.open_intake import warn_of_open_intake
+from .core.access.open_reading import warn_of_open_reading
 from .server.composition import build_commander, open_worker
 from .server.operating.logs import configure_logs
 from .server.operating.startup import read_server_settings, switch_off_broken_parts
@@ -54,7 +54,7 @@ async def services() -> AsyncIterator[None]:
     The services do not run during Reflex's compile step, which also imports this module.
     """
     require_safe_bind(settings.host, commander.token)
-    for warning in (*open_intake_warnings(settings), *open_reading_warnings(settings)):
+    for warning in (*warn_of_open_intake(settings), *warn_of_open_reading(settings)):
         logging.getLogger(__name__).warning(warning)
     recordings = Recordings(DemoRuns(), RecordingsFolder(settings.recordings_dir))
     status = load_status_file(settings.status_file)

@@ -114,7 +114,7 @@ class Recheck:
             return await self._in_opinions(record, case, plans)
         decided, before = await stages.gate.decide(record.incident, chosen, environment), last.authorisation
         if decided.decision != "deny":
-            return f"The fix may now be allowed: {text.plan_text(chosen)}."
+            return f"The fix may now be allowed: {text.describe_plan(chosen)}."
         return (
             ""
             if before and (before.decision, before.rule) == ("deny", decided.rule)

@@ -238,7 +238,7 @@ async def _keeps_status(unit: Unit, incident: Incident, wanted: IncidentStatus, 
     if incident.traits.staffed and incident.ended_at is not None:
         return True
     gives_up_waiting = incident.status == "awaiting_approval" and wanted == "escalated" and code != "response_failed"
-    return gives_up_waiting and find_model_option(await record_in(unit, incident.id)) is not None
+    return gives_up_waiting and find_model_option(await read_incident_record(unit, incident.id)) is not None
 
 
 def is_end(status: IncidentStatus, incident: Incident) -> bool:
@@ -279,10 +279,10 @@ async def load_record(database: Database, incident_id: IncidentId) -> IncidentRe
         UnknownIncident: No incident has this id.
     """
     async with database.read() as unit:
-        return await record_in(unit, incident_id)
+        return await read_incident_record(unit, incident_id)
 
 
-async def record_in(unit: Unit, incident_id: IncidentId) -> IncidentRecord:
+async def read_incident_record(unit: Unit, incident_id: IncidentId) -> IncidentRecord:
     """Read an incident with all its events in an open transaction. Raises UnknownIncident."""
     return IncidentRecord(await unit.incidents.get(incident_id), await unit.ledger.of_incident(incident_id))
 

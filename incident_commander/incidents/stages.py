@@ -32,7 +32,7 @@ from incident_commander.fixes.catalogue import Catalogue
 from incident_commander.fixes.consensus.deliberation import BALLOT_LIFE, decide_step_after_round, open_poll
 from incident_commander.fixes.consensus.tally import tally_ballots
 from incident_commander.fixes.policy.authority import explain_missing_approval
-from incident_commander.fixes.policy.former_targets import plan_as_listed
+from incident_commander.fixes.policy.former_targets import retarget_plan_to_listing
 from incident_commander.fixes.policy.gate import Gate
 from incident_commander.oncall.silences import is_silenced
 
@@ -212,7 +212,7 @@ class Stages:
         )
         proposed = done.plans if done else (resolution.build_escalation_plan(),)
         seen, environment = case.observations, context.environment
-        listed = tuple(plan_as_listed(each, case.incident, seen.topology, environment) for each in proposed)
+        listed = tuple(retarget_plan_to_listing(each, case.incident, seen.topology, environment) for each in proposed)
         plans = select_supported_plans(listed, seen, environment)
         await context.note("plans.proposed", "resolution", {"plans": list(plans)})
         evidence = context.findings.detection_evidence
@@ -323,7 +323,7 @@ class Stages:
                 {"plan": wanted, "edited": plan.digest, "by": answer.by, "reason": answer.reason},
             )
             nothing = next(each.digest for each in context.record.plans if each.action is None)
-            reason = f"{answer.by} changed the arguments of the action: {text.plan_text(plan)}."
+            reason = f"{answer.by} changed the arguments of the action: {text.describe_plan(plan)}."
             return await _open_round(context, "edited", reason, (wanted.digest, nothing))
         age = now - certificate.issued_at
         if age >= BALLOT_LIFE:

@@ -94,11 +94,11 @@ def _acting(record: IncidentRecord) -> list[str]:
         return ["No action is running."]
     lines = [
         *_titles(record, "quorum.reached"),
-        f"Now running: {format_as_one_line(text.plan_text(plan))}.",
+        f"Now running: {format_as_one_line(text.describe_plan(plan))}.",
         f"To roll back: {format_as_one_line(text.describe_action(plan.undo))}."
         if plan.undo
         else "This cannot be undone.",
-        *(f"Success criterion: {text.check_text(check)}." for check in plan.checks if not check.guard),
+        *(f"Success criterion: {text.describe_check_condition(check)}." for check in plan.checks if not check.guard),
     ]
     if impact is not None:
         lines.append(f"Before the fix, {impact.failed_share:.1%} of customer requests failed or were too slow.")

@@ -19,9 +19,9 @@ from .costs.budget import Budget, OverBudget
 from .endpoints.retries import (
     MAX_RETRIES,
     MAX_TRIAL_RETRIES,
+    compute_retry_wait,
     is_brief_aws_error,
     parse_retry_after_seconds,
-    wait_seconds,
 )
 from .router import Latencies
 
@@ -321,7 +321,7 @@ def _wait_seconds(outcome: _Succeeded[T] | _Failed, retries: int, until: float |
     """Return the wait before a call is made again, or None if it is not made again."""
     if until is None or not isinstance(outcome, _Failed) or outcome.retry_after is None:
         return None
-    return wait_seconds(retries, outcome.retry_after, until - time.monotonic())
+    return compute_retry_wait(retries, outcome.retry_after, until - time.monotonic())
 
 
 def _is_excused(failure: _Failed, question: _Question, retries: int) -> bool:

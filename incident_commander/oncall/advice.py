@@ -66,7 +66,7 @@ def _find_suggested_plan(record: IncidentRecord) -> Plan | None:
 
 def _recommendation(record: IncidentRecord, plan: Plan) -> str:
     """Recommend a plan, or else say who or what has refused it."""
-    fix = text.plan_text(plan)
+    fix = text.describe_plan(plan)
     answers = [each for each in record.approvals if each.answer == "denied" and is_about(record, each, plan)]
     if answers:
         return f"{format_as_one_line(answers[-1].by, 60)} denied this fix: {fix}. {_FIND_ANOTHER_FIX}"

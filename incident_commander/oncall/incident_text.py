@@ -397,7 +397,7 @@ def describe_action_taken(record: IncidentRecord) -> str:
     """Describe the action that was taken, and whether it worked."""
     phase, plan, receipt = determine_incident_phase(record), record.chosen, record.receipt
     if phase == "acting" and plan is not None:
-        return f"Now running: {text.plan_text(plan)}"
+        return f"Now running: {text.describe_plan(plan)}"
     if receipt is None:
         unknown = record.latest("action.unknown") is not None
         return "It is not known whether an action was carried out." if unknown else ""

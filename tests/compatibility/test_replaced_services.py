@@ -23,7 +23,7 @@ from incident_commander.core.telemetry import (
     Topology,
     Window,
 )
-from incident_commander.fixes.policy.former_targets import plan_as_listed
+from incident_commander.fixes.policy.former_targets import retarget_plan_to_listing
 from incident_commander.fixes.policy.policy import FilePolicy
 from incident_commander.incidents.collecting.former_names import (
     add_inherited_telemetry,
@@ -150,7 +150,7 @@ async def test_a_permission_belongs_to_the_listed_resource(tmp_path, discovered,
     diagnosed, _ = rename_incident_services(incident, alerts, JOINED)
     action = Action(name="restart", target=diagnosed.services[0])
     proposed = Plan(action=action, addresses=None, undo=action, reversible=True, checks=(), rationale="")
-    plan = plan_as_listed(proposed, diagnosed, JOINED, environment)
+    plan = retarget_plan_to_listing(proposed, diagnosed, JOINED, environment)
     written = [{"id": name, "services": [name], "actions": ["restart"], "decision": rules[name]} for name in rules]
     decided = FilePolicy(name="test", rules=written).authorise(
         incident, plan, Circumstances(NOON, JOINED.established())

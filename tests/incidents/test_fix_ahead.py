@@ -14,9 +14,9 @@ from incident_commander.core.fixes.plan import ApprovalAnswer
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.store.manual_changes import NotPossible
 from incident_commander.core.store.repositories.incident_list import Filters, ListingMoment
-from incident_commander.core.store.repositories.risks import open_risk, put_risk
+from incident_commander.core.store.repositories.risks import put_risk, read_open_risk
 from incident_commander.core.telemetry import MetricSeries, Window
-from incident_commander.core.texts.wording import check_text
+from incident_commander.core.texts.wording import describe_check_condition
 from incident_commander.diagnosis.risks import assess_capacity_risk, build_defect_risk
 from incident_commander.fixes.consensus.rule import load_quorum_rule
 from incident_commander.fixes.policy.policy import FilePolicy
@@ -105,7 +105,7 @@ class Leaking(ScriptedIncident):
 
     async def stored(self, risk):
         async with self.database.read() as unit:
-            return await open_risk(unit.values, risk.id)
+            return await read_open_risk(unit.values, risk.id)
 
     async def respond(self, fix, while_asked=None):
         """Run the lifecycle without its workflow engine."""
@@ -144,7 +144,7 @@ async def test_a_leak_is_fixed_once_after_approval_and_never_counts_as_an_incide
         (asked,) = await Approvals(at.database, CATALOGUE, AsyncMock()).pending()
         assert asked.checks[0] == "within about 2 hours, the resource is no longer forecast to run out"
         disk = build_risk_check(risk.updated({"kind": "disk"}), CATALOGUE["grow_storage"])
-        assert check_text(disk) == "within about 2 hours, the disk is no longer forecast to fill"
+        assert describe_check_condition(disk) == "within about 2 hours, the disk is no longer forecast to fill"
         async with at.database.read() as unit:
             assert await unit.incident_list.most_urgent(None, ListingMoment(NOW)) is None
             assert not any((await unit.incident_list.counts(Filters(), ListingMoment(NOW))).values())

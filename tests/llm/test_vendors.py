@@ -127,7 +127,7 @@ def test_only_a_server_without_tool_calling_is_asked_for_json(message, has_tools
 
 def test_the_wait_doubles_with_jitter_and_is_read_in_every_format(monkeypatch):
     monkeypatch.setattr(retries, "FIRST_WAIT_SECONDS", 1)
-    waits = {retries.wait_seconds(3, 0, 300) for _ in range(9)}
+    waits = {retries.compute_retry_wait(3, 0, 300) for _ in range(9)}
     assert len(waits) > 1
     assert all(8 <= each <= 12 for each in waits)
     read = retries.parse_retry_after_seconds

@@ -130,9 +130,9 @@ def doors(server: Server = None, as_json: Json = False) -> None:
 
 def start(runs: Runs = 5, as_json: Json = False) -> None:
     """Measure how long scripts/up takes to serve the pages on the first and second start in a fresh clone."""
-    from ..performance.start import start_figures
+    from ..performance.start import measure_start_times
 
-    print_figures(start_figures(runs), as_json)
+    print_figures(measure_start_times(runs), as_json)
 
 
 def viewers(

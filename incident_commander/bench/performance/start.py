@@ -18,7 +18,7 @@ class NoCheckout(Exception):
     """There is no git checkout to clone; the message says what to do."""
 
 
-def start_figures(runs: int) -> tuple[BenchmarkFigure, ...]:
+def measure_start_times(runs: int) -> tuple[BenchmarkFigure, ...]:
     """Clone the last commit, and time its first and second start.
 
     Each of the `runs` repetitions takes about two minutes.

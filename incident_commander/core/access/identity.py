@@ -200,10 +200,10 @@ class Identity:
 
 def build_accounts(settings: Settings, database: Database) -> Accounts:
     """Return an `Accounts` object that uses the configured teams and group roles."""
-    return Accounts(database, settings.teams, group_roles(settings))
+    return Accounts(database, settings.teams, load_group_roles(settings))
 
 
-def group_roles(settings: Settings) -> dict[str, tuple[str, ...]]:
+def load_group_roles(settings: Settings) -> dict[str, tuple[str, ...]]:
     """Return the configured roles of each group. Raises BadSettings if a role is invalid."""
     try:
         return {group: parse_roles(roles, settings.teams) for group, roles in settings.group_roles.items()}

@@ -22,7 +22,7 @@ def check_alert_authentication(settings: Settings) -> HealthRow:
     return HealthRow(name=name, state="off", detail=detail)
 
 
-def open_intake_warnings(settings: Settings) -> tuple[str, ...]:
+def warn_of_open_intake(settings: Settings) -> tuple[str, ...]:
     """Return a warning if other machines can send alerts without a secret, and an empty tuple otherwise."""
     row = check_alert_authentication(settings)
     return (f"alert intake is open: {row.detail}",) if row.state == "degraded" else ()

@@ -35,6 +35,6 @@ def check_visitor_access(settings: Settings) -> HealthRow:
     return HealthRow(name=NAME, state="off", detail=detail)
 
 
-def open_reading_warnings(settings: Settings) -> tuple[str, ...]:
+def warn_of_open_reading(settings: Settings) -> tuple[str, ...]:
     """Return a warning if other machines can read incidents by default, and an empty tuple otherwise."""
     return (f"no sign-in is required: {check_visitor_access(settings).detail}",) if is_open_by_default(settings) else ()

@@ -46,7 +46,7 @@ def build_account_url(settings: Settings, invitation: str = "") -> str:
     return settings.resolved_public_url() + ACCOUNT_PATH + (f"#invitation={invitation}" if invitation else "")
 
 
-def limit_warning(settings: Settings, roles: Sequence[str]) -> str:
+def warn_of_limited_roles(settings: Settings, roles: Sequence[str]) -> str:
     """Return a warning if the roles are limited to specific services but the person can still read all services.
 
     This is the case when anonymous visitors can read all services. Otherwise, return an empty string.

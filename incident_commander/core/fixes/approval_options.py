@@ -38,7 +38,7 @@ class ApprovalOption:
         return self.request.proposal
 
 
-def open_options(record: IncidentRecord) -> tuple[ApprovalOption, ...]:
+def list_open_options(record: IncidentRecord) -> tuple[ApprovalOption, ...]:
     """Return the options that can be answered, oldest first."""
     if record.incident.status != "awaiting_approval":
         return ()
@@ -54,17 +54,17 @@ def open_options(record: IncidentRecord) -> tuple[ApprovalOption, ...]:
 
 def find_agents_option(record: IncidentRecord) -> ApprovalOption | None:
     """Return the open option with the agents' plan, or None if there is none."""
-    return next((each for each in open_options(record) if each.proposal is None), None)
+    return next((each for each in list_open_options(record) if each.proposal is None), None)
 
 
 def find_model_option(record: IncidentRecord) -> ApprovalOption | None:
     """Return the open option with a model's proposal, or None if there is none."""
-    return next((each for each in open_options(record) if each.proposal is not None), None)
+    return next((each for each in list_open_options(record) if each.proposal is not None), None)
 
 
 def list_shown_options(record: IncidentRecord) -> tuple[ApprovalOption, ...]:
     """Return the options to show, oldest first. If both have the same fix, only the agents' option is shown."""
-    options = open_options(record)
+    options = list_open_options(record)
     is_one_fix = len(options) > 1 and is_same_fix(options[0].plan.action, options[1].plan.action)
     return tuple(each for each in options if each.proposal is None or not is_one_fix)
 

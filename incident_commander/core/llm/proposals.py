@@ -6,7 +6,7 @@ from typing import Literal
 
 from ..base import Digest
 from ..event import Event
-from ..fixes.approval_options import open_options
+from ..fixes.approval_options import list_open_options
 from ..fixes.attempts import list_attempts
 from ..fixes.manual import Order
 from ..fixes.plan import Action, Plan, Proposal, is_same_fix
@@ -95,7 +95,7 @@ def _is_decision(event: Event) -> bool:
 def _determine_undecided_state(
     record: IncidentRecord, action: Action | None, about_fix: Sequence[Event]
 ) -> ProposalState:
-    if any(is_same_fix(each.plan.action, action) for each in open_options(record)):
+    if any(is_same_fix(each.plan.action, action) for each in list_open_options(record)):
         return "requested"
     return "expired" if about_fix else "not_requested"
 

@@ -31,9 +31,9 @@ def describe_proposer(proposed_by: ProposedBy, *, has_alternative: bool = False)
 def describe_fix_options(options: Sequence[ApprovalOption]) -> str:
     """Name the fixes that a person can choose from, and say who proposed each unless only the agents did."""
     if len(options) == 1:
-        return text.plan_text(options[0].plan) + (", proposed by the model" if options[0].proposal else "")
+        return text.describe_plan(options[0].plan) + (", proposed by the model" if options[0].proposal else "")
     return " ".join(
-        f"{_SOURCES['model' if each.proposal else 'agents']}: {text.plan_text(each.plan)}." for each in options
+        f"{_SOURCES['model' if each.proposal else 'agents']}: {text.describe_plan(each.plan)}." for each in options
     )
 
 

@@ -236,7 +236,7 @@ def format_aws_setting_value(value: str) -> str:
     return value or "unset"
 
 
-def plan_text(plan: Plan | None) -> str:
+def describe_plan(plan: Plan | None) -> str:
     """Describe a plan's action. If `plan` is None, the text says that the plan is not among the candidates."""
     return describe_action(plan.action) if plan else "a plan that is not among the candidates"
 
@@ -320,7 +320,7 @@ def check_subject(check: Check) -> str:
     return f"The signal of alert {check.metric}" if check.alert else format_service_metric(check.metric, check.service)
 
 
-def check_text(check: Check) -> str:
+def describe_check_condition(check: Check) -> str:
     """Describe the condition that a check must meet by its deadline.
 
     For a guard, which checks that a metric does not get worse, describe the condition that must remain true.

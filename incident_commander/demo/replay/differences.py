@@ -49,7 +49,7 @@ def _said(recording: Recording) -> Iterator[tuple[str, str]]:
             for number, evidence in enumerate((*each.evidence, *each.against), 1):
                 yield f"cause {place}, evidence {number}", evidence.what
         yield "next step", found.next_question
-    yield "plan", text.plan_text(record.chosen) if record.chosen else NOTHING
+    yield "plan", text.describe_plan(record.chosen) if record.chosen else NOTHING
     yield from _votes(record)
     yield from _answers(record.ai_answers)
     for investigation in record.model_investigations:
@@ -60,7 +60,7 @@ def _votes(record: IncidentRecord) -> Iterator[tuple[str, str]]:
     for signed in record.all_ballots:
         ballot = signed.ballot
         plan = record.plan(ballot.judgement.choice) if ballot.judgement.choice else None
-        yield f"vote of {ballot.voter}, round {ballot.round}", text.plan_text(plan) if plan else "abstained"
+        yield f"vote of {ballot.voter}, round {ballot.round}", text.describe_plan(plan) if plan else "abstained"
 
 
 def _answers(ai_answers: AiAnswers) -> Iterator[tuple[str, str]]:

@@ -51,7 +51,7 @@ class StoredVotes:
         environment = await self.environments.environment(record.incident.practice_run)
         case = await self.stages.case_at(record, environment, began.occurred_at)
         found = (await self.workers.run(_variants, _as_of_then(case), record.plans)).value
-        stored = text.plan_text(record.chosen) if record.chosen else ""
+        stored = text.describe_plan(record.chosen) if record.chosen else ""
         is_same = stored == ("" if found[0].ending == "no_quorum" else found[0].decision)
         original = "" if is_same else f" The original result was: {stored or 'no decision'}."
         if models := list_advising_models(record.newest_investigation):

@@ -239,11 +239,11 @@ def vote_on_rebuilt_incident(
         verdict=rebuilt.diagnosis.verdict,
         cause=None if cause is None else format_hypothesis_title(cause),
         failing=rebuilt.diagnosis.place.service if rebuilt.diagnosis.place else "",
-        plans=tuple(text.plan_text(each) for each in rebuilt.plans),
+        plans=tuple(text.describe_plan(each) for each in rebuilt.plans),
         rounds=tuple(_round(held, rebuilt) for held in decision.rounds[: last + 1]),
         ending=ending,
         action=plan.action if plan is not None and ending == "acts" else None,
-        decision=" and ".join(text.plan_text(each) for each in won[last]) or "No decision; a person is notified",
+        decision=" and ".join(text.describe_plan(each) for each in won[last]) or "No decision; a person is notified",
         why=why,
     )
     return replayed, decision
@@ -271,7 +271,7 @@ def _determine_round_ending(
 
 
 def _round(held: RoundHeld, rebuilt: RebuiltIncident) -> ReplayedRound:
-    plans = {plan.digest: text.plan_text(plan) for plan in rebuilt.plans}
+    plans = {plan.digest: text.describe_plan(plan) for plan in rebuilt.plans}
     return ReplayedRound(
         round=held.poll.round,
         ballots=tuple(_ballot(voter, held, plans) for voter in VOTERS),
@@ -297,12 +297,12 @@ def _ballot(voter: Voter, held: RoundHeld, plans: dict[Digest, str]) -> Replayed
     return ReplayedBallot(
         voter=voter,
         state=state,
-        plan=None if choice is None else plans.get(choice, text.plan_text(None)),
+        plan=None if choice is None else plans.get(choice, text.describe_plan(None)),
         honest=None if honest is None or honest.choice is None else plans[honest.choice],
         confidence=sent.confidence if sent is not None else None,
         reason=sent.reason if sent is not None else "",
         rejected=rejected,
-        heard=text.describe_model_influence(sent, lambda digest: plans.get(digest, text.plan_text(None)))
+        heard=text.describe_model_influence(sent, lambda digest: plans.get(digest, text.describe_plan(None)))
         if sent is not None
         else "",
     )

@@ -10,7 +10,7 @@ from .grammar import Measure, infer_metric_measure
 from .lexicon import Condition, Statistic, apply_first_matching_rule, load_grammar
 
 
-def measure_of_bare_name(name: str, labels: Mapping[str, str] | None = None, type: str = "") -> Measure:
+def infer_measure_from_name(name: str, labels: Mapping[str, str] | None = None, type: str = "") -> Measure:
     """Work out what a metric measures whose name, unlike an exporter's, does not begin with that of a program."""
     return infer_metric_measure(f"aws_{name}", labels, type)
 

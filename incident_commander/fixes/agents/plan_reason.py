@@ -9,7 +9,7 @@ from incident_commander.core.texts.titles import format_diagnosis_title
 from ..actions.kind import get_action_kind
 
 
-def plan_reason(plan: Plan, diagnosis: Diagnosis | None) -> str:
+def describe_plan_reason(plan: Plan, diagnosis: Diagnosis | None) -> str:
     """Describe what a plan does and which cause it should fix, followed by the plan's warnings.
 
     If a person ordered the action, return their reason.

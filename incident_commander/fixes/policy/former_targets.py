@@ -11,7 +11,7 @@ from incident_commander.core.ports import Environment
 from incident_commander.core.telemetry import Topology
 
 
-def plan_as_listed(plan: Plan, incident: Incident, topology: Topology, environment: Environment) -> Plan:
+def retarget_plan_to_listing(plan: Plan, incident: Incident, topology: Topology, environment: Environment) -> Plan:
     """Return the plan for the resource that it would have changed before its target was split or joined.
 
     A plan for hosts gives way to a resource that the resources file lists for the same action.
@@ -21,7 +21,7 @@ def plan_as_listed(plan: Plan, incident: Incident, topology: Topology, environme
     if find_action_class(plan.action.name, plan.action.hosts).has_fixed_steps:
         if plan.action.name not in GENERAL_ACTIONS:  # It exists only on hosts, so no resource can take its place.
             return plan
-        in_aws = plan_as_listed(_without_hosts(plan, plan.action), incident, topology, environment)
+        in_aws = retarget_plan_to_listing(_without_hosts(plan, plan.action), incident, topology, environment)
         return in_aws if in_aws.action and is_listed(in_aws.action, environment) else plan
     target = plan.action.target
     originals = incident.original_names(target)

@@ -167,8 +167,8 @@ def _why_not(investigation: IncidentRecord | None, events: Sequence[Event], *, h
     if decided is None:
         return "the cause was too uncertain"
     if decided.decision == "deny":
-        return f"{text.plan_text(plan)} is refused by {decided.rule!r}"
-    return f"{text.plan_text(plan)} was not blocked by its trust level"
+        return f"{text.describe_plan(plan)} is refused by {decided.rule!r}"
+    return f"{text.describe_plan(plan)} was not blocked by its trust level"
 
 
 def _missing_data(investigation: IncidentRecord | None) -> str:

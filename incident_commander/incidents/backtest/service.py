@@ -29,7 +29,7 @@ def load_backtest_report(folder: Folder) -> tuple[Backtest, BacktestReport]:
     )
 
 
-def fill_in(folder: Folder, sheet: bytes) -> int:
+def import_outcome_sheet(folder: Folder, sheet: bytes) -> int:
     """Replace the stored outcomes with the filled-in rows of a CSV sheet, and return the number of rows.
 
     Raises:

@@ -40,7 +40,7 @@ def describe_vote_event(event: Event, plans: Sequence[Plan]) -> EventText | None
             proposed = list_field(payload, "plans")
             return EventText(f"{text.format_count(len(proposed), 'plan')} proposed", "; ".join(map(_action, proposed)))
         case "plan.edited":
-            edited = text.plan_text(Plan.model_validate(payload["plan"]))
+            edited = text.describe_plan(Plan.model_validate(payload["plan"]))
             return EventText(f"{by} changed the plan: {edited}", reason, "mark")
         case "round.opened":
             return _round_opened(event, reason)
@@ -88,7 +88,7 @@ def describe_action_event(event: Event) -> EventText | None:
 
 
 def _approval_requested(request: ApprovalRequest) -> EventText:
-    what = f" for the model's proposal: {text.plan_text(request.proposal.plan)}" if request.proposal else ""
+    what = f" for the model's proposal: {text.describe_plan(request.proposal.plan)}" if request.proposal else ""
     return EventText(
         f"Approval requested{what}", f"Expires {text.format_utc_date_time(request.expires_at)} UTC", "warn"
     )
@@ -114,7 +114,7 @@ def _ballot_cast(signed: SignedBallot, plans: Sequence[Plan]) -> EventText:
     judgement = signed.ballot.judgement
     if judgement.choice is None:
         return EventText(f"{voter} abstained", text.describe_vote_reason(judgement))
-    choice = text.plan_text(_plan(judgement.choice, plans))
+    choice = text.describe_plan(_plan(judgement.choice, plans))
     return EventText(f"{voter} voted: {choice}", text.describe_vote_reason(judgement))
 
 
@@ -125,7 +125,7 @@ def _votes_counted(tally: Tally, plans: Sequence[Plan]) -> EventText:
     votes = tally.votes[certificate.plan_digest]
     title = f"{len(votes)} of {certificate.rule.n} agents agree, {certificate.rule.required} needed"
     plan = _plan(certificate.plan_digest, plans)
-    return EventText(title, text.plan_text(plan) if plan else "", "good")
+    return EventText(title, text.describe_plan(plan) if plan else "", "good")
 
 
 def _receipt_received(event: Event) -> EventText:
@@ -141,7 +141,7 @@ def _receipt_received(event: Event) -> EventText:
 
 def _check_judged(outcome: CheckOutcome) -> EventText:
     noun = "Safety check" if outcome.check.guard else "Check"
-    check = text.check_text(outcome.check)
+    check = text.describe_check_condition(outcome.check)
     if outcome.met:
         return EventText(f"{noun} passed: {check}", tone="good")
     result = "failed" if outcome.seen else "had no data"

@@ -99,7 +99,7 @@ def describe_incident_event(event: Event) -> EventText | None:
             verb = "gave" if event.kind == "hint.given" else "withdrew"
             return EventText(f"{event.actor} {verb} a hint", Hint.model_validate(payload).text, "mark")
         case "order.given":
-            return EventText(f"{by} ordered: {text.plan_text(Order.model_validate(payload).plan)}", reason, "mark")
+            return EventText(f"{by} ordered: {text.describe_plan(Order.model_validate(payload).plan)}", reason, "mark")
         case kind if kind in _ALERT_CHANGES:
             return _alert(payload, *_ALERT_CHANGES[kind])
         case "update.published":

@@ -10,8 +10,8 @@ from incident_commander.core.fixes.approval_options import (
     ApprovalOption,
     find_agents_option,
     is_about,
+    list_open_options,
     list_shown_options,
-    open_options,
 )
 from incident_commander.core.fixes.plan import ApprovalAnswer, Argument, Plan, Proposal, is_same_fix
 from incident_commander.core.incident import Incident
@@ -152,7 +152,7 @@ class Approvals:
             OutOfBounds: The catalogue does not allow these arguments.
         """
         record, now = await load_record(self._database, incident_id), datetime.now(UTC)
-        option = next((each for each in open_options(record) if each.request.plan == plan), None)
+        option = next((each for each in list_open_options(record) if each.request.plan == plan), None)
         if option is None:
             _check_repeated(record, plan, answer)
             return

@@ -27,7 +27,10 @@ def find_plan_refusal(plan: Plan, found: Diagnosis | None, record: IncidentRecor
     if not diagnosis.justifies_plan(found, plan):
         return "No action was taken, because the root cause is uncertain."
     if plan.cure is not None and not plan.checks:
-        return f"Recommended action: {text.plan_text(plan)}. It was not run, because no metric could verify the result."
+        return (
+            f"Recommended action: {text.describe_plan(plan)}. "
+            "It was not run, because no metric could verify the result."
+        )
     return explain_ruled_out_plan(plan, record)
 
 
@@ -41,7 +44,7 @@ def explain_ruled_out_plan(plan: Plan, record: IncidentRecord) -> str:
     for attempt in list_attempts(record):
         if attempt.unmet and is_same_step(attempt.action, plan.action):
             return (
-                f"This action was already tried and did not help: {text.plan_text(plan)}. "
+                f"This action was already tried and did not help: {text.describe_plan(plan)}. "
                 f"{text.format_clause_as_sentence(attempt.unmet)}"
             )
         raised = get_action_kind(attempt.action).counts_as_release and attempt.action.target == plan.action.target
@@ -68,9 +71,9 @@ def explain_policy_refusal(decided: Authorisation, plan: Plan) -> str:
         return ""
     is_unmentioned = plan.cure is not None and decided.rule in ("default", "no-policy")
     if is_unmentioned or (decided.rule == TRUST_RULE and decided.trust == "advise"):
-        return f"Recommended action: {text.plan_text(plan)}. {decided.reason}"
+        return f"Recommended action: {text.describe_plan(plan)}. {decided.reason}"
     if decided.rule == TRUST_RULE and decided.trust == "observe":
-        return f"The agents would have run this action: {text.plan_text(plan)}. {decided.reason}"
+        return f"The agents would have run this action: {text.describe_plan(plan)}. {decided.reason}"
     return f"The action is not allowed. {text.format_clause_as_sentence(decided.reason)}"
 
 

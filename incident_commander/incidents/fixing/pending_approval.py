@@ -27,7 +27,7 @@ from incident_commander.core.texts.proposal_texts import (
     describe_objections,
 )
 from incident_commander.fixes.actions.kind import get_action_kind
-from incident_commander.fixes.agents.plan_reason import plan_reason
+from incident_commander.fixes.agents.plan_reason import describe_plan_reason
 from incident_commander.fixes.catalogue import ArgumentSpec, Catalogue, ChoiceArgument, NumberArgument
 
 MAX_FACT_LENGTH = 300
@@ -155,15 +155,15 @@ def _describe_option(
         target=action.target,
         listed_as=action.listed_as or "",
         hosts=action.host_names,
-        text=text.plan_text(plan),
-        rationale=plan_reason(plan, diagnosis),
+        text=text.describe_plan(plan),
+        rationale=describe_plan_reason(plan, diagnosis),
         cause=format_diagnosis_paragraph(diagnosis) if diagnosis else "",
         defect=diagnosis.defect.what if diagnosis and diagnosis.defect else "",
         warnings=plan.warnings,
         undo=text.describe_action(undo) if undo else "",
         irreversible=undo is None,
         arguments=_fields(plan, catalogue),
-        checks=tuple(text.check_text(check) for check in plan.checks),
+        checks=tuple(text.describe_check_condition(check) for check in plan.checks),
         blast_radius=_blast_radius(diagnosis),
         reason=option.request.reason,
         disagreement=describe_model_disagreement(record.disagreement),
@@ -188,7 +188,7 @@ def _as_proposal(asked: PendingApproval, proposal: Proposal, record: IncidentRec
     return asked.updated(
         {
             "proposed_by": "model",
-            "rationale": plan_reason(proposal.plan, None),
+            "rationale": describe_plan_reason(proposal.plan, None),
             "cause": _model_cause(investigation, asked.target) if investigation else "",
             "defect": "",
             "undo": "" if is_irreversible else asked.undo,

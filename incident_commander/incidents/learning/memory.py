@@ -229,7 +229,7 @@ def summarise_for_memory(record: IncidentRecord, alerts: Sequence[Alert]) -> Rem
             services=incident.services,
             fault=leading.fault if leading else None,
             pattern="; ".join(symptoms),
-            resolution=text.plan_text(plan) if done else "",
+            resolution=text.describe_plan(plan) if done else "",
             mttr_seconds=max(0.0, (ended_at - incident.began_at).total_seconds()) if resolved else None,
             success=resolved,
             verified=proof == "proven",

@@ -8,7 +8,7 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.ports import Environment
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.telemetry import Topology
-from incident_commander.fixes.policy.former_targets import plan_as_listed
+from incident_commander.fixes.policy.former_targets import retarget_plan_to_listing
 
 
 def apply_listed_resources(
@@ -17,7 +17,7 @@ def apply_listed_resources(
     """Return the fixes for the resources that their targets have, even if those are listed under a former name."""
 
     def retarget(fix: PossibleFix) -> PossibleFix:
-        plan = plan_as_listed(fix.plan, incident, topology, environment)
+        plan = retarget_plan_to_listing(fix.plan, incident, topology, environment)
         return fix.updated({"plan": plan, "action": plan.action or fix.action})
 
     return possible.updated({"fixes": tuple(map(retarget, possible.fixes))})

@@ -18,7 +18,7 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.oncall.matchers import Matchers
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit, UnknownIncident
-from incident_commander.core.store.repositories.risks import open_risk
+from incident_commander.core.store.repositories.risks import read_open_risk
 from incident_commander.oncall.silences import list_silences
 
 RUNS_BURST, RUNS_SECONDS = 30, 10
@@ -131,7 +131,7 @@ async def _covers(unit: Unit, rights: Rights, right: Right, rule: AccessRule, fi
     if rule.over in ("silence", "service"):
         return rights.has(right, [fields.get("service", "").strip()])
     if rule.over == "risk":
-        risk = await open_risk(unit.values, fields.get("risk", ""))
+        risk = await read_open_risk(unit.values, fields.get("risk", ""))
         return risk is not None and rights.has(right, [risk.original_service])
     incident = await _incident(unit, fields.get("incident", ""))
     if rule.over == "target":

@@ -12,7 +12,7 @@ from incident_commander.core.texts import wording as text
 
 from ..fixing.authorisation import explain_denial_or_expiry
 from ..people.orders import ORDER_LIFE, explain_order_refusal, require_idle_record
-from ..stage_context import record_in
+from ..stage_context import read_incident_record
 from .permission import ProposalPermission
 from .requests import change_status
 
@@ -37,7 +37,7 @@ class ProposalAnswers:
         answer = answer.updated({"action": action.name if action else None})
         order = await self._order(record, proposal, answer) if answer.answer == "approved" else None
         async with self.database.write() as unit:
-            current = await record_in(unit, incident_id)
+            current = await read_incident_record(unit, incident_id)
             option = find_model_option(current)
             if option is None or option.plan.digest != proposal.plan.digest:
                 return False

@@ -75,4 +75,6 @@ def _already_ordered(plan: Plan, record: IncidentRecord) -> str:
     opened = record.reopened.sequence if record.reopened else 0
     orders = (Order.model_validate(each.payload) for each in record.of_kind("order.accepted") if each.sequence > opened)
     order = next((each for each in orders if is_same_step(each.plan.action, plan.action)), None)
-    return f"{order.by} already ordered this action in this incident: {text.plan_text(order.plan)}." if order else ""
+    return (
+        f"{order.by} already ordered this action in this incident: {text.describe_plan(order.plan)}." if order else ""
+    )

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 from incident_commander.core.base import IncidentId, JsonObject
-from incident_commander.core.fixes.approval_options import find_agents_option, find_model_option, open_options
+from incident_commander.core.fixes.approval_options import find_agents_option, find_model_option, list_open_options
 from incident_commander.core.fixes.plan import ApprovalAnswer, ApprovalRequest, Authorisation, Proposal, is_same_fix
 from incident_commander.core.incident import IncidentStatus
 from incident_commander.core.llm.proposals import explain_refused_proposal, find_proposal
@@ -17,7 +17,7 @@ from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.core.texts import wording as text
 
 from ..fixing.authorisation import explain_denial_or_expiry
-from ..stage_context import load_record, record_in
+from ..stage_context import load_record, read_incident_record
 from .permission import ProposalPermission
 
 MAX_PROPOSAL_AGE = timedelta(hours=1)
@@ -66,7 +66,7 @@ class ProposalRequests:
     async def _end(self, incident_id: IncidentId) -> IncidentRecord:
         """End an expired option, and escalate the incident if nothing is left to answer or to run."""
         async with self.database.write() as unit:
-            record, now = await record_in(unit, incident_id), self.database.now()
+            record, now = await read_incident_record(unit, incident_id), self.database.now()
             option = find_model_option(record)
             if option and option.proposal and _has_expired(record, now):
                 reason = f"Nobody answered within {text.format_duration(self.approval_wait.total_seconds())}."
@@ -81,22 +81,22 @@ class ProposalRequests:
                 await record_manual_change(
                     unit, incident_id, "approval.answered", expired.by, expired.model_dump(mode="json")
                 )
-                record = await record_in(unit, incident_id)
+                record = await read_incident_record(unit, incident_id)
             if _is_left_waiting(record, now):
                 await change_status(unit, record, "escalated", _why_left(record))
-            return await record_in(unit, incident_id)
+            return await read_incident_record(unit, incident_id)
 
     async def _refuse(self, record: IncidentRecord, proposal: Proposal, reason: str) -> None:
         if explain_refused_proposal(record, proposal) == (reason := text.format_clause_as_sentence(reason)):
             return
-        refused: JsonObject = {"plan": proposal.plan.digest, "fix": text.plan_text(proposal.plan), "reason": reason}
+        refused: JsonObject = {"plan": proposal.plan.digest, "fix": text.describe_plan(proposal.plan), "reason": reason}
         async with self.database.write() as unit:
             await record_manual_change(unit, record.incident.id, "proposal.refused", "policy", refused)
 
     async def _request(self, incident_id: IncidentId, proposal: Proposal, decided: Authorisation) -> IncidentRecord:
         """Add the proposal to the incident's request, unless the incident has moved on since it was checked."""
         async with self.database.write() as unit:
-            record, now = await record_in(unit, incident_id), self.database.now()
+            record, now = await read_incident_record(unit, incident_id), self.database.now()
             is_ongoing = record.incident.held_open or await unit.alerts.any_firing(incident_id)
             if not is_ongoing or find_model_option(record) or _due(record, now) != proposal:
                 return record
@@ -111,7 +111,7 @@ class ProposalRequests:
             )
             if record.incident.status != "awaiting_approval":
                 await change_status(unit, record, "awaiting_approval", decided.reason)
-            return await record_in(unit, incident_id)
+            return await read_incident_record(unit, incident_id)
 
 
 async def change_status(unit: Unit, record: IncidentRecord, status: IncidentStatus, reason: str) -> None:
@@ -128,7 +128,7 @@ def _due(record: IncidentRecord, now: datetime) -> Proposal | None:
     is_undisturbed = record.is_between_investigations or find_agents_option(record) is not None
     if proposal is None or record.incident.ended_at is not None or not is_undisturbed or record.is_acting(now):
         return None
-    is_offered = any(is_same_fix(each.plan.action, proposal.plan.action) for each in open_options(record))
+    is_offered = any(is_same_fix(each.plan.action, proposal.plan.action) for each in list_open_options(record))
     return None if is_offered or _is_outdated(record, proposal, now) or _was_asked(record, proposal) else proposal
 
 
@@ -162,7 +162,7 @@ def _is_left_waiting(record: IncidentRecord, now: datetime) -> bool:
     if not record.is_between_investigations or record.is_acting(now):
         return False
     if record.incident.status == "awaiting_approval":
-        return not open_options(record)
+        return not list_open_options(record)
     return record.incident.status == "open" and _has_lapsed_order(record)
 
 

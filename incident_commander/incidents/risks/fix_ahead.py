@@ -11,14 +11,14 @@ from incident_commander.core.incident import FIX_PREFIX, Incident
 from incident_commander.core.ports import Environment, Environments
 from incident_commander.core.store import Database
 from incident_commander.core.store.manual_changes import NotPossible, record_manual_change
-from incident_commander.core.store.repositories.risks import open_risk, put_risk
+from incident_commander.core.store.repositories.risks import put_risk, read_open_risk
 from incident_commander.core.texts import wording as text
 from incident_commander.core.utilities.time_slices import iterate_in_time_slices
 from incident_commander.fixes.catalogue import Catalogue
 from incident_commander.fixes.policy.authority import TRIAL_MODE_RULE
 from incident_commander.fixes.policy.gate import Gate
 
-from .stages import plan_for
+from .stages import plan_risk_fix
 
 POLICY = "the policy"
 """Who starts the fixes that a rule of the policy names."""
@@ -35,7 +35,7 @@ class FixAhead:
 
     async def offered(self, risk: Risk) -> Action | None:
         """Return the action that would remove a risk, or None if nothing is set up to run one."""
-        plan = await plan_for(risk, await self.environments.environment(None), self.catalogue)
+        plan = await plan_risk_fix(risk, await self.environments.environment(None), self.catalogue)
         return plan.action if plan else None
 
     async def start(self, risk_id: str, by: str) -> IncidentId:
@@ -48,10 +48,10 @@ class FixAhead:
         """
         environment = await self.environments.environment(None)
         async with self.database.read() as unit:
-            risk = await open_risk(unit.values, risk_id)
+            risk = await read_open_risk(unit.values, risk_id)
         action = await self.offered(risk) if risk else None
         async with self.database.write() as unit:
-            if risk is None or (risk := await open_risk(unit.values, risk_id)) is None:
+            if risk is None or (risk := await read_open_risk(unit.values, risk_id)) is None:
                 raise NotPossible(f"there is no open risk {risk_id[:40]!r}")
             earlier = await unit.incidents.find(risk.fix) if risk.fix and risk.fix_result != "failed" else None
             if earlier and (not earlier.ended_at or await unit.ledger.newest_of(earlier.id, ("action.requested",), 1)):
@@ -76,12 +76,12 @@ class FixAhead:
             is_snoozed = risk.snoozed_until is not None and risk.snoozed_until > now
             if not risk.is_listed or risk.fix or risk.fixed_at or risk.dismissed_by or is_snoozed:
                 continue
-            plan = await plan_for(risk, environment, self.catalogue)
+            plan = await plan_risk_fix(risk, environment, self.catalogue)
             if plan is None or plan.action is None:
                 continue
             decided = await self.gate.decide(await _record(risk, plan.action, environment), plan, environment)
             async with self.database.read() as unit:
-                stored = await open_risk(unit.values, risk.id)
+                stored = await read_open_risk(unit.values, risk.id)
             if (
                 decided.names_risks
                 and decided.decision != "deny"

@@ -12,7 +12,7 @@ from incident_commander.core.diagnosis.risk import TrackedRisk
 from incident_commander.core.fixes.manual import Silence
 from incident_commander.core.store import Database
 from incident_commander.core.store.keys import AnyText, ValueKey
-from incident_commander.core.store.repositories.risks import open_risk, open_risks, put_risk
+from incident_commander.core.store.repositories.risks import put_risk, read_open_risk, read_open_risks
 from incident_commander.core.store.repositories.trial_mode import load_active_trial_mode
 from incident_commander.core.texts.wording import format_as_one_line, format_count
 from incident_commander.core.utilities.hours import WeeklyHours
@@ -49,7 +49,7 @@ async def send_notices(database: Database, notifications: Notifications, routes:
     async with database.read() as unit:
         if await load_active_trial_mode(unit, now):
             return
-        risks, sent = await open_risks(unit.values), await unit.values.get(_SENT) or {}
+        risks, sent = await read_open_risks(unit.values), await unit.values.get(_SENT) or {}
         silences = await list_active_silences(unit, now) if risks else ()
     routes.begin_round(routing, now)
     teams: dict[str, tuple[Route, dict[str, TrackedRisk]]] = {}
@@ -112,7 +112,7 @@ async def _page(database: Database, notifications: Notifications, risk: TrackedR
     what = format_risk_headline(risk, database.now())
     body = "\n".join((what, risk.evidence, risk.advice, "", notifications.page))
     async with database.write() as unit:
-        stored = await open_risk(unit.values, risk.id)
+        stored = await read_open_risk(unit.values, risk.id)
         if stored is None or stored.paged_at is not None:
             return
         if await notifications.tell_route(unit, route, f"Risk: {format_as_one_line(what)}", body, pages=True):
@@ -125,7 +125,7 @@ async def _announce_fix(database: Database, notifications: Notifications, risk: 
     if risk.fix == risk.announced_fix or risk.fix_result:
         return
     async with database.write() as unit:
-        stored = await open_risk(unit.values, risk.id)
+        stored = await read_open_risk(unit.values, risk.id)
         fix = await unit.incidents.find(stored.fix) if stored and stored.fix else None
         if not (stored and fix) or fix.status != "awaiting_approval" or stored.announced_fix == fix.id:
             return

@@ -11,7 +11,7 @@ from operator import length_hint
 from incident_commander.core.diagnosis.risk import HISTORY, Capacity, CapacityPort, TrackedRisk, apply_stored_risk_ids
 from incident_commander.core.ports import ChangesPort, SourceUnavailable
 from incident_commander.core.store import Database
-from incident_commander.core.store.repositories.risks import forget_outcomes, load_unscored_risks, open_risks
+from incident_commander.core.store.repositories.risks import forget_outcomes, load_unscored_risks, read_open_risks
 from incident_commander.core.telemetry import Change, Window
 from incident_commander.core.utilities.time_slices import PAUSE_SECONDS, iterate_for_one_slice, iterate_in_time_slices
 from incident_commander.diagnosis.risks import build_defect_risk
@@ -91,7 +91,7 @@ class RiskScanner:
         await self._forget_except([port.scan_name for port in ports])
         if scanned:
             async with self.database.read() as unit:
-                risks = await open_risks(unit.values)
+                risks = await read_open_risks(unit.values)
             await self.after_scan(
                 select_risk_per_service((each for each in risks if not each.misses), self.database.now())
             )

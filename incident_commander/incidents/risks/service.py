@@ -11,7 +11,12 @@ from incident_commander.core.health import HealthRow
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.store import Database
 from incident_commander.core.store.manual_changes import NotPossible, record_manual_change
-from incident_commander.core.store.repositories.risks import count_risk_outcomes, open_risk, open_risks, put_risk
+from incident_commander.core.store.repositories.risks import (
+    count_risk_outcomes,
+    put_risk,
+    read_open_risk,
+    read_open_risks,
+)
 from incident_commander.core.utilities.time_slices import iterate_in_time_slices
 
 from .listing import select_risk_per_resource
@@ -64,7 +69,7 @@ class RiskService:
         async with self._database.read() as unit:
             risks = [
                 each
-                async for each in iterate_in_time_slices(await open_risks(unit.values))
+                async for each in iterate_in_time_slices(await read_open_risks(unit.values))
                 if may_read(each.original_service)
             ]
             return select_risk_per_resource(risks, now), await count_risk_outcomes(unit.values, now - MONTH, now)
@@ -158,21 +163,21 @@ class RiskService:
         """Change a risk, and the other risks about its resource."""
         duplicates = await self._duplicates_of(risk_id)
         async with self._database.write() as unit:
-            if (risk := await open_risk(unit.values, risk_id)) is None:
+            if (risk := await read_open_risk(unit.values, risk_id)) is None:
                 raise UnknownRisk(f"there is no open risk {risk_id!r}")
             if (changed := risk.updated(fields(risk))) != risk:
                 await put_risk(unit.values, changed)
                 facts = changed.model_dump(mode="json", include={"id", "service", "what", "snoozed_until"})
                 await record_manual_change(unit, INSTALLATION, "risk.handled", by, {**facts, "change": change})
             for duplicate_id in duplicates:
-                if duplicate := await open_risk(unit.values, duplicate_id):
+                if duplicate := await read_open_risk(unit.values, duplicate_id):
                     await put_risk(unit.values, duplicate.updated(fields(duplicate)))
         return changed
 
     async def _duplicates_of(self, risk_id: str) -> list[str]:
         async with self._database.read() as unit:
-            risk = await open_risk(unit.values, risk_id)
+            risk = await read_open_risk(unit.values, risk_id)
             if risk is None or not risk.resource_id:
                 return []
-            others = await open_risks(unit.values)
+            others = await read_open_risks(unit.values)
         return [each.id for each in others if each.resource == risk.resource and each.id != risk_id]

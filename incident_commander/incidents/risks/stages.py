@@ -12,7 +12,7 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.ports import Environment, SourceUnavailable
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
-from incident_commander.core.store.repositories.risks import open_risk, put_risk
+from incident_commander.core.store.repositories.risks import put_risk, read_open_risk
 from incident_commander.fixes.actions.kind import get_named_kind
 from incident_commander.fixes.agents.cures import choose_action_for_defect
 from incident_commander.fixes.agents.plan_warnings import add_plan_warnings
@@ -43,7 +43,7 @@ class RiskStages(Stages):
     async def propose(self, context: StageContext) -> Next:
         """Propose the offered action with its checks, and the plan to do nothing."""
         risk = context.incident.risk
-        plan = await plan_for(risk, context.environment, self.catalogue) if risk else None
+        plan = await plan_risk_fix(risk, context.environment, self.catalogue) if risk else None
         if plan is None or plan.action is None:
             await context.set_status("escalated", "The action that would remove this risk is no longer set up.")
             return "stop"
@@ -91,7 +91,7 @@ class RiskStages(Stages):
         if record.incident.status in ("escalated", "closed"):
             fixed = {"fixed_at": None, "fixed_by": "", "fix_result": "failed"}
         async with self.database.write() as unit:
-            stored = await open_risk(unit.values, risk.id)
+            stored = await read_open_risk(unit.values, risk.id)
             if stored and stored.fix == record.incident.id and stored.fixed_at in (None, record.receipt.completed_at):
                 await put_risk(unit.values, stored.updated(fixed))
 
@@ -119,7 +119,7 @@ async def explain_settled_risk(database: Database, incident: Incident) -> str:
     if incident.risk is None:
         return ""
     async with database.read() as unit:
-        risk = await open_risk(unit.values, incident.risk.id)
+        risk = await read_open_risk(unit.values, incident.risk.id)
     if risk is None or risk.fix != incident.id:
         return "The risk is no longer open."
     if not risk.is_listed:
@@ -129,7 +129,7 @@ async def explain_settled_risk(database: Database, incident: Incident) -> str:
     return f"{risk.fixed_by} has already fixed the risk." if risk.fixed_at else ""
 
 
-async def plan_for(risk: Risk, environment: Environment, catalogue: Catalogue) -> Plan | None:
+async def plan_risk_fix(risk: Risk, environment: Environment, catalogue: Catalogue) -> Plan | None:
     """Return the plan of the first action that removes a risk and can run, without its safety checks."""
     for name, cure in _remedies(risk, catalogue) if environment.executor else ():
         spec = catalogue[name]

@@ -6,7 +6,7 @@ from incident_commander.core.diagnosis.risk import Risk, RiskStatus, TrackedRisk
 from incident_commander.core.event import INSTALLATION
 from incident_commander.core.store import Unit
 from incident_commander.core.store.manual_changes import record_manual_change
-from incident_commander.core.store.repositories.risks import add_outcome, delete_risk, open_risk, put_risk
+from incident_commander.core.store.repositories.risks import add_outcome, delete_risk, put_risk, read_open_risk
 
 from .assessing import ScanResult
 
@@ -22,7 +22,7 @@ _RECORDED = {"id", "service", "metric", "subject", "what", "expected_at", "proba
 
 async def track_risk(unit: Unit, risk_id: str, reading: ScanResult, now: datetime, *, is_covered: bool = False) -> None:
     """Store, update or score a risk. `is_covered` says that an open incident is about the same problem."""
-    before = await open_risk(unit.values, risk_id)
+    before = await read_open_risk(unit.values, risk_id)
     if before is None:
         if reading.risk is not None and not is_covered:
             risk = _apply_scan_result(

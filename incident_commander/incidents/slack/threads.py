@@ -142,7 +142,7 @@ async def list_unanswered_mentions(unit: Unit) -> tuple[SlackMention, ...]:
     return (await _inbox(unit)).waiting
 
 
-async def update_waiting(unit: Unit, mention: SlackMention, *, is_done: bool = False) -> None:
+async def update_waiting_question(unit: Unit, mention: SlackMention, *, is_done: bool = False) -> None:
     """Store the new state of a waiting question, or remove the question if `is_done` is true."""
     inbox = await _inbox(unit)
     kept = [mention if each.key == mention.key else each for each in inbox.waiting]

@@ -27,7 +27,7 @@ from ..stage_context import load_record
 from ..stages import Stages
 from .content.texts import mask_summary_text
 from .searching import LiveQuery, LiveQueryResult, search_service_telemetry
-from .storage import load_collected, store_queried
+from .storage import load_collected, store_query_result
 
 PERSON_BURST, PERSON_SECONDS = MAX_QUERIES, 15.0
 """A person may run as many queries at once as a model, and then one every `PERSON_SECONDS`."""
@@ -92,7 +92,7 @@ class LiveQueries:
             found = await asyncio.to_thread(search_service_telemetry, seen, service, query, onset)
         if found.items:
             result = TelemetrySummary(window=seen.window, onset=onset, items=found.items, is_partial=True)
-            await store_queried(database, incident_id, result)
+            await store_query_result(database, incident_id, result)
         return replace(found, gaps=_gaps(seen, query))
 
     def _sources_for(self, query: LiveQuery) -> Sources:

@@ -51,7 +51,7 @@ async def store_summary(database: Database, incident_id: IncidentId, summary: Te
         await _put(unit, incident_id, _COLLECTED.of(incident_id), document)
 
 
-async def store_queried(database: Database, incident_id: IncidentId, found: TelemetrySummary) -> None:
+async def store_query_result(database: Database, incident_id: IncidentId, found: TelemetrySummary) -> None:
     """Add the result of a live query to an incident's summary, and redraw its page. Raises UnknownIncident."""
     async with database.write() as unit:
         stored = await unit.values.get(_QUERIED.of(incident_id))

@@ -52,7 +52,7 @@ def parse_retry_after_seconds(headers: Mapping[str, str], body: str = "") -> flo
     return milliseconds / 1000 if milliseconds else parse_retry_delay(stated) or 0
 
 
-def wait_seconds(retries: int, retry_after: float, seconds_left: float) -> float | None:
+def compute_retry_wait(retries: int, retry_after: float, seconds_left: float) -> float | None:
     """Return the wait before the next retry, or None if there is no time for it.
 
     Args:

@@ -17,7 +17,7 @@ from incident_commander.core.llm.investigation import (
     ModelInvestigation,
     SuggestedCause,
 )
-from incident_commander.core.texts.wording import add_full_stop, plan_text
+from incident_commander.core.texts.wording import add_full_stop, describe_plan
 
 from ..prompts import load_request_text
 from .citations import MAX_LINE_LENGTH, Section, Shown, remove_control_characters
@@ -136,7 +136,7 @@ class _Choice:
     def _outcome(self, *, has_answer: bool) -> str:
         if self._fix is None:
             return "The model chose none of the possible actions." if has_answer else "No fix was chosen."
-        return f"The model chose this fix: {add_full_stop(plan_text(self._fix.plan))} {self._fix.withheld}".rstrip()
+        return f"The model chose this fix: {add_full_stop(describe_plan(self._fix.plan))} {self._fix.withheld}".rstrip()
 
 
 def _fixes_with(action: Action, possible: PossibleFixes) -> list[PossibleFix]:

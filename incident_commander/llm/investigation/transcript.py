@@ -10,7 +10,7 @@ from itertools import takewhile
 
 from incident_commander.core.base import JsonObject
 from incident_commander.core.llm.investigation import TOOL_UNAVAILABLE, ModelInvestigation, SuggestedCause
-from incident_commander.core.texts.wording import plan_text
+from incident_commander.core.texts.wording import describe_plan
 
 _LEFT_OUT = "[The data of this question was left out, to save space.]"
 
@@ -77,7 +77,7 @@ def _answer_text(done: ModelInvestigation) -> str:
     if not lines and done.conclusion is not None:
         lines.append(f"My conclusion is {done.conclusion.outcome}. {done.conclusion.explanation}")
     if done.fix is not None:
-        lines.append(f"I chose this fix: {plan_text(done.fix.plan)}.")
+        lines.append(f"I chose this fix: {describe_plan(done.fix.plan)}.")
     return "\n".join(lines) or "I reached no conclusion."
 
 

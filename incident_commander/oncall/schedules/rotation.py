@@ -30,7 +30,7 @@ def compute_rotation_covers(schedule: Schedule, start: datetime, end: datetime) 
                 yield OnCallCover(begin, until, people, (0, level), turn=turn, layer=number)
 
 
-def start_that_keeps_turn(before: Schedule, after: Schedule, number: int, now: datetime) -> datetime:
+def find_start_keeping_turn(before: Schedule, after: Schedule, number: int, now: datetime) -> datetime:
     """Return the local `start` and `handover` with which a layer's current turn goes on after its people have changed.
 
     If the people of that turn were removed, those who follow them take over.

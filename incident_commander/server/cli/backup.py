@@ -21,7 +21,7 @@ from incident_commander.core.store import (
 from incident_commander.core.store.upkeep.outage import summarise_database_error
 from incident_commander.core.terminal.exits import exit_with_message
 
-from ..operating.backup import BackupRefused, read_backup_release, restore_from, write_backup
+from ..operating.backup import BackupRefused, read_backup_release, restore_backup, write_backup
 from .installed import open_database, run_on_database
 from .ledger import show_report
 
@@ -50,7 +50,7 @@ def restore(
         apart = {"data_dir": into.expanduser(), "database_url": "", "workflow_database_url": "", "archive_dir": None}
         settings = settings.model_copy(update=apart)
     with _exit_on_backup_error("the backup was not restored"):
-        made, loaded = restore_from(settings, file)
+        made, loaded = restore_backup(settings, file)
     where = describe_database_url(settings.resolved_database_url())
     typer.echo(f"restored {sum(loaded.rows.values())} rows from {made.made_at:%Y-%m-%d %H:%M:%S} UTC to {where}")
     typer.echo(_origin(read_backup_release(file)))

@@ -7,7 +7,7 @@ import typer
 
 from incident_commander.core.access.accounts import Accounts, BadAccount
 from incident_commander.core.access.identity import build_accounts
-from incident_commander.core.access.overview import build_account_url, describe_accounts, limit_warning
+from incident_commander.core.access.overview import build_account_url, describe_accounts, warn_of_limited_roles
 from incident_commander.core.access.rights import BadRole
 from incident_commander.core.settings import read_settings
 from incident_commander.core.terminal.exits import exit_on_error
@@ -46,7 +46,7 @@ def invite(name: Name, roles: Roles, by: By = "", yes: Yes = False) -> None:
         )
     )
     _warn(loss.after)
-    _warn(limit_warning(read_settings(), roles))
+    _warn(warn_of_limited_roles(read_settings(), roles))
 
 
 @app.command("roles")
@@ -54,7 +54,7 @@ def set_roles(name: Name, roles: Roles, by: By = "") -> None:
     """Replace a person's roles."""
     account = _run(lambda accounts: accounts.set_roles(name, ",".join(roles), resolve_person_name(by)))
     typer.echo(f"{account.name} is {', '.join(account.roles)}")
-    _warn(limit_warning(read_settings(), roles))
+    _warn(warn_of_limited_roles(read_settings(), roles))
 
 
 @app.command()

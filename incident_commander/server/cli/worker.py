@@ -8,8 +8,8 @@ import signal
 import typer
 import uvicorn
 
-from incident_commander.core.access.open_intake import open_intake_warnings
-from incident_commander.core.access.open_reading import open_reading_warnings
+from incident_commander.core.access.open_intake import warn_of_open_intake
+from incident_commander.core.access.open_reading import warn_of_open_reading
 from incident_commander.core.terminal.exits import exit_with_message
 from incident_commander.web.ui.hosting.proxy import BehindProxy
 
@@ -34,7 +34,7 @@ def worker(
     settings, invalid = read_server_settings()
     settings = settings.model_copy(update={"host": host or settings.host, "port": port or settings.port})
     configure_logs(settings)
-    for warning in (*describe_ignored_settings(), *open_intake_warnings(settings), *open_reading_warnings(settings)):
+    for warning in (*describe_ignored_settings(), *warn_of_open_intake(settings), *warn_of_open_reading(settings)):
         _log.warning(warning)
     settings = prepare_start(settings, invalid)
     if problem := wait_for_port(settings):

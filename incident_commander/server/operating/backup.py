@@ -57,7 +57,7 @@ def write_backup(settings: Settings, path: Path) -> Manifest:
     return manifest
 
 
-def restore_from(settings: Settings, path: Path) -> tuple[Manifest, Dumped]:
+def restore_backup(settings: Settings, path: Path) -> tuple[Manifest, Dumped]:
     """Restore a backup into an empty database and migrate it. Return the manifest and a summary of the loaded data.
 
     Raises:

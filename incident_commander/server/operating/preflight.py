@@ -7,7 +7,7 @@ from difflib import get_close_matches
 from pathlib import Path
 
 from incident_commander.core.access import find_token_source, require_safe_bind
-from incident_commander.core.access.identity import group_roles
+from incident_commander.core.access.identity import load_group_roles
 from incident_commander.core.access.senders import SenderAuthenticator
 from incident_commander.core.files.env_file import find_invalid_env_lines, read_env_file
 from incident_commander.core.settings import BadSettings, Settings
@@ -66,7 +66,7 @@ def _secret_key(settings: Settings) -> None:
 
 
 def _people(settings: Settings) -> None:
-    group_roles(settings)
+    load_group_roles(settings)
     SenderAuthenticator(settings.alert_secrets)
     if settings.oidc_issuer:
         from incident_commander.core.access.oidc import OidcProvider

@@ -36,13 +36,13 @@ WITHHELD = (
 SIGN_IN = "The model's output can quote configuration files, so it is shown only to people who are signed in."
 
 
-def record_within(record: IncidentRecord, within: Within, *, is_signed_in: bool = False) -> IncidentRecord:
+def redact_record(record: IncidentRecord, within: Within, *, is_signed_in: bool = False) -> IncidentRecord:
     """Return an incident's record with its events redacted by `redact_events`."""
     events = redact_events(record.events, within, is_signed_in=is_signed_in)
     return record if events == record.events else IncidentRecord(record.incident, events)
 
 
-def record_for_messages(record: IncidentRecord, *, may_quote: bool) -> IncidentRecord:
+def redact_record_for_messages(record: IncidentRecord, *, may_quote: bool) -> IncidentRecord:
     """Return a record in which the model's conclusions have only the text that a message may contain."""
 
     def redacted(event: Event) -> Event:

@@ -28,7 +28,7 @@ from tests.core.store.databases import opened
 from .systems import SYSTEMS, labels_in
 
 try:
-    from incident_commander.fixes.policy.former_targets import plan_as_listed
+    from incident_commander.fixes.policy.former_targets import retarget_plan_to_listing
 except ImportError:  # version 0.4 ran a plan as it was proposed
 
     def plan_as_listed(plan, *_):
@@ -90,7 +90,9 @@ def _of_rights(name, incident, topology, environment):
 
     action = Action(name="restart", target=next(iter(incident.services), "nothing"))
     proposed = Plan(action=action, addresses=None, undo=None, reversible=False, checks=(), rationale="")
-    plan = plan_as_listed(proposed, incident, topology, replace(environment, executor=AsyncMock(), offers=is_listed))
+    plan = retarget_plan_to_listing(
+        proposed, incident, topology, replace(environment, executor=AsyncMock(), offers=is_listed)
+    )
 
     def decision(*rules, **more):
         listed = [{"id": str(number), "actions": ["restart"], **each} for number, each in enumerate(rules)]

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from incident_commander.core.access.open_reading import check_visitor_access, open_reading_warnings
+from incident_commander.core.access.open_reading import check_visitor_access, warn_of_open_reading
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.privacy.log_access import limit_logs_to
 from incident_commander.core.settings import Settings
@@ -36,7 +36,7 @@ async def test_log_lines_are_hidden_from_visitors_exactly_if_there_is_a_warning(
             await record_manual_change(unit, at.rpartition("/")[2], "diagnosis.made", "diagnosis", QUOTING)
         assert ("disk is full" not in (await team.visitor().get(at)).raise_for_status().text) == is_hidden
         assert "disk is full" in (await team.operator.get(at)).text
-        assert bool(open_reading_warnings(team.commander.settings)) == is_hidden
+        assert bool(warn_of_open_reading(team.commander.settings)) == is_hidden
 
 
 def test_the_warning_says_how_to_require_a_sign_in():

@@ -4,8 +4,8 @@ import pytest
 
 from incident_commander.diagnosis.meaning.conditions import (
     choose_metric_statistic,
+    infer_measure_from_name,
     infer_metric_condition,
-    measure_of_bare_name,
 )
 
 EXPECTED = {
@@ -28,7 +28,7 @@ EXPECTED = {
 
 @pytest.mark.parametrize("expected", EXPECTED)
 def test_a_name_gives_its_condition_and_its_statistic(expected):
-    measures = {name: measure_of_bare_name(name) for name in EXPECTED[expected].split()}
+    measures = {name: infer_measure_from_name(name) for name in EXPECTED[expected].split()}
     read = {
         name: (infer_metric_condition(measure), choose_metric_statistic(measure)) for name, measure in measures.items()
     }

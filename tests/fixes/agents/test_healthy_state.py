@@ -8,7 +8,7 @@ import pytest
 
 from incident_commander.core.telemetry import AlertSignal, Change, MetricSeries, Observations, Window
 from incident_commander.fixes.agents import diagnosis, panel
-from incident_commander.fixes.agents.plan_reason import plan_reason
+from incident_commander.fixes.agents.plan_reason import describe_plan_reason
 from incident_commander.fixes.agents.resolution import propose_plans
 from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.platforms.kubernetes.telemetry.rollouts import list_rollouts
@@ -169,7 +169,7 @@ def test_no_command_or_action_is_derived_from_a_pod_that_differs_from_its_templa
 def test_a_plan_names_the_tool_that_may_undo_it(metadata, warning):
     shop = oom_kills(Shop())
     shop.get("Deployment", "cart")["metadata"] |= metadata
-    assert f"{warning} and may undo a manual fix." in plan_reason(proposal(case(shop)).plans[0], None)
+    assert f"{warning} and may undo a manual fix." in describe_plan_reason(proposal(case(shop)).plans[0], None)
 
 
 def failing(service, minutes, share):

@@ -8,7 +8,7 @@ from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.texts.fault_texts import format_fault_phrase, get_fault_text
 from incident_commander.core.texts.wording import mentions_metric
 from incident_commander.fixes.agents.panel import collect_votes
-from incident_commander.fixes.agents.plan_reason import plan_reason
+from incident_commander.fixes.agents.plan_reason import describe_plan_reason
 from incident_commander.fixes.agents.resolution import propose_plans
 from incident_commander.fixes.agents.sharing import MethodJudgement, reconsider_plans
 from incident_commander.fixes.catalogue import load_catalogue
@@ -25,12 +25,14 @@ def test_plans_have_the_digests_that_released_versions_gave_them() -> None:
 
 def test_a_plan_is_explained_by_what_it_does_and_its_cause() -> None:
     assert (
-        plan_reason(PLANS[0], OVERLOAD)
+        describe_plan_reason(PLANS[0], OVERLOAD)
         == "Adds instances. The suspected cause is that search is overloaded (90% likely)."
     )
-    assert plan_reason(PLANS[0], None) == "Adds instances. The suspected cause is an overload of search."
-    assert plan_reason(PLANS[0].updated({"addresses": "unknown"}), OVERLOAD).endswith("but the cause is unknown.")
-    assert plan_reason(PLANS[-1], OVERLOAD).endswith("no available action would help.")
+    assert describe_plan_reason(PLANS[0], None) == "Adds instances. The suspected cause is an overload of search."
+    assert describe_plan_reason(PLANS[0].updated({"addresses": "unknown"}), OVERLOAD).endswith(
+        "but the cause is unknown."
+    )
+    assert describe_plan_reason(PLANS[-1], OVERLOAD).endswith("no available action would help.")
 
 
 @pytest.mark.parametrize("shop", [OVERLOADED, CALM], ids=["overloaded", "calm"])

@@ -8,7 +8,7 @@ import pytest
 
 from incident_commander.core.fixes.plan import Check
 from incident_commander.core.telemetry import AlertSignal, MetricSeries, Observations, Service, Topology, Window
-from incident_commander.core.texts.wording import check_text
+from incident_commander.core.texts.wording import describe_check_condition
 from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.fixes.verification import build_action_checks, judge_checks, record_check_baselines
 
@@ -53,7 +53,7 @@ def judged(alert: AlertSignal, after: list[float], seconds: float, read_error: s
 def test_the_alerts_signal_comes_first_and_is_shown_in_its_own_unit() -> None:
     first, guard = checks(ALERT)
 
-    assert check_text(first).startswith("the signal of alert Errors is below 5% within")
+    assert describe_check_condition(first).startswith("the signal of alert Errors is below 5% within")
     assert guard.guard
     assert not {"alert", "unit"} & guard.model_dump().keys()
 

@@ -9,7 +9,7 @@ import pytest
 from incident_commander.core.base import ServiceName
 from incident_commander.core.fixes.plan import Check, CheckOutcome, Registered
 from incident_commander.core.telemetry import MetricSeries, Observations, Service, Topology, Window
-from incident_commander.core.texts.wording import check_text
+from incident_commander.core.texts.wording import describe_check_condition
 from incident_commander.diagnosis.anomalies.deviations import find_deviations
 from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.fixes.verification import (
@@ -248,7 +248,7 @@ def test_the_threshold_of_a_utilization_that_is_reported_as_a_ratio_is_shown_in_
         ServiceName("search"), load_catalogue()["scale_out"], found, replace(seen, metrics=metrics)
     )
     (check,) = (each for each in checks if each.metric == "cpu_utilization")
-    assert f"below {check.threshold * 100:.3g}%" in check_text(check)
+    assert f"below {check.threshold * 100:.3g}%" in describe_check_condition(check)
 
 
 def test_nothing_proves_an_action_on_a_service_that_is_well() -> None:

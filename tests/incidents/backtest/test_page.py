@@ -4,7 +4,7 @@ from pathlib import Path
 from urllib.parse import unquote_to_bytes
 
 from incident_commander.incidents.backtest.folder import Backtests
-from incident_commander.incidents.backtest.service import fill_in
+from incident_commander.incidents.backtest.service import import_outcome_sheet
 from incident_commander.web.views.backtest import build_backtest_views
 from tests.core.store.databases import opened
 
@@ -17,7 +17,7 @@ async def test_a_sheet_changes_the_figures_and_harm_is_listed_first(tmp_path: Pa
     async with opened(tmp_path) as database:
         before, _ = await build_backtest_views(database, Backtests(tmp_path))
         sheet = unquote_to_bytes(before.sheet.partition(",")[2])
-        assert fill_in(folder, sheet.replace(b'of orders",""', b'of orders","none"', 1)) == 1
+        assert import_outcome_sheet(folder, sheet.replace(b'of orders",""', b'of orders","none"', 1)) == 1
         after, report = await build_backtest_views(database, Backtests(tmp_path))
     assert before.evidence == ("Rollback: counts nothing until 2 more incidents are rated.",)
     assert after.evidence == ("Rollback: would have done harm in 1 incident.",)

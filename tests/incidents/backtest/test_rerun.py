@@ -16,7 +16,7 @@ from incident_commander.fixes.consensus.rule import load_quorum_rule
 from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.incidents.backtest.folder import BacktestRequest, Backtests, Folder, UnknownBacktest
 from incident_commander.incidents.backtest.past import BacktestStopped
-from incident_commander.incidents.backtest.service import fill_in, load_backtest_report
+from incident_commander.incidents.backtest.service import import_outcome_sheet, load_backtest_report
 from incident_commander.incidents.backtest.teaching import create_backtest_labels
 from incident_commander.incidents.learning.service import Learning
 from incident_commander.web.views.pages.address import TABS
@@ -152,14 +152,14 @@ async def test_the_causes_in_a_sheet_teach_the_weights_only_on_request_and_only_
     (episode,) = folder.backtest().episodes
     async with opened(tmp_path) as database:
         learning = Learning(database)
-        fill_in(folder, f"incident,paged_at,cause_service\n{episode.name},,none\n".encode())
+        import_outcome_sheet(folder, f"incident,paged_at,cause_service\n{episode.name},,none\n".encode())
         assert (await learning.learned()).labels == ()
         for _ in range(2):
             await create_backtest_labels(database, folder, "Ada")
         learned = await learning.learned()
         assert [(each.service, each.unusable) for each in learned.labels] == [(None, "")]
         assert learned.weights[0].taught_by == (f"backtest-{folder.path.name}-{episode.name}",)
-        fill_in(folder, f"incident,paged_at,cause_service,fix\n{episode.name},,,rollback\n".encode())
+        import_outcome_sheet(folder, f"incident,paged_at,cause_service,fix\n{episode.name},,,rollback\n".encode())
         await create_backtest_labels(database, folder, "Ada")
         assert (await learning.learned()).weights == ()
         folder.save(folder.backtest().updated({"request": BacktestRequest(practice=1)}))

@@ -10,7 +10,7 @@ from incident_commander.core.hosts import HostState
 from incident_commander.core.texts.model_texts import prepare_opinion_for_message
 from incident_commander.llm.chat import ToolUse
 from incident_commander.web.views.incident.conversations import Asker
-from incident_commander.web.views.limited import record_for_messages
+from incident_commander.web.views.limited import redact_record_for_messages
 from incident_commander.web.views.pages.incident.data import IncidentData
 from tests.llm.model_server import model_server
 from tests.llm.scripted import answer
@@ -54,7 +54,7 @@ async def test_only_people_who_are_signed_in_see_what_a_model_quotes_from_a_diff
                 prepare_opinion_for_message(record.model_opinion, record.incident, may_quote=True).conclusion.title
                 == ""
             )
-            assert VALUE not in str(record_for_messages(record, may_quote=True).events)
+            assert VALUE not in str(redact_record_for_messages(record, may_quote=True).events)
 
             operations = serving.operations
             for is_signed_in in (False, True):

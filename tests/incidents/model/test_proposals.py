@@ -31,7 +31,7 @@ from incident_commander.oncall.incident_text import format_incident_body
 from incident_commander.web.api.acknowledge import _to_approve
 from incident_commander.web.views.card.content import build_card_summary
 from incident_commander.web.views.card.html import render_approval_page
-from incident_commander.web.views.limited import record_within
+from incident_commander.web.views.limited import redact_record
 from incident_commander.web.views.model.suggestions import build_suggestions_view
 from incident_commander.web.views.operator import build_approval_rows
 from tests.conclusions import CITED, COMMAND, cause, concluded, events_of, has_model_text
@@ -301,7 +301,7 @@ async def test_a_proposal_does_not_hold_up_a_fix_that_the_agents_may_run_themsel
 
 async def test_only_readers_of_all_services_see_the_models_reason(idle):
     await idle.model_proposes()
-    limited = record_within(await idle.world.record(), ("orders",))
+    limited = redact_record(await idle.world.record(), ("orders",))
     assert COMMAND in await idle.page_says()
     assert not has_model_text(str([each.payload for each in limited.events]))
 

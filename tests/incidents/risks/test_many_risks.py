@@ -8,7 +8,7 @@ from unittest.mock import Mock
 import pytest
 
 from incident_commander.core.diagnosis.risk import TrackedRisk
-from incident_commander.core.store.repositories.risks import open_risks, put_risk
+from incident_commander.core.store.repositories.risks import put_risk, read_open_risks
 from incident_commander.core.utilities import time_slices
 from incident_commander.incidents.risks.notices import send_notices
 from incident_commander.incidents.risks.routes import RiskRoutes
@@ -60,7 +60,7 @@ async def test_other_tasks_run_while_risks_are_parsed_and_only_changed_ones_are_
     monkeypatch.setattr(TrackedRisk, "model_validate_json", parse := Mock(wraps=TrackedRisk.model_validate_json))
     await store(site.database, risks := [each.updated({"advice": "Read this anew."}) for each in risks])
     async with site.database.read() as unit, turns_of_the_loop(lambda: parse.call_count) as parsed:
-        assert await open_risks(unit.values) == risks
+        assert await read_open_risks(unit.values) == risks
     assert set(parsed) >= set(range(1, MANY))
 
     await site.service.dismiss("copy-1", "ana")

@@ -12,7 +12,12 @@ from incident_commander.core.telemetry import Gap, LogRecord, Window
 from incident_commander.incidents import workers
 from incident_commander.incidents.summaries import summariser
 from incident_commander.incidents.summaries.making import summarise_case, trim_summary_for_recording
-from incident_commander.incidents.summaries.storage import MAX_QUERIED_ITEMS, load_summary, store_queried, store_summary
+from incident_commander.incidents.summaries.storage import (
+    MAX_QUERIED_ITEMS,
+    load_summary,
+    store_query_result,
+    store_summary,
+)
 from incident_commander.incidents.summaries.summariser import Summariser
 from incident_commander.web.views.pages.loading import Pages
 from tests.core.access.team import team_in
@@ -161,7 +166,7 @@ async def test_results_of_queries_are_limited_outlast_a_new_summary_and_are_arch
     incident, database = await team.incident("search"), team.commander.database
     for number in range(MAX_QUERIED_ITEMS + 1):
         found = summary.updated({"items": (summary.items[0].updated({"id": f"found-{number}"}),), "is_partial": True})
-        await store_queried(database, incident, found)
+        await store_query_result(database, incident, found)
     await store_summary(database, incident, summary)
     whole = await stored(team, incident)
     assert whole is await stored(team, incident)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from incident_commander.fixes.agents.plan_reason import plan_reason
+from incident_commander.fixes.agents.plan_reason import describe_plan_reason
 from incident_commander.fixes.agents.resolution import propose_plans
 from incident_commander.fixes.catalogue import load_catalogue
 from tests.fixes.agents.cases import case_of
@@ -28,8 +28,8 @@ async def test_the_value_from_before_the_outage_is_restored_with_both_warnings(l
     assert "--timeout 30 " in diagnosis.defect.command
     (plan,) = plans_for(seen, diagnosis)
     assert (plan.cure.previous, plan.cure.current) == ("30", "4")
-    assert "This overwrites a later change by jonas at" in plan_reason(plan, diagnosis)
-    assert "CloudFormation manages fulfilment through stack shop" in plan_reason(plan, diagnosis)
+    assert "This overwrites a later change by jonas at" in describe_plan_reason(plan, diagnosis)
+    assert "CloudFormation manages fulfilment through stack shop" in describe_plan_reason(plan, diagnosis)
 
 
 async def test_a_trigger_that_was_disabled_to_contain_a_bad_release_stays_disabled(lab, monkeypatch):

@@ -6,11 +6,11 @@ from incident_commander.core.llm.investigation import ModelFix
 from incident_commander.core.llm.opinion import build_model_opinion
 from incident_commander.core.llm.proposals import find_proposal
 from incident_commander.core.telemetry import Snapshot
-from incident_commander.core.texts.wording import plan_text
+from incident_commander.core.texts.wording import describe_plan
 from incident_commander.incidents.postmortem import write_postmortem
 from incident_commander.web.api.mcp.answers import build_incident_explanation
 from incident_commander.web.views.dashboard.cards import build_agent_cards
-from incident_commander.web.views.limited import record_for_messages, record_within
+from incident_commander.web.views.limited import redact_record, redact_record_for_messages
 from incident_commander.web.views.model.suggestions import build_suggestions_view
 from incident_commander.web.views.model.trace import build_model_trace_rows
 from incident_commander.web.views.pages.incident.data import IncidentData
@@ -108,7 +108,7 @@ def test_two_faults_a_link_and_a_continued_conclusion_are_shown_as_such_to_every
     both = "2 simultaneous faults: an exhausted connection pool in orders-db and a broken link between cart and edge"
     continued = "The model investigated again to take account of what happened after its earlier conclusion."
     assert page(shown).model_notes == (SUMMARY, f"The model suggests {both}.", continued)
-    limited = page(record_within(shown, ["cart"]))
+    limited = page(redact_record(shown, ["cart"]))
     assert (limited.headline, limited.model_notes) == (f"The model suggests {both} (high confidence).", (continued,))
     suggestions = build_suggestions_view(shown, NOW)
     assert suggestions.leads
@@ -128,13 +128,13 @@ def test_the_postmortem_is_read_with_the_title_but_is_stored_and_edited_without_
     shown = record(*concluding, ("postmortem.written", "communication", {"markdown": stored}, 90), **CLOSED)
     read = load_postmortem(shown, "internal", None)
     assert r"**The model says: cart has a &lt;b&gt;\*bad\*&lt;/b&gt; release. It suggests a bad" in read.markdown
-    assert read.source == stored == load_postmortem(record_within(shown, ["cart"]), "internal", None).markdown
+    assert read.source == stored == load_postmortem(redact_record(shown, ["cart"]), "internal", None).markdown
     assert "cart has a" not in stored + load_postmortem(shown, "public", None).markdown
 
 
 def test_an_answer_in_slack_quotes_the_model_only_as_a_message_may():
     shown = record(*model(cause(), **WORDS))
-    off, on = (data_of(record_for_messages(shown, may_quote=each)) for each in (False, True))
+    off, on = (data_of(redact_record_for_messages(shown, may_quote=each)) for each in (False, True))
     for question in ("What should I do?", "What is the root cause?", "Is cart healthy?"):
         assert not has_model_text(search_incident_facts(question, off).model_dump_json())
     assert QUOTED in search_incident_facts("What should I do?", on).text
@@ -150,11 +150,11 @@ def test_without_a_proposed_fix_the_page_says_why_and_shows_the_models_steps():
     assert ("no available action fits" in steps(unfitting)[0], steps(unfitting)[1]) == (True, f"Run {COMMAND}")
     assert steps(record(*model(cause(), confidence="low")))[0].endswith("because its confidence is low.")
     assert steps(record(*model(cause(), fix=withheld))) == (
-        f"The model chose this fix: {plan_text(fix.plan)}. That fix is not proposed. {withheld.withheld}",
+        f"The model chose this fix: {describe_plan(fix.plan)}. That fix is not proposed. {withheld.withheld}",
         f"Run {COMMAND}",
     )
     plan = find_proposal(concluded(cause(), fix=fix)).plan
     refused = ("proposal.refused", "policy", {"plan": plan.digest, "fix": "", "reason": "The policy denies it."}, 90)
     assert steps(record(*model(cause(), fix=fix), refused))[0].endswith("not proposed. The policy denies it.")
-    for shown in (record(*model(cause(), fix=fix)), record(*model(cause()), **CLOSED), record_within(unfitting, ())):
+    for shown in (record(*model(cause(), fix=fix)), record(*model(cause()), **CLOSED), redact_record(unfitting, ())):
         assert steps(shown) == ("", "")

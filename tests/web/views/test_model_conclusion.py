@@ -9,7 +9,7 @@ from incident_commander.incidents.postmortem import write_postmortem
 from incident_commander.web.api.mcp.answers import build_incident_explanation
 from incident_commander.web.views.dashboard.cards import build_agent_cards
 from incident_commander.web.views.incident.timeline import build_timeline_rows
-from incident_commander.web.views.limited import record_within
+from incident_commander.web.views.limited import redact_record
 from incident_commander.web.views.model.progress import describe_recent_steps
 from incident_commander.web.views.model.suggestions import build_suggestions_view
 from incident_commander.web.views.model.trace import build_model_trace_rows, explain_missing_model_trace
@@ -86,14 +86,14 @@ def test_an_investigation_by_an_earlier_version_is_neither_a_headline_nor_a_disa
 @pytest.mark.parametrize(("found", "headline"), HEADLINES.items())
 def test_the_conclusion_leads_on_the_card_the_timeline_and_the_postmortem(found, headline):
     shown = record(*model(found), status="closed", ended_at=NOW)
-    assert diagnosis_card(build_agent_cards([record_within(shown, ["cart"])])).finding == headline
+    assert diagnosis_card(build_agent_cards([redact_record(shown, ["cart"])])).finding == headline
     assert build_timeline_rows(shown)[0].title == headline.removesuffix(".")
     written = write_postmortem(shown.incident, shown.events)
     assert f"## Root cause\n\n**{headline}**" in written
     assert headline in written.partition("## Impact")[0]
     assert not has_model_text(written)
     assert "model" not in draft_public_postmortem(shown, ("Shop",))
-    assert build_incident_explanation(record_within(shown, ["cart"])).model_headline == headline
+    assert build_incident_explanation(redact_record(shown, ["cart"])).model_headline == headline
     assert (build_incident_explanation(shown).verdict, build_incident_explanation(shown).cause) == ("inconclusive", "")
 
 
@@ -130,7 +130,7 @@ def test_the_model_tab_shows_one_conversation_and_its_ranked_causes():
         (f"An external failure at {HOST}, which has no telemetry", "Low confidence", PRIVATE),
     ]
     assert [(each.service, len(each.steps)) for each in trace.examined] == [("", 5)]
-    assert trace.totals == build_model_trace_rows(record_within(shown, ["cart"]), NOW)[0].totals
+    assert trace.totals == build_model_trace_rows(redact_record(shown, ["cart"]), NOW)[0].totals
     assert "1 tool call, 1 rejected claim" in trace.totals
     assert describe_recent_steps(shown.model_investigations[0], 2) == (
         "Made a claim that was rejected",

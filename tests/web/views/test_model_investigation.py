@@ -29,7 +29,7 @@ from incident_commander.web.api.mcp.answers import build_incident_explanation
 from incident_commander.web.ui.ops.incident.commands import run_incident_command
 from incident_commander.web.views.dashboard.cards import build_agent_cards
 from incident_commander.web.views.incident.timeline import build_timeline_rows
-from incident_commander.web.views.limited import record_within
+from incident_commander.web.views.limited import redact_record
 from incident_commander.web.views.model.progress import INCIDENT_ENDED, SILENT
 from incident_commander.web.views.model.suggestions import build_suggestions_view
 from incident_commander.web.views.model.trace import build_model_trace_rows, explain_missing_model_trace
@@ -204,7 +204,7 @@ def test_the_timeline_the_postmortem_and_assistants_get_the_result_with_its_labe
 def test_of_another_services_suggestion_a_limited_reader_gets_only_the_first_without_details():
     others = [CAUSE.updated({"service": name}) for name in ("billing", "search")]
     (kept_cause,) = build_incident_explanation(
-        record_within(record(*investigation(*others)), ["edge"])
+        redact_record(record(*investigation(*others)), ["edge"])
     ).suggested_by_the_model
     assert (kept_cause.service, kept_cause.citations, kept_cause.actions) == ("billing", (), ())
     assert SECRET not in kept_cause.model_dump_json()

@@ -12,7 +12,7 @@ from incident_commander.llm.investigation.briefing.overview import build_inciden
 from incident_commander.llm.investigation.telemetry_tools import build_telemetry_tools, list_readers
 from incident_commander.platforms.aws.tools.tools import AwsCall, CloudWatchQuery
 from incident_commander.web.views.investigate.citations import cited_item, find_opened_citation
-from incident_commander.web.views.limited import record_within
+from incident_commander.web.views.limited import redact_record
 from incident_commander.web.views.model.steps import TOOL_WORDS
 from incident_commander.web.views.model.work import summarise_model_work
 from tests.fixes.agents.shop import BROKE, CHECKOUT, DATABASE, GATEWAY
@@ -78,7 +78,7 @@ async def test_steps_say_what_was_read_and_found_but_never_repeat_the_models_wor
         "Made a claim that was rejected",
     ]
     assert work.status == "The model suggests a problem in checkout (high confidence)."
-    limited = summarise_model_work(record_within(stored(done), [CHECKOUT]), NOW)
+    limited = summarise_model_work(redact_record(stored(done), [CHECKOUT]), NOW)
     assert {each.in_one_line for each in limited.steps[1:-2]} == {"Called a tool"}
 
 
@@ -99,6 +99,6 @@ async def test_a_citation_without_an_item_opens_only_its_line_and_only_for_those
     opened = find_opened_citation(shown, others, key)
     assert (opened.item, opened.service, opened.source) == ("", DATABASE, "From the errors and warnings")
     assert "spindle wedged" in opened.line
-    assert find_opened_citation(record_within(shown, [DATABASE]), SUMMARY, key).item
-    hidden = find_opened_citation(record_within(shown, [CHECKOUT]), SUMMARY, key)
+    assert find_opened_citation(redact_record(shown, [DATABASE]), SUMMARY, key).item
+    hidden = find_opened_citation(redact_record(shown, [CHECKOUT]), SUMMARY, key)
     assert (hidden.is_unknown, hidden.line) == (True, "")

@@ -16,7 +16,7 @@ from incident_commander.core.texts.titles import (
 from incident_commander.diagnosis.meaning.errors import parse_error
 from incident_commander.diagnosis.meaning.observation_kinds import ObservationKind
 from incident_commander.fixes.agents.diagnosis import DiagnosisFindings
-from incident_commander.fixes.agents.plan_reason import plan_reason
+from incident_commander.fixes.agents.plan_reason import describe_plan_reason
 from incident_commander.incidents.event_text import describe_ledger_event
 from incident_commander.incidents.learning.memory import summarise_for_memory
 from incident_commander.incidents.postmortem import write_postmortem
@@ -110,7 +110,7 @@ def test_a_cause_without_a_kind_of_fault_has_the_same_title_everywhere(read_only
         "evidence tab": f"{page.hypotheses[0].title} {page.hypotheses[0].fault}",
         "map": f"{node.name} {node.note}",
         "claims": next(claims._hypotheses(record)).text,
-        "plan": plan_reason(plan, diagnosis),
+        "plan": describe_plan_reason(plan, diagnosis),
     }
     assert [name for name, said in texts.items() if READ_ONLY not in said] == []
     assert [name for name, said in texts.items() if "unknown" in said.lower() or "not known" in said] == []

@@ -22,7 +22,7 @@ _parsed: dict[str, TrackedRisk] = {}
 """The risks of the last read by their JSON text. Most are unchanged at the next read, and parsing is the main cost."""
 
 
-async def open_risks(values: Values) -> list[TrackedRisk]:
+async def read_open_risks(values: Values) -> list[TrackedRisk]:
     """Return the risks that are listed now, the soonest first. Snoozed and dismissed ones are included."""
     return [each for each in await load_unscored_risks(values) if each.is_listed]
 
@@ -37,7 +37,7 @@ async def load_unscored_risks(values: Values) -> list[TrackedRisk]:
     return sorted(found.values(), key=lambda each: each.expected_at)
 
 
-async def open_risk(values: Values, risk_id: str) -> TrackedRisk | None:
+async def read_open_risk(values: Values, risk_id: str) -> TrackedRisk | None:
     """Return a risk that has not been scored yet, or None if there is none with this ID."""
     return await values.get(_OPEN.of(risk_id)) if risk_id.isprintable() else None
 

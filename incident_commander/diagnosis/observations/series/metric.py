@@ -10,7 +10,7 @@ from incident_commander.core.privacy.redaction import redact_text
 from incident_commander.core.telemetry import MetricSeries, convert_epoch_to_utc
 from incident_commander.core.texts.wording import format_service_metric
 from incident_commander.diagnosis.meaning import Measure, infer_metric_measure
-from incident_commander.diagnosis.meaning.conditions import infer_metric_condition, measure_of_bare_name
+from incident_commander.diagnosis.meaning.conditions import infer_measure_from_name, infer_metric_condition
 from incident_commander.diagnosis.meaning.lexicon import Condition, split_metric_name
 from incident_commander.diagnosis.meaning.metric_kinds import infer_metric_meaning
 from incident_commander.diagnosis.words import format_rounded_amount
@@ -54,7 +54,7 @@ class Metric:
         """Work out what a series measures."""
         name, labels = split_name_and_labels(series.metric)
         if own_name := parse_cloudwatch_name(series.help):
-            measure = measure_of_bare_name(own_name, labels, "counter" if series.unit == "per_second" else "gauge")
+            measure = infer_measure_from_name(own_name, labels, "counter" if series.unit == "per_second" else "gauge")
             return cls(series, name, labels, measure, samples, is_standard, own_name, infer_metric_condition(measure))
         measure = _measure(series, name, labels)
         return cls(series=series, name=name, labels=labels, measure=measure, samples=samples, is_standard=is_standard)

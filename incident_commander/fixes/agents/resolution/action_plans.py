@@ -251,7 +251,7 @@ def _services_relieved(action: Action, cause: Hypothesis, context: PlanningConte
 
 
 def _rationale(spec: ActionSpec, action: Action, cause: Hypothesis, signs: Signs) -> str:
-    """Return the rationale that is signed as part of the plan. People are shown the text from `plan_reason` instead."""
+    """Return the rationale that is signed as part of the plan. People see `describe_plan_reason` instead."""
     purpose = f"{spec.word} {action.target} ({spec.summary})"
     if cause.probability > 0:
         fault = cause.fault.replace("_", " ")

@@ -24,7 +24,7 @@ from incident_commander.incidents.backtest.folder import (
     UnknownBacktest,
 )
 from incident_commander.incidents.backtest.past import BacktestStopped
-from incident_commander.incidents.backtest.service import Backtesting, fill_in, load_backtest_report
+from incident_commander.incidents.backtest.service import Backtesting, import_outcome_sheet, load_backtest_report
 from incident_commander.incidents.backtest.sheet import build_outcome_sheet, read_backtest_file
 from incident_commander.incidents.backtest.teaching import create_backtest_labels, require_real
 from incident_commander.incidents.backtest.wording import format_backtest_period, format_backtest_report
@@ -127,7 +127,7 @@ def fill_in_sheet(
         folder = _require_finished_backtest(id)
         if learn:
             require_real(folder.backtest())
-        fill_in(folder, read_backtest_file(file))
+        import_outcome_sheet(folder, read_backtest_file(file))
         _print(folder, as_json)
         if learn:
             _learn(folder, resolve_person_name(by), as_json)

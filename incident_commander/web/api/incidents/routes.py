@@ -29,7 +29,7 @@ from incident_commander.core.texts.model_texts import (
 )
 from incident_commander.core.texts.titles import format_diagnosis_title
 from incident_commander.fixes.consensus.certificate_file import CertificateFile
-from incident_commander.web.views.limited import record_within, redact_diagnosis, redact_events
+from incident_commander.web.views.limited import redact_diagnosis, redact_events, redact_record
 from incident_commander.web.views.model.opinion import OpinionView
 from incident_commander.web.views.model.progress import list_model_investigations
 
@@ -204,7 +204,7 @@ def build_incidents_router(services: ApiServices) -> APIRouter:
             events = await unit.ledger.of_incident(key)
         reasons, record = collect_grouping_reasons(events), IncidentRecord(found, tuple(events))
         within = request.user.rights.within("read")
-        visible = record_within(record, within, is_signed_in=request.user.is_signed_in)
+        visible = redact_record(record, within, is_signed_in=request.user.is_signed_in)
         opinion = visible.model_opinion
         return IncidentDetail(
             incident=found,

@@ -11,7 +11,7 @@ from incident_commander.core.texts.diagnosis_texts import describe_changed_metri
 from incident_commander.core.texts.missing_data import describe_missing_data
 from incident_commander.core.texts.model_texts import describe_model_disagreement, format_model_headline
 from incident_commander.core.texts.titles import format_diagnosis_title, list_diagnosis_quotations
-from incident_commander.fixes.agents.plan_reason import plan_reason
+from incident_commander.fixes.agents.plan_reason import describe_plan_reason
 from incident_commander.web.views.model.opinion import OpinionView
 from incident_commander.web.views.reports.figure import PostmortemFigure
 from incident_commander.web.views.reports.peaks import read_stored_postmortem
@@ -99,8 +99,8 @@ def build_incident_explanation(record: IncidentRecord, figure: PostmortemFigure 
         side_notes=diagnosis.side_notes,
         gaps=diagnosis.shown_gaps,
         look_next_at=diagnosis.next_question,
-        plans=[f"{text.plan_text(plan)}: {plan_reason(plan, record.diagnosis)}" for plan in record.plans],
-        chosen_plan=text.plan_text(record.chosen) if record.chosen else "",
+        plans=[f"{text.describe_plan(plan)}: {describe_plan_reason(plan, record.diagnosis)}" for plan in record.plans],
+        chosen_plan=text.describe_plan(record.chosen) if record.chosen else "",
         actions_taken=[text.describe_action(action) for action in record.actions_taken],
         notes=[f"{event.actor}: {event.payload['text']}" for event in record.of_kind("incident.noted")[-_NOTES:]],
         postmortem=read_stored_postmortem(record, figure),

@@ -11,7 +11,7 @@ from incident_commander.incidents.people.edits import publish_postmortem
 from incident_commander.incidents.people.requests import PostmortemAsked
 from incident_commander.incidents.people.versions import Version
 from incident_commander.incidents.stage_context import load_record
-from incident_commander.web.views.limited import record_within
+from incident_commander.web.views.limited import redact_record
 from incident_commander.web.views.reports.postmortems import (
     Audience,
     load_postmortem,
@@ -47,7 +47,7 @@ def build_postmortems_router(database: Database, status: StatusFile | None) -> A
     ) -> Response:
         record, figure = await load_with_figure(database, IncidentId(incident_id))
         within = request.user.rights.within("read")
-        visible = record_within(record, within, is_signed_in=request.user.is_signed_in)
+        visible = redact_record(record, within, is_signed_in=request.user.is_signed_in)
         pins = await load_visible_pins(database, IncidentId(incident_id), within)
         shown = load_postmortem(visible, audience, status, version, pins, figure)
         name = "public-postmortem" if audience == "public" else f"{incident_id}-postmortem"

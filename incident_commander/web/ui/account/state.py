@@ -12,8 +12,8 @@ from incident_commander.core.access.overview import (
     Person,
     build_account_url,
     describe_accounts,
-    limit_warning,
     list_own_credentials,
+    warn_of_limited_roles,
 )
 from incident_commander.core.access.rights import RIGHTS
 from incident_commander.core.base import Value
@@ -115,7 +115,7 @@ class AccountState(OperatorState):
                 get_access_service().identity.settings, await accounts.invite(form["name"], form["roles"], by)
             )
             advice = f"Send this link to {form['name']}. It can be used once and expires in 7 days."
-            warning = limit_warning(get_access_service().identity.settings, [form["roles"]])
+            warning = warn_of_limited_roles(get_access_service().identity.settings, [form["roles"]])
             async with self:
                 self.secret, self.secret_for = link, f"{advice} {warning}".strip()
                 self.loss = loss.after
@@ -128,7 +128,7 @@ class AccountState(OperatorState):
 
         async def change(accounts: Accounts, by: str, form: Form) -> str:
             account = await accounts.set_roles(form["name"], form["roles"], by)
-            warning = limit_warning(get_access_service().identity.settings, account.roles)
+            warning = warn_of_limited_roles(get_access_service().identity.settings, account.roles)
             return f"{account.name} now has these roles: {', '.join(account.roles)}. {warning}".strip()
 
         await _apply(self, form, change)

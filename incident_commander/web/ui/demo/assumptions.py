@@ -101,7 +101,7 @@ def is_price(name: str) -> bool:
     return name.startswith("usd_")
 
 
-def run_figures(chosen: Mapping[str, float]) -> dict[str, float]:
+def select_run_figures(chosen: Mapping[str, float]) -> dict[str, float]:
     """Return the chosen figures that change what happens in a run."""
     return {name: value for name, value in chosen.items() if name not in OWN_FIGURES and not is_price(name)}
 

@@ -27,11 +27,11 @@ from incident_commander.incidents.impact.cost import (
 
 from .narration import (
     NarratedSentence,
+    find_run_start,
     format_elapsed_time,
     measure_comparison_length,
     narrate_agent_response,
     narrate_engineer_response,
-    start_of_run,
 )
 from .pace import PlaybackPace
 from .steps import build_demo_steps
@@ -109,7 +109,7 @@ class Played:
         """
         courses = recording.courses
         self.recording = recording
-        self.start = start_of_run(recording)
+        self.start = find_run_start(recording)
         self._times = recording.times
         self._lead_seconds = measure_seconds_between(
             courses.start, self.start

@@ -58,7 +58,7 @@ class PredictionLine(Value):
     outcome: str
 
 
-def start_of_run(recording: Recording) -> datetime:
+def find_run_start(recording: Recording) -> datetime:
     """Return the time at which the fault began. For a run without a fault, return the start of the comparison."""
     return recording.answer.onset or recording.courses.start
 
@@ -81,13 +81,13 @@ def measure_handover_mttr(recording: Recording) -> float | None:
     ours = recording.courses.ours
     if ours.handover is None or ours.handover.acted_at is None or ours.well_at is None:
         return None
-    return measure_seconds_between(start_of_run(recording), ours.well_at)
+    return measure_seconds_between(find_run_start(recording), ours.well_at)
 
 
 def narrate_agent_response(recording: Recording) -> tuple[NarratedSentence, ...]:
     """Describe what Incident Commander detected, decided and did."""
     courses, record = recording.courses, recording.shown_record
-    start = start_of_run(recording)
+    start = find_run_start(recording)
     told = [(start, _BEGINS)]
     if record is None:
         told.append((_end(courses), EventText("No alert fired, so nothing was investigated")))
@@ -104,7 +104,7 @@ def narrate_agent_response(recording: Recording) -> tuple[NarratedSentence, ...]
 
 def narrate_engineer_response(recording: Recording) -> tuple[NarratedSentence, ...]:
     """Describe what the simulated engineer did."""
-    courses, start = recording.courses, start_of_run(recording)
+    courses, start = recording.courses, find_run_start(recording)
     human = courses.human
     told = [(start, _BEGINS)]
     if courses.alerted_at is not None:
@@ -132,7 +132,7 @@ def list_checked_predictions(recording: Recording) -> tuple[PredictionLine, ...]
 
     A prediction of something that had already happened cannot be wrong, so it does not count as checked.
     """
-    record, start = recording.shown_record, start_of_run(recording)
+    record, start = recording.shown_record, find_run_start(recording)
     scored = record.latest("predictions.scored") if record else None
     if record is None or scored is None:
         return ()
@@ -198,7 +198,7 @@ def narrate_checks(record: IncidentRecord) -> list[Told]:
     outcomes = record.check_outcomes
     if not outcomes:
         return []
-    unmet = [text.check_text(outcome.check) for outcome in outcomes if not outcome.met]
+    unmet = [text.describe_check_condition(outcome.check) for outcome in outcomes if not outcome.met]
     title = f"{len(outcomes) - len(unmet)} of {text.format_count(len(outcomes), 'check')} passed"
     last = max(outcome.judged_at for outcome in outcomes)
     return [(last, EventText(title, "; ".join(unmet), "warn" if unmet else "good"))]

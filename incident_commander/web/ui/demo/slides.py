@@ -183,13 +183,13 @@ def _votes(record: IncidentRecord | None) -> Slide | None:
     agreeing = sum(plan is not None and each.judgement.choice == plan.digest for each in ballots)
     return {
         "kind": "votes",
-        "title": f"{agreeing} of {len(ballots)} agents agree: {text.plan_text(plan)}"
+        "title": f"{agreeing} of {len(ballots)} agents agree: {text.describe_plan(plan)}"
         if plan
         else "Too few agents agree",
         "rows": [
             [
                 text.format_as_label(each.voter),
-                text.plan_text(record.plan(each.judgement.choice)) if each.judgement.choice else "abstains",
+                text.describe_plan(record.plan(each.judgement.choice)) if each.judgement.choice else "abstains",
                 text.describe_vote_reason(each.judgement),
             ]
             for each in ballots

@@ -32,8 +32,8 @@ from .assumptions import (
     parse_figure,
     reset_figures,
     resolve_figure_values,
-    run_figures,
     scale_figures_to_revenue,
+    select_run_figures,
 )
 from .assumptions import format_assumed_figure as figure_text
 from .frames import Played
@@ -330,7 +330,7 @@ class DemoState(SeedState, rx.State):
         async with self:
             self._begin(scenario, seed, seconds)
             pause_player(await self.get_state(PlayerState))
-            turn, token, chosen = self._turn, self.router.session.client_token, run_figures(self._chosen)
+            turn, token, chosen = self._turn, self.router.session.client_token, select_run_figures(self._chosen)
         telling, presence = ThrottledProgress(), Presence(token)
 
         async def wanted() -> bool:

@@ -82,7 +82,7 @@ def build_demo_steps(recording: Recording) -> tuple[ResponseStep, ...]:
 
 
 def _step(name: StepName, entries: list[_Entry], recording: Recording) -> ResponseStep:
-    end, start = narration.measure_comparison_length(recording.courses), narration.start_of_run(recording)
+    end, start = narration.measure_comparison_length(recording.courses), narration.find_run_start(recording)
     after_end = end + 1
     groups = [
         (at, list(group))

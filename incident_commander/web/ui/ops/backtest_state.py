@@ -6,7 +6,7 @@ import reflex as rx
 
 from incident_commander.core.access import validate_reason
 from incident_commander.core.texts.wording import format_count
-from incident_commander.incidents.backtest.service import fill_in
+from incident_commander.incidents.backtest.service import import_outcome_sheet
 from incident_commander.web.views.operations import Operations
 
 from ..operator import OperatorState, run_control
@@ -38,7 +38,9 @@ class BacktestState(OperatorState):
 
         async def work(operations: Operations, by: str) -> str:
             folder = operations.backtesting.backtests.folder(str(form.get("backtest") or ""))
-            rows = await asyncio.to_thread(fill_in, folder, str(form.get("sheet") or "").encode(errors="replace"))
+            rows = await asyncio.to_thread(
+                import_outcome_sheet, folder, str(form.get("sheet") or "").encode(errors="replace")
+            )
             get_running_services().live.notify(frozenset())
             return f"Read {format_count(rows, 'filled-in row')}."
 

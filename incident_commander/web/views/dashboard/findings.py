@@ -109,7 +109,9 @@ def _resolution(record: IncidentRecord) -> AgentFinding | None:
         return AgentFinding("No available action would help.", shortfall="No fix")
     if record.chosen is not None and record.chosen.action is None:
         return AgentFinding("The agents voted to take no action.", shortfall="No fix")
-    proposed = f"Proposed: {text.plan_text(fixes[0])}." if len(fixes) == 1 else f"Proposed {len(fixes)} possible fixes."
+    proposed = (
+        f"Proposed: {text.describe_plan(fixes[0])}." if len(fixes) == 1 else f"Proposed {len(fixes)} possible fixes."
+    )
     return AgentFinding(proposed)
 
 

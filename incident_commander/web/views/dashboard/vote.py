@@ -8,7 +8,7 @@ from incident_commander.core.base import Value
 from incident_commander.core.fixes.ballot import VOTERS, QuorumRule
 from incident_commander.core.record import IncidentRecord
 
-from ..incident.decision import QuorumView, VoteRow, build_quorum_view, count_view
+from ..incident.decision import QuorumView, VoteRow, build_quorum_view, build_vote_count_view
 from .cards import FINDING_LENGTH, TITLE_LENGTH, IncidentLink, is_running
 
 _BALLOTS = {
@@ -55,7 +55,7 @@ def build_vote_view(records: Sequence[IncidentRecord], rule: QuorumRule) -> Vote
     record = max(voted, key=_recency)
     quorum, started = build_quorum_view(record, rule), record.stage_event("stage.started", "deliberate")
     if _is_voting(record) and started and started.payload.get("round", 1) != quorum.round:
-        quorum = count_view(quorum.round + 1, {}, None, record.plan, rule)
+        quorum = build_vote_count_view(quorum.round + 1, {}, None, record.plan, rule)
     nothing = "Waiting for the first vote." if quorum.state == "voting" else "No plan received a vote."
     return VoteView(
         state=quorum.state,

@@ -14,7 +14,7 @@ from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.reader_zone import convert_to_reader_zone, format_local_date_time, format_local_time
 from incident_commander.core.texts.stored_reasons import update_stored_wording
 from incident_commander.fixes.actions.kind import get_named_kind
-from incident_commander.fixes.agents.plan_reason import plan_reason
+from incident_commander.fixes.agents.plan_reason import describe_plan_reason
 from incident_commander.fixes.consensus.certificate import list_certificate_supporters
 from incident_commander.incidents.collecting.observe import NO_TELEMETRY, lacked_telemetry
 from incident_commander.incidents.event_text.words import ENDED_WORDS
@@ -142,10 +142,10 @@ def build_quorum_view(record: IncidentRecord, rule: QuorumRule) -> QuorumView:
     if tally is not None and tally.round != current:
         tally = None
     cast = {signed.ballot.voter: signed for signed in ballots if signed.ballot.round == current}
-    return count_view(current, cast, tally, record.plan, rule)
+    return build_vote_count_view(current, cast, tally, record.plan, rule)
 
 
-def count_view(
+def build_vote_count_view(
     round: int,
     cast: Mapping[Voter, SignedBallot],
     tally: Tally | None,
@@ -181,7 +181,7 @@ def count_view(
         n=rule.n,
         required=rule.required,
         leading=leading,
-        leading_plan=text.plan_text(plan_of(leading_plan)) if leading_plan else "",
+        leading_plan=text.describe_plan(plan_of(leading_plan)) if leading_plan else "",
         reason=update_stored_wording(tally.reason) if tally else "",
         slots=tuple(sorted((row.state for row in rows), key=VOTE_STATES.index)),
         votes=rows,
@@ -219,20 +219,26 @@ def _vote(
         label=text.format_as_label(voter),
         state=state,
         state_text=state_text,
-        choice=text.plan_text(plan_of(choice)) if choice else "",
+        choice=text.describe_plan(plan_of(choice)) if choice else "",
         reason=text.describe_vote_reason(judgement) if judgement else "",
-        heard=text.describe_model_influence(judgement, lambda digest: text.plan_text(plan_of(digest)))
+        heard=text.describe_model_influence(judgement, lambda digest: text.describe_plan(plan_of(digest)))
         if judgement
         else "",
     )
 
 
-def plan_rows(record: IncidentRecord) -> tuple[PlanRow, ...]:
+def build_plan_rows(record: IncidentRecord) -> tuple[PlanRow, ...]:
     """Return the candidate plans, starting with the plan that has the most votes."""
     choices = Counter(signed.ballot.judgement.choice for signed in record.ballots)
     chosen = record.chosen
     rows = [
-        _plan(plan, record.undo_of(plan), choices[plan.digest], plan == chosen, plan_reason(plan, record.diagnosis))
+        _plan(
+            plan,
+            record.undo_of(plan),
+            choices[plan.digest],
+            plan == chosen,
+            describe_plan_reason(plan, record.diagnosis),
+        )
         for plan in record.plans
     ]
     return tuple(sorted(rows, key=lambda row: -row.votes))
@@ -247,7 +253,7 @@ def _plan(plan: Plan, way_back: Action | None, votes: int, chosen: bool, why: st
         undo = "Nothing to undo" if plan.reversible and plan.undo is None else "Cannot be undone"
     return PlanRow(
         digest=plan.digest,
-        text=text.plan_text(plan),
+        text=text.describe_plan(plan),
         addresses=text.format_identifier(plan.addresses) if plan.addresses and plan.addresses != "unknown" else "",
         undo=undo,
         rationale=f"{why} {get_named_kind(plan.action.name).describe_disruption(plan.action.target)}".strip()
@@ -271,7 +277,7 @@ def build_action_view(record: IncidentRecord) -> ActionView:
         approval=f"{text.format_as_label(approval.answer)} by {approval.by}: {approval.reason}".removesuffix(": ")
         if approval
         else "",
-        text=text.plan_text(chosen) if chosen else "",
+        text=text.describe_plan(chosen) if chosen else "",
         told_only=authorisation is not None and authorisation.trust in ("observe", "advise"),
     ).model_copy(update={**_certificate(record.incident, tally), **_rollback(record)})
     if order := record.order:
@@ -370,7 +376,7 @@ def _check(check: Check, outcome: CheckOutcome | None) -> CheckRow:
     else:
         observed = text.format_quantity(outcome.observed, text.check_unit(check))
     return CheckRow(
-        text=text.check_text(check),
+        text=text.describe_check_condition(check),
         state=state,
         state_text={"met": "Passed", "unmet": "Failed", "pending": "Pending"}[state],
         observed=observed,
@@ -379,7 +385,7 @@ def _check(check: Check, outcome: CheckOutcome | None) -> CheckRow:
     )
 
 
-def update_rows(record: IncidentRecord) -> tuple[UpdateRow, ...]:
+def build_update_rows(record: IncidentRecord) -> tuple[UpdateRow, ...]:
     """Return the updates sent to people, newest first."""
     written = [each for event in record.events for each in list_verbatim_texts(event)]
     return tuple(_update(event, written) for event in reversed(record.of_kind("update.published")))

@@ -21,13 +21,13 @@ from incident_commander.incidents.slack.threads import (
     find_thread_incident,
     link_thread,
     list_unanswered_mentions,
-    update_waiting,
+    update_waiting_question,
 )
 from incident_commander.oncall.channels import SlackOverHttps, SlackRefused
 from incident_commander.oncall.channels.slack import Posted
 from incident_commander.oncall.incident_text import build_incident_url
 
-from ..limited import record_for_messages
+from ..limited import redact_record_for_messages
 from ..operations import Operations
 from ..pages.incident.data import IncidentData
 from .conversations import Asker
@@ -121,7 +121,9 @@ class SlackThreads:
         operations, asker = self.operations, Asker(f"slack-{mention.channel}-{mention.thread_ts}", may_spend=True)
         try:
             data = await IncidentData.of_stored(mention.incident, operations.database, operations.environments)
-            data = replace(data, record=record_for_messages(data.record, may_quote=self.message_text.may_quote_model))
+            data = replace(
+                data, record=redact_record_for_messages(data.record, may_quote=self.message_text.may_quote_model)
+            )
             async with contextlib.aclosing(operations.conversations.ask(data, asker, mention.text)) as answers:
                 async for exchange in answers:
                     yield exchange
@@ -159,7 +161,7 @@ class SlackThreads:
     async def _store(self, mention: SlackMention, *, is_done: bool = False) -> None:
         async def store() -> None:
             async with self.operations.database.write() as unit:
-                await update_waiting(unit, mention, is_done=is_done)
+                await update_waiting_question(unit, mention, is_done=is_done)
 
         await retry_during_outage(store)
 

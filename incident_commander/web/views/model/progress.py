@@ -36,7 +36,7 @@ def describe_model_activity(investigation: ModelInvestigation) -> str:
     return f"The model is examining {service}." if service else "The model is investigating."
 
 
-def start_time(investigation: ModelInvestigation) -> str:
+def format_start_time(investigation: ModelInvestigation) -> str:
     """Return the time of day at which an investigation began, with the reader's time zone."""
     return f"{convert_to_reader_zone(investigation.started_at):%H:%M:%S} {format_zone_name(investigation.started_at)}"
 

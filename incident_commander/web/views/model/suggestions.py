@@ -6,7 +6,7 @@ from datetime import datetime
 
 from incident_commander.core.base import Value
 from incident_commander.core.diagnosis.telemetry_summary import build_summary_item_id
-from incident_commander.core.fixes.approval_options import open_options
+from incident_commander.core.fixes.approval_options import list_open_options
 from incident_commander.core.fixes.plan import Action, Receipt
 from incident_commander.core.llm.investigation import Citation, ModelInvestigation, SuggestedCause
 from incident_commander.core.llm.proposals import explain_refused_proposal, find_proposal
@@ -17,7 +17,7 @@ from incident_commander.core.texts.model_texts import describe_model_conclusion,
 from incident_commander.fixes.actions.kind import get_named_kind
 
 from ..local_times import ModelText, Verbatim
-from .progress import describe_model_activity, list_model_investigations, start_time
+from .progress import describe_model_activity, format_start_time, list_model_investigations
 from .steps import describe_citation_source
 
 
@@ -99,7 +99,7 @@ def build_suggestions_view(record: IncidentRecord, now: datetime) -> Suggestions
     return view.updated(
         {
             "rows": causes or build_conclusion_rows(standing),
-            "by": f"{standing.model or 'The model'}, {start_time(standing)}",
+            "by": f"{standing.model or 'The model'}, {format_start_time(standing)}",
             "status": status if newest.ended else describe_model_activity(newest),
             "proposal": _proposal(record, standing),
         }
@@ -156,7 +156,7 @@ def _proposal(record: IncidentRecord, standing: ModelInvestigation) -> str:
     proposal = find_proposal(standing)
     refused = explain_refused_proposal(record, proposal) if proposal else fix.withheld
     return text.join_sentences(
-        f"The model chose this fix: {text.add_full_stop(text.plan_text(fix.plan))}",
+        f"The model chose this fix: {text.add_full_stop(text.describe_plan(fix.plan))}",
         refused and f"Approval was not requested. {refused}",
         fix.reason and f"The model's unverified reason: {fix.reason}",
     )
@@ -193,7 +193,7 @@ def _offers(record: IncidentRecord, cause: SuggestedCause) -> tuple[OfferedActio
     first = record.reopened.sequence if record.reopened else 0
     since = (each for each in record.of_kind("action.received") if each.sequence > first)
     left_out: list[Action | None] = [Receipt.model_validate(each.payload).action for each in since]
-    left_out += [each.plan.action for each in open_options(record)]
+    left_out += [each.plan.action for each in list_open_options(record)]
     return tuple(
         OfferedAction(
             text=text.describe_action(action),

@@ -12,7 +12,7 @@ from incident_commander.core.texts.fault_texts import format_fault_phrase
 
 from ..local_times import Verbatim
 from ..usage_text import describe_call_cost, describe_token_usage
-from .progress import describe_model_activity, list_model_investigations, start_time
+from .progress import describe_model_activity, format_start_time, list_model_investigations
 from .steps import build_step_lines, is_tool_call
 from .suggestions import CitedLine, SuggestionRow, build_cited_lines, build_conclusion_rows
 
@@ -101,7 +101,7 @@ def _trace(investigation: ModelInvestigation, recorded: bool) -> TraceRow:
         text.format_count(investigation.tokens, "token") if investigation.tokens else "",
         describe_call_cost([each for step in investigation.steps for each in step.usage if each.service is not None]),
     )
-    started = f"started at {start_time(investigation)}"
+    started = f"started at {format_start_time(investigation)}"
     in_words = {each.number: each.in_one_line for each in build_step_lines(investigation)}
     continued = "" if investigation.continues is None else f", continuing investigation {investigation.continues}"
     return TraceRow(

@@ -96,7 +96,7 @@ def _steps(record: IncidentRecord) -> tuple[DemoStep, ...]:
 def _sentence(record: IncidentRecord) -> str:
     incident, started = record.incident, record.latest("stage.started")
     diagnosed = _describe_diagnosis(record.diagnosis or Diagnosis(verdict="inconclusive"))
-    fix = text.plan_text(record.chosen)
+    fix = text.describe_plan(record.chosen)
     if incident.ended_at is not None:
         if incident.status != "resolved":
             return f"The demo ended without a fix: {update_stored_wording(record.status_reason).removesuffix('.')}."

@@ -68,7 +68,7 @@ def answer_health_question(question: str, data: IncidentData) -> str:
         parts += format_cause_lines(data.record, opinion)
     elif found and found.cause and found.cause.service not in services:
         parts.append(_cause(found, data))
-    parts += (describe_suggested_cause(each) for each in open_suggestions(data.record) if each.service in services)
+    parts += (describe_suggested_cause(each) for each in list_open_suggestions(data.record) if each.service in services)
     return " ".join(filter(None, parts))
 
 
@@ -90,7 +90,7 @@ def describe_corrected_cause(record: IncidentRecord) -> str:
     return f"According to {label.by}, the root cause is in {text.join_with_and(label.services)}."
 
 
-def open_suggestions(record: IncidentRecord) -> tuple[SuggestedCause, ...]:
+def list_open_suggestions(record: IncidentRecord) -> tuple[SuggestedCause, ...]:
     """Return the causes that only the model found. The result is empty once the cause is settled."""
     standing = record.standing_investigation
     if standing is None or is_cause_settled(record):
@@ -113,7 +113,7 @@ def _asked_about(question: str, data: IncidentData) -> tuple[list[ServiceName], 
     asked, record = question.lower(), data.record
     known = {*data.services, *(name for call in data.snapshot.calls for name in call)}
     known.update(each.service for each in record.anomalies)
-    known.update(each.service for each in open_suggestions(record))
+    known.update(each.service for each in list_open_suggestions(record))
     known.update(each.service for each in (record.diagnosis.side_notes if record.diagnosis else ()))
     known.update(record.label.services if record.label else ())
     services = [ServiceName(name) for name in sorted(known)]

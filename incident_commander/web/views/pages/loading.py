@@ -31,7 +31,7 @@ from ..incident.learning import build_learning_view
 from ..investigate.clues import build_clue_rows
 from ..investigate.selection import InvestigateSelection
 from ..investigate.tab import decide_tab_precedence
-from ..limited import Within, record_within
+from ..limited import Within, redact_record
 from ..local_times import localise_view_times
 from ..memory import build_memory_views
 from ..operations import Operations
@@ -165,7 +165,7 @@ class Pages:
             return data.with_summary(recording.summary, None) if needs_summary else data
         if name.startswith(BACKTEST):
             data = await IncidentData.of_backtest(name, self.operations.backtesting.backtests)
-            data = replace(data, record=record_within(data.record, within, is_signed_in=is_signed_in))
+            data = replace(data, record=redact_record(data.record, within, is_signed_in=is_signed_in))
             return data.with_summary(None, within) if needs_summary else data
         database, environments = self.operations.database, self.operations.environments
         return await IncidentData.of_stored(

@@ -12,7 +12,7 @@ from incident_commander.core.diagnosis.risk import Risk, TrackedRisk
 from incident_commander.core.fixes.plan import Action
 from incident_commander.core.incident import Incident
 from incident_commander.core.privacy.concealment import conceal_risk
-from incident_commander.core.store.repositories.risks import open_risks
+from incident_commander.core.store.repositories.risks import read_open_risks
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.reader_zone import convert_to_reader_zone, format_local_time, format_zone_name
 from incident_commander.core.utilities.time_slices import iterate_in_time_slices
@@ -190,7 +190,7 @@ class Risks:
     async def _load(self, operations: Operations) -> None:
         began, self._is_expired, self._rest_until = time.monotonic(), False, 0.0
         async with operations.database.read() as unit:
-            found = await open_risks(unit.values)
+            found = await read_open_risks(unit.values)
             fixes = {
                 each.id: await unit.incidents.find(each.fix) async for each in iterate_in_time_slices(found) if each.fix
             }

@@ -193,7 +193,7 @@ def _agreement(record: IncidentRecord) -> tuple[AgreementRow, ...]:
         rows.append(
             AgreementRow(
                 voter=text.format_as_label(voter),
-                choice=text.plan_text(record.plan(own.choice)) if own.choice else "abstained",
+                choice=text.describe_plan(record.plan(own.choice)) if own.choice else "abstained",
                 cells=tuple(_cell(voter, other, judgements) for other in VOTERS),
             )
         )

@@ -12,7 +12,7 @@ from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.reader_zone import convert_to_reader_zone, format_local_time, format_zone_name
 from incident_commander.incidents.event_text import describe_ledger_event
 
-from ..incident.decision import build_quorum_view, check_rows, plan_rows
+from ..incident.decision import build_plan_rows, build_quorum_view, check_rows
 from ..incident.findings import build_prediction_rows
 from .cause_names import format_cause_heading
 from .rule import find_quorum_rule
@@ -152,7 +152,7 @@ def describe_prediction_interval(prediction: Prediction) -> str:
 
 
 def _plans(record: IncidentRecord) -> Iterator[ClaimRow]:
-    rows = {row.digest: row for row in plan_rows(record)}
+    rows = {row.digest: row for row in build_plan_rows(record)}
     for place, plan in enumerate(record.plans):
         row = rows[plan.digest]
         yield ClaimRow(

@@ -80,7 +80,7 @@ def _message(record: IncidentRecord, event: Event) -> MessageRow:
         return row.model_copy(update=_update(Update.model_validate(event.payload)))
     asked = event.kind == "approval.requested"
     about = record.plan(Digest(str(event.payload["plan"]))) if "proposal" in event.payload else record.chosen
-    plan = text.plan_text(about) if about else "the chosen plan"
+    plan = text.describe_plan(about) if about else "the chosen plan"
     return row.model_copy(
         update={
             "audience": "Approvers" if asked else "The agents",

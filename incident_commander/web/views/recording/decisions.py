@@ -21,9 +21,9 @@ from ..incident.decision import (
     QuorumView,
     VoteRow,
     build_action_view,
+    build_plan_rows,
     build_quorum_view,
     check_rows,
-    plan_rows,
 )
 from ..incident.timeline import TimelineRow, build_timeline_row
 from .producers import ProducerRow, build_producer_row
@@ -124,13 +124,13 @@ def _alternatives(record: IncidentRecord) -> tuple[AlternativeRow, ...]:
     rule, chosen = find_quorum_rule(record), record.chosen
     plans = {plan.digest: plan for plan in record.plans}
     rows = []
-    for row in plan_rows(record):
+    for row in build_plan_rows(record):
         plan = plans[Digest(row.digest)]
         why = _why(record, plan, judgements, rule) if row.chosen else _why_not(record, plan, chosen, judgements, rule)
         rows.append(
             AlternativeRow(
                 **row.model_dump(),
-                checks=tuple(text.check_text(check) for check in plan.checks),
+                checks=tuple(text.describe_check_condition(check) for check in plan.checks),
                 scores=tuple(_scores(plan, judgements)),
                 why=tuple(why),
             )
@@ -232,7 +232,7 @@ def _certificate(record: IncidentRecord) -> CertificateView:
     rule = certificate.rule
     return CertificateView(
         there=True,
-        plan=text.plan_text(record.plan(certificate.plan_digest)),
+        plan=text.describe_plan(record.plan(certificate.plan_digest)),
         plan_digest=certificate.plan_digest,
         rule=f"{rule.required} of {rule.n} agents must choose the same plan. The vote tolerates "
         f"{text.format_count(rule.f, 'faulty agent')}.",

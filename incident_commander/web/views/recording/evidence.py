@@ -13,7 +13,7 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.reader_zone import format_local_time
 from incident_commander.demo.replay.recording import Recording
-from incident_commander.fixes.agents.plan_reason import plan_reason
+from incident_commander.fixes.agents.plan_reason import describe_plan_reason
 
 from ..incident.sparklines import Sparkline, draw_sparkline
 from .claims import describe_prediction_interval
@@ -212,10 +212,15 @@ def _prediction(recording: Recording, record: IncidentRecord, prediction: Predic
 
 
 def _plan(recording: Recording, plan: Plan) -> EvidenceView:
-    checks = (FactRow(name=f"Check {place}", text=text.check_text(each)) for place, each in enumerate(plan.checks, 1))
+    checks = (
+        FactRow(name=f"Check {place}", text=text.describe_check_condition(each))
+        for place, each in enumerate(plan.checks, 1)
+    )
     return EvidenceView(
         facts=(
-            FactRow(name="Reason", text=plan_reason(plan, recording.record.diagnosis if recording.record else None)),
+            FactRow(
+                name="Reason", text=describe_plan_reason(plan, recording.record.diagnosis if recording.record else None)
+            ),
             FactRow(name="Undo", text=text.describe_action(plan.undo) if plan.undo else "cannot be undone"),
             *checks,
             FactRow(name="SHA-256 of the plan", text=plan.digest),
@@ -230,7 +235,8 @@ def _without_models(record: IncidentRecord, judgement: Judgement) -> tuple[FactR
     without = judgement.choice_without_models
     return (
         FactRow(
-            name="Vote without models", text="abstained" if without is None else text.plan_text(record.plan(without))
+            name="Vote without models",
+            text="abstained" if without is None else text.describe_plan(record.plan(without)),
         ),
     )
 

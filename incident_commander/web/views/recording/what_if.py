@@ -93,7 +93,7 @@ def build_recorded_vote(recording: Recording) -> AsRecorded:
     rounds = build_round_views(record, find_quorum_rule(record), recording.run.faults)
     if not rounds:
         return AsRecorded(missing="This incident ended before a vote.")
-    decision = text.plan_text(record.chosen) if record.chosen else "No decision; a person is notified"
+    decision = text.describe_plan(record.chosen) if record.chosen else "No decision; a person is notified"
     return AsRecorded(decision=decision if record.tally else "", rounds=rounds)
 
 

@@ -22,7 +22,13 @@ from incident_commander.core.llm.usage import Usage, Usd
 from incident_commander.core.terminal.layout import format_terminal_section, wrap_paragraph
 from incident_commander.core.texts.fault_texts import format_fault_phrase
 from incident_commander.core.texts.model_texts import describe_model_conclusion, format_suggested_cause_phrase
-from incident_commander.core.texts.wording import add_full_stop, check_text, describe_action, format_count, plan_text
+from incident_commander.core.texts.wording import (
+    add_full_stop,
+    describe_action,
+    describe_check_condition,
+    describe_plan,
+    format_count,
+)
 
 from ..model.opinion import OpinionView
 
@@ -195,12 +201,12 @@ def _fix_lines(report: ModelReport) -> Iterator[str]:
             yield from ("", "The model proposes none of them.")
         return
     label = "Chosen by the model, but not proposed" if fix.withheld else "Fix proposed by the model"
-    yield from _claim(f"{label}: {add_full_stop(plan_text(fix.plan))}", fix.reason, fix.evidence, "")
+    yield from _claim(f"{label}: {add_full_stop(describe_plan(fix.plan))}", fix.reason, fix.evidence, "")
     yield from wrap_paragraph(fix.withheld, "  Withheld:   ")
     for warning in fix.plan.warnings:
         yield from wrap_paragraph(warning, "  Warning:    ")
     for check in fix.plan.checks:
-        yield from wrap_paragraph(check_text(check), "  Verify:     ")
+        yield from wrap_paragraph(describe_check_condition(check), "  Verify:     ")
 
 
 def _cause_title(cause: SuggestedCause) -> str:

@@ -12,7 +12,7 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.core.telemetry import Change, Observations, Service, Topology, Window
 from incident_commander.core.texts.wording import describe_action
 from incident_commander.fixes.agents import cures, diagnosis, panel
-from incident_commander.fixes.agents.plan_reason import plan_reason
+from incident_commander.fixes.agents.plan_reason import describe_plan_reason
 from incident_commander.fixes.agents.resolution import build_escalation_plan, propose_plans
 from incident_commander.fixes.agents.supported import select_supported_plans
 from incident_commander.fixes.catalogue import load_catalogue
@@ -263,7 +263,7 @@ def test_a_restored_setting_is_described_with_its_values_and_its_resource(incide
     _, (restore, _) = incident(defect("cart", RESTORE.updated({"previous": ""})), "api", errors("api"))
     assert describe_action(restore.action) == "Restore ReservedConcurrentExecutions of cart from 3 to unset"
     assert describe_action(restore.undo) == "Change ReservedConcurrentExecutions of cart back from unset to 3"
-    assert CART in plan_reason(restore, None)
+    assert CART in describe_plan_reason(restore, None)
 
 
 WEBHOOK = {"service": "cart", "type": "webhook", "url": "https://example.com/", "secret": "a", "actions": ["restart"]}

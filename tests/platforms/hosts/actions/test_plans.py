@@ -26,17 +26,17 @@ from incident_commander.core.telemetry import (
     Topology,
     Window,
 )
-from incident_commander.core.texts.wording import check_text, describe_action
+from incident_commander.core.texts.wording import describe_action, describe_check_condition
 from incident_commander.fixes.actions.platform_action import FixContext
 from incident_commander.fixes.actions.platform_fixes import plan_order_on_platform
 from incident_commander.fixes.agents import diagnosis, panel
 from incident_commander.fixes.agents.fix_chance import estimate_fix_chance
-from incident_commander.fixes.agents.plan_reason import plan_reason
+from incident_commander.fixes.agents.plan_reason import describe_plan_reason
 from incident_commander.fixes.agents.resolution import propose_plans
 from incident_commander.fixes.agents.supported import select_supported_plans
 from incident_commander.fixes.catalogue import OutOfBounds, load_catalogue
 from incident_commander.fixes.from_model import list_possible_fixes
-from incident_commander.fixes.policy.former_targets import plan_as_listed
+from incident_commander.fixes.policy.former_targets import retarget_plan_to_listing
 from incident_commander.platforms.aws.actions import ResourcesFile
 from incident_commander.telemetry.unconfigured import build_live_environment
 from tests.conclusions import cause
@@ -214,8 +214,8 @@ def test_a_hosts_state_or_change_is_evidence_for_a_models_choice(seen, fault, fi
 def test_a_restore_is_described_in_plain_words_and_promises_no_check_that_the_host_lacks():
     plan = proposed(case_of(observed(host(changes=(EDIT,), has_check=False))))[0]
     assert describe_action(plan.undo) == f"Put back the newer version of {PATH} on app-1"
-    assert check_text(plan.checks[-1]) == "app on app-1 stays up for 1 min"
-    reason = plan_reason(plan, None)
+    assert describe_check_condition(plan.checks[-1]) == "app on app-1 stays up for 1 min"
+    reason = describe_plan_reason(plan, None)
     assert f"its version from before {EDIT.at:%Y-%m-%d %H:%M:%S} UTC" in reason
     assert (reason.count("syntax"), "has no command that checks" in reason) == (1, True)
 
@@ -243,7 +243,9 @@ def test_a_resource_that_is_listed_for_a_restart_takes_precedence_over_the_hosts
     account = {"id": "111122223333", "region": "eu-west-1"}
     listing = ResourcesFile.model_validate({"accounts": {"shop": account}, "resources": [group]})
     both = replace(ON_HOSTS, listing=listing, offers=lambda action: bool(action.hosts) or listing.lists(action))
-    plans = tuple(plan_as_listed(each, case.incident, case.observations.topology, both) for each in proposed(case))
+    plans = tuple(
+        retarget_plan_to_listing(each, case.incident, case.observations.topology, both) for each in proposed(case)
+    )
     assert texts(select_supported_plans(plans, case.observations, both)) == ["Restart app"]
 
 

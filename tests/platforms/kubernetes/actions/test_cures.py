@@ -9,12 +9,12 @@ import pytest
 from incident_commander.core.diagnosis.findings import Diagnosis, Hypothesis
 from incident_commander.core.fixes.plan import Check, CheckOutcome, Plan
 from incident_commander.core.telemetry import MetricSeries, Service, Topology
-from incident_commander.core.texts.wording import check_text, describe_action
+from incident_commander.core.texts.wording import describe_action, describe_check_condition
 from incident_commander.fixes import verification
 from incident_commander.fixes.agents import diagnosis, panel
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.cures import build_defect_key
-from incident_commander.fixes.agents.plan_reason import plan_reason
+from incident_commander.fixes.agents.plan_reason import describe_plan_reason
 from incident_commander.fixes.agents.resolution import RankedPlans, propose_plans
 from incident_commander.fixes.catalogue import load_catalogue
 from tests.fixes.agents.cases import case_of
@@ -139,7 +139,7 @@ def test_a_leak_that_is_killed_gets_more_memory_as_a_delay_and_no_restart() -> N
     found = Diagnosis(verdict="likely", hypotheses=(leak,))
     proposed = proposal(case(oom_kills(Shop())), found)
     assert steps(proposed) == ["raise_memory cart"]
-    assert "only delays the next OOM kill" in plan_reason(proposed.plans[0], found)
+    assert "only delays the next OOM kill" in describe_plan_reason(proposed.plans[0], found)
 
 
 def test_voters_object_to_a_cure_that_would_not_take_effect() -> None:
@@ -243,7 +243,7 @@ def test_losing_the_replicas_that_served_fails_the_guard_before_the_deadline() -
 def test_after_oom_kills_containers_must_outlive_their_last_run() -> None:
     plan = proposal(case(oom_kills(Shop(), lasted=4))).plans[0]
     assert describe_action(plan.action) == "Raise the memory limit of cart (by a factor of 2)"
-    assert check_text(plan.checks[0]) == (
+    assert describe_check_condition(plan.checks[0]) == (
         "within 21 min, all replicas of Deployment shop/cart are ready and up to date, the defect is gone, and no "
         "container has restarted for 12 min"
     )

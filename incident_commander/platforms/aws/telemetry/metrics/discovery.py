@@ -17,7 +17,7 @@ import numpy as np
 from incident_commander.core.aws.sdk import AwsError
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import Details, Gap, MetricSeries, Suspect, Window
-from incident_commander.diagnosis.meaning.conditions import infer_metric_condition, measure_of_bare_name
+from incident_commander.diagnosis.meaning.conditions import infer_measure_from_name, infer_metric_condition
 from incident_commander.telemetry.ttl_cache import TtlCache
 
 from ..inventory import InventoryCache
@@ -209,7 +209,7 @@ def _search_rank(suspect: Suspect, statistic: WantedStatistic) -> int:
 
 
 def _priority(metric: MetricIdentity) -> tuple[bool, bool, int, str]:
-    measure = measure_of_bare_name(metric.metric_name)
+    measure = infer_measure_from_name(metric.metric_name)
     return infer_metric_condition(measure) is None, measure.kind == "none", len(metric.dimensions), metric.metric_name
 
 

@@ -2,7 +2,7 @@
 
 from incident_commander.core.aws.cloudwatch_names import build_cloudwatch_help
 from incident_commander.diagnosis.meaning import Measure
-from incident_commander.diagnosis.meaning.conditions import choose_metric_statistic, measure_of_bare_name
+from incident_commander.diagnosis.meaning.conditions import choose_metric_statistic, infer_measure_from_name
 
 from .listing import WantedStatistic
 from .readings import CloudWatchMetricDefinition, Unit
@@ -21,7 +21,7 @@ _UNITS: dict[str, Unit] = {
 
 def infer_metric_definition(name: str) -> CloudWatchMetricDefinition:
     """Return the statistic and the unit for a metric. A count of events is converted to a rate."""
-    measure = measure_of_bare_name(name)
+    measure = infer_measure_from_name(name)
     statistic = _STATISTICS[choose_metric_statistic(measure)]
     is_count = statistic == "Sum"
     unit = "per_second" if is_count else _unit(measure)

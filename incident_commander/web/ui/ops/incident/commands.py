@@ -132,7 +132,7 @@ async def run_incident_command(
             return Done(f"Created the issue {(await operations.action_items.create(key, form['item'], by)).url}")
         case "order" | "plan":
             order = await operations.orders.give(key, by, _order(form))
-            return Done(f"The action will run next: {text.plan_text(order.plan)}.")
+            return Done(f"The action will run next: {text.describe_plan(order.plan)}.")
         case "confirm-cause" | "correct-cause" | "withdraw-label" | "reset-weights":
             return await _teach(operations, key, by, form)
         case "merge" | "move":

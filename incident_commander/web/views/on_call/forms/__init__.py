@@ -7,11 +7,11 @@ from .fields import Form, RoutesDraft
 from .people import build_channel_form, build_channel_removal_form, build_person_form, build_person_removal_form
 from .routes import build_import_form, build_keep_routes_form, build_route_form, build_route_removal_form
 from .schedules import build_layer_form, build_layer_removal_form, build_schedule_form, build_schedule_removal_form
-from .start import start_form
+from .start import build_starter_form
 from .teams import build_team_form, build_team_removal_form
 
 FORMS: Mapping[str, Callable[[RoutesDraft, str], Form]] = {
-    "start": start_form,
+    "start": build_starter_form,
     "import": build_import_form,
     "keep": build_keep_routes_form,
     "person": build_person_form,

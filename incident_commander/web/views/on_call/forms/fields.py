@@ -13,7 +13,7 @@ from incident_commander.oncall.routes.documents import Document
 from incident_commander.oncall.routes.editor import MAX_NAME_LENGTH
 from incident_commander.oncall.routes.routing_file import RoutingError
 from incident_commander.oncall.schedules.model import Schedule
-from incident_commander.oncall.schedules.rotation import start_that_keeps_turn
+from incident_commander.oncall.schedules.rotation import find_start_keeping_turn
 
 URL_EXAMPLE = "ntfys://ntfy.example.com/topic"
 
@@ -115,7 +115,7 @@ class RoutesDraft:
             return
         old, new = before.layers[number], after.layers[number]
         if len(old.people) != len(new.people) or set(old.everybody) != set(new.everybody):
-            start = start_that_keeps_turn(before, after, number, self.now)
+            start = find_start_keeping_turn(before, after, number, self.now)
             layer["start"] = start.date().isoformat()
             if start.time() != new.handover:
                 layer["handover"] = f"{start:%H:%M}"

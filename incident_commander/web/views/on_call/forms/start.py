@@ -57,7 +57,7 @@ START_FIELDS = [
 ]
 
 
-def start_form(draft: RoutesDraft, _: str) -> Form:
+def build_starter_form(draft: RoutesDraft, _: str) -> Form:
     """Return the form that creates the people, a rotation and a route that escalates to a backup."""
 
     def apply(answers: SubmittedValues) -> None:

@@ -42,7 +42,7 @@ def explain_inaction(data: IncidentData) -> InactionReason | None:
         return stated
     if plan is None or plan.action is None:
         return _no_fix(data, decided) if found and found.cause else _no_cause(data)
-    fix, authorisation = text.plan_text(plan), decided.authorisation
+    fix, authorisation = text.describe_plan(plan), decided.authorisation
     if authorisation is not None and authorisation.decision == "deny":
         return _explain_policy_denial(data, authorisation, fix)
     if record.coded_status_reason.code == "silenced":

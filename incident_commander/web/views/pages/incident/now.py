@@ -211,7 +211,7 @@ def _why_no_fix(record: IncidentRecord, standing: ModelInvestigation, conclusion
     if standing.fix is not None:
         proposal = find_proposal(standing)
         refusal = explain_refused_proposal(record, proposal) if proposal else standing.fix.withheld
-        chosen = f"The model chose this fix: {text.add_full_stop(text.plan_text(standing.fix.plan))}"
+        chosen = f"The model chose this fix: {text.add_full_stop(text.describe_plan(standing.fix.plan))}"
         return refusal and f"{chosen} That fix is not proposed. {text.format_clause_as_sentence(refusal)}"
     is_explained_by_checks = not standing.is_decided and bool(record.diagnosis and record.diagnosis.cause)
     is_unsure = conclusion.outcome == "cause" and conclusion.confidence == "low"
@@ -263,7 +263,7 @@ def _doing(record: IncidentRecord) -> str:
     incident, done = record.incident, text.add_full_stop(describe_action_taken(record))
     if incident.stage == "verify":
         fix = "the ordered action" if record.order else "their fix"
-        return f"The agents are checking whether {fix} worked: {text.plan_text(record.chosen)}."
+        return f"The agents are checking whether {fix} worked: {text.describe_plan(record.chosen)}."
     if incident.status == "open" and record.latest("stage.started") is None:
         return "The investigation has not started yet. More severe incidents go first."
     if incident.status == "open":

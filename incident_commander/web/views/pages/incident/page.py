@@ -22,10 +22,10 @@ from incident_commander.web.views.incident.alerts import (
 )
 from incident_commander.web.views.incident.decision import (
     build_action_view,
+    build_plan_rows,
     build_quorum_view,
+    build_update_rows,
     check_rows,
-    plan_rows,
-    update_rows,
 )
 from incident_commander.web.views.incident.findings import (
     DefectRow,
@@ -153,12 +153,12 @@ def build_incident_tab(data: IncidentData, tab: str, rule: QuorumRule) -> OpsVie
             return OpsView(
                 stages=build_stage_rows(record),
                 quorum=build_quorum_view(record, rule),
-                plans=plan_rows(record),
+                plans=build_plan_rows(record),
                 action=build_action_view(record),
                 checks=check_rows(record),
             )
         case "timeline":
-            return OpsView(timeline=build_timeline_rows(record), updates=update_rows(record))
+            return OpsView(timeline=build_timeline_rows(record), updates=build_update_rows(record))
         case _:
             return OpsView()
 

@@ -27,7 +27,7 @@ from ..health_answers import (
     describe_corrected_cause,
     describe_suggested_cause,
     find_mentioned_services,
-    open_suggestions,
+    list_open_suggestions,
 )
 from .data import IncidentData
 from .now import build_answers_view
@@ -137,7 +137,7 @@ def _what_to_do(data: IncidentData) -> str:
         )
     else:
         parts += _cause_for_advice(data)
-    for each in () if is_over else open_suggestions(record)[:1]:
+    for each in () if is_over else list_open_suggestions(record)[:1]:
         parts.append(describe_suggested_cause(each))
         # The step may contain a command or a link, and this answer may be posted in Slack.
         parts.append(each.check_next and "The model's next step is on the incident's page.")
@@ -194,7 +194,7 @@ def _overview(data: IncidentData) -> Iterator[str]:
         yield corrected
     if opinion and not opinion.leads:
         yield f"Another opinion on the root cause: {format_opinion_and_agreement(opinion)}"
-    for suggestion in open_suggestions(record):
+    for suggestion in list_open_suggestions(record):
         yield describe_suggested_cause(suggestion)
 
 
