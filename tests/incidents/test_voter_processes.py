@@ -199,12 +199,12 @@ def test_the_keys_of_a_first_start_are_made_by_the_voters_themselves(tmp_path: P
     watched = f"""
 import asyncio, sys
 from pathlib import Path
-from incident_commander.incidents.voting.voter_processes import VoterProcesses, voter_command
+from incident_commander.incidents.voting.voter_processes import VoterProcesses, create_voter_command_builder
 from tests.incidents.test_voter_processes import question
 opened = []
 sys.addaudithook(lambda event, arguments: opened.append(str(arguments[0])) if event == "open" else None)
 keys = Path({str(tmp_path / "keys")!r})
-voters = VoterProcesses(voter_command("files", keys), keys)
+voters = VoterProcesses(create_voter_command_builder("files", keys), keys)
 known = voters.public_keys()
 cast = asyncio.run(voters.cast(question()))
 assert len(cast.submissions) == 5, cast.votes

@@ -121,7 +121,7 @@ def test_the_server_imports_no_client_of_a_model_until_one_is_configured() -> No
 @pytest.mark.usefixtures("processes")
 def test_reading_the_services_imports_no_client_of_aws() -> None:
     program = (
-        "import sys\nfrom incident_commander.llm.services import configured\nconfigured({})\n"
+        "import sys\nfrom incident_commander.llm.services import list_ai_service_states\nlist_ai_service_states({})\n"
         "sys.exit('boto3' in sys.modules or 'botocore' in sys.modules)"
     )
     assert subprocess.run([sys.executable, "-c", program], check=False).returncode == 0

@@ -103,10 +103,10 @@ import importlib.metadata, sys
 import fastapi  # it looks up the version of a library when it is imported
 importlib.metadata.Distribution.discover = classmethod(lambda cls, **context: iter(()))
 from incident_commander.diagnosis.root_cause.registry import LEAD_RULES, load_rules
-from incident_commander.server.composition import build
+from incident_commander.server.composition import build_commander
 from incident_commander.core.settings import Settings
 from incident_commander.alerts.sources import ENDPOINTS
-build(Settings())
+build_commander(Settings())
 load_rules()
 print(len(ENDPOINTS), "cache_misses" in LEAD_RULES, sys.modules.keys() & {"boto3", "kubernetes"})
 """

@@ -116,7 +116,7 @@ async def test_a_switch_thrown_in_one_process_refuses_the_next_passage_in_anothe
         assert told(worker, "inc-1 scale_out") == "done"
         async with opened(home) as database, database.write() as unit:
             await set_kill_switch(unit, True, "ana", "the region is failing over", datetime.now(UTC))
-        stopped = "Stopped: the kill switch is on (ana: the region is failing over)"
+        stopped = "StoppedByKillSwitch: the kill switch is on (ana: the region is failing over)"
         assert told(worker, "inc-2 raise_pool").startswith(stopped)
         assert told(worker, "inc-1 scale_out undo").startswith(stopped)
         async with opened(home) as database, database.write() as unit:

@@ -3,11 +3,11 @@
 import asyncio
 import contextlib
 from datetime import timedelta
-from unittest.mock import Mock
+from unittest.mock import Mock, create_autospec
 
 import pytest
 
-from incident_commander.core.diagnosis.risk import TrackedRisk
+from incident_commander.core.store.keys import KeyFamily
 from incident_commander.core.store.repositories.risks import put_risk, read_open_risks
 from incident_commander.core.utilities import time_slices
 from incident_commander.incidents.risks.notices import send_notices
@@ -57,7 +57,7 @@ async def turns_of_the_loop(note):
 async def test_other_tasks_run_while_risks_are_parsed_and_only_changed_ones_are_parsed_again(site, risks, monkeypatch):
     monkeypatch.setattr(time_slices, "SLICE_SECONDS", 0)
     monkeypatch.setattr("incident_commander.core.store.repositories.risks._ROWS_AT_ONCE", 5)
-    monkeypatch.setattr(TrackedRisk, "model_validate_json", parse := Mock(wraps=TrackedRisk.model_validate_json))
+    monkeypatch.setattr(KeyFamily, "parse", parse := create_autospec(KeyFamily.parse, side_effect=KeyFamily.parse))
     await store(site.database, risks := [each.updated({"advice": "Read this anew."}) for each in risks])
     async with site.database.read() as unit, turns_of_the_loop(lambda: parse.call_count) as parsed:
         assert await read_open_risks(unit.values) == risks

@@ -32,7 +32,7 @@ def test_a_worker_that_runs_already_does_nothing_more_from_then_on(tmp_path: Pat
         assert told(worker, "inc-1 scale_out") == "done"
         assert run(tmp_path, "kill-switch", "on", "--reason", "a migration runs", "--by", "Ada").returncode == 0
         for order in ("inc-2 raise_pool", "inc-1 scale_out undo"):
-            assert told(worker, order).startswith("Stopped: the kill switch is on (Ada: a migration runs)")
+            assert told(worker, order).startswith("StoppedByKillSwitch: the kill switch is on (Ada: a migration runs)")
         assert run(tmp_path, "kill-switch", "off", "--reason", "done").returncode == 0
         assert told(worker, "inc-1 scale_out undo") == "done"
 

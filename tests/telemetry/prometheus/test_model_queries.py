@@ -39,7 +39,9 @@ async def run(server: tuple[Past, str], query: str, world: str = "shop") -> Sect
     past, url = server
     async with source_at(url, world) as source:
         environment = add_prometheus_source(Sources(), source).live(DenyAll())
-        case = SimpleNamespace(observations=Observations(past.window, past.window.end - timedelta(minutes=10)))
+        case = SimpleNamespace(
+            alerts=(), observations=Observations(past.window, past.window.end - timedelta(minutes=10))
+        )
         onset = case.observations.onset_hint
         assert "query_metrics" not in [
             each.name for each in build_incident_tools(case, environment, onset, within=["shop"])
@@ -118,7 +120,7 @@ async def test_a_query_can_begin_before_the_collected_window(server: tuple[Past,
     late = Observations(past.window.updated({"start": onset + timedelta(minutes=2)}), onset)
     async with source_at(url, "shop") as source:
         environment = add_prometheus_source(Sources(), source).live(DenyAll())
-        *_, tool = build_incident_tools(SimpleNamespace(observations=late), environment, onset)
+        *_, tool = build_incident_tools(SimpleNamespace(alerts=(), observations=late), environment, onset)
         narrow, wide = [await tool.run({"query": "queue_depth", "minutes": each}) for each in (0, 15)]
     assert "no value before, 900 since" in narrow.lines[0]
     assert "3 before, 900 since" in wide.lines[0]

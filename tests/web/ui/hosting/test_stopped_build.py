@@ -21,10 +21,10 @@ wait
 # Like the server, it builds in a daemon thread. The never-ending tool also stands in for `python -m reflex`.
 BUILDING = """
 import pathlib, signal, sys, threading
-from incident_commander.web.ui.hosting.build import built_pages
+from incident_commander.web.ui.hosting.build import ensure_pages_built
 signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell makes its background jobs ignore SIGINT
 sys.executable = sys.argv[1]
-threading.Thread(target=built_pages, args=(pathlib.Path(sys.argv[2]),), daemon=True).start()
+threading.Thread(target=ensure_pages_built, args=(pathlib.Path(sys.argv[2]),), daemon=True).start()
 sys.stdin.read()
 """
 
