@@ -1,0 +1,100 @@
+"""Defines the probe's answers: a report, the lines of logs, and the status of an action."""
+
+from typing import Literal, NamedTuple
+
+from pydantic import Field
+
+from ..base import UtcDatetime
+from .disks import Disk
+from .events import FileChange, HostEvent, HostRelease, PackageChange, ServiceEvent
+from .fields import MAX_ITEMS, Amount, Count, Name, Reported, Seconds, SecretFreeText
+from .firewall import Firewall, FirewallChange
+from .logs import HostLog, LogLines
+from .permits import HostSection
+from .runaways import RunawayFile, RunawayProcess
+from .services import HostCertificate, HostConnection, HostService, Listener
+
+
+class ProbeAnswer(Reported):
+    """The fields of every answer.
+
+    Attributes:
+        now: The time on the host's clock, which all other times in the answer also use.
+        is_shortened: Whether details were left out to fit the limit on an answer's size.
+    """
+
+    protocol: Literal[1] = 1
+    now: UtcDatetime
+    is_shortened: bool = False
+
+
+class HostSample(NamedTuple):
+    at: Seconds
+    available_memory_bytes: Amount
+    load: Amount
+
+
+class HostReport(ProbeAnswer):
+    """The state of a host, and its recent history. Events are listed oldest first.
+
+    Attributes:
+        first_sampled_at: When the history begins. Nothing is known about earlier changes.
+        firewall: None if it has not changed, if it has too many rules, or if the probe is older than version 0.6.
+        host_policy: None if the probe is older than version 0.6.
+        problems: Sentences about the parts that the probe could not read.
+        policy_warnings: Sentences about the parts of the host's policy file that cannot work. They are no missing data.
+        warnings: Sentences about what the probe leaves out or cannot see. None if it is older than version 0.6.
+    """
+
+    hostname: Name
+    addresses: tuple[Name, ...] = Field(default=(), max_length=MAX_ITEMS)
+    booted_at: UtcDatetime | None = None
+    sampled_at: UtcDatetime
+    first_sampled_at: UtcDatetime
+    utc_offset_seconds: int = Field(default=0, gt=-86_400, lt=86_400)
+    cpus: Count = 1
+    memory_bytes: Count = 0
+    samples: tuple[HostSample, ...] = Field(default=(), max_length=MAX_ITEMS)
+    services: tuple[HostService, ...] = Field(default=(), max_length=MAX_ITEMS)
+    listeners: tuple[Listener, ...] = Field(default=(), max_length=MAX_ITEMS)
+    connections: tuple[HostConnection, ...] = Field(default=(), max_length=MAX_ITEMS)
+    logs: tuple[HostLog, ...] = Field(default=(), max_length=MAX_ITEMS)
+    disks: tuple[Disk, ...] = Field(default=(), max_length=MAX_ITEMS)
+    certificates: tuple[HostCertificate, ...] = Field(default=(), max_length=MAX_ITEMS)
+    host_events: tuple[HostEvent, ...] = Field(default=(), max_length=MAX_ITEMS)
+    service_events: tuple[ServiceEvent, ...] = Field(default=(), max_length=MAX_ITEMS)
+    file_changes: tuple[FileChange, ...] = Field(default=(), max_length=MAX_ITEMS)
+    package_changes: tuple[PackageChange, ...] = Field(default=(), max_length=MAX_ITEMS)
+    releases: tuple[HostRelease, ...] = Field(
+        default=(), max_length=MAX_ITEMS, exclude_if=lambda releases: not releases
+    )
+    runaway_processes: tuple[RunawayProcess, ...] = Field(
+        default=(), max_length=MAX_ITEMS, exclude_if=lambda processes: not processes
+    )
+    runaway_files: tuple[RunawayFile, ...] = Field(default=(), max_length=MAX_ITEMS, exclude_if=lambda files: not files)
+    host_policy: HostSection | None = Field(default=None, exclude_if=lambda section: section is None)
+    firewall_changes: tuple[FirewallChange, ...] = Field(default=(), max_length=MAX_ITEMS)
+    firewall: Firewall | None = Field(default=None, exclude_if=lambda firewall: firewall is None)
+    problems: tuple[Name, ...] = Field(default=(), max_length=MAX_ITEMS)
+    policy_warnings: tuple[Name, ...] = Field(default=(), max_length=MAX_ITEMS, exclude_if=lambda texts: not texts)
+    warnings: tuple[Name, ...] | None = Field(
+        default=None, max_length=MAX_ITEMS, exclude_if=lambda texts: texts is None
+    )
+
+
+class LogsAnswer(ProbeAnswer):
+    logs: tuple[LogLines, ...] = Field(max_length=MAX_ITEMS)
+
+
+class ActionStatus(ProbeAnswer):
+    """The state of an action on the host.
+
+    Attributes:
+        state: `unknown` means that the host never started it, and `ready` answers a dry run. After `reverted`, the
+            host's files are as they were before. After `failed` and `interrupted`, they may not be.
+        awaits_confirmation: Whether the running action has made its change, and reverts it unless it is confirmed.
+    """
+
+    state: Literal["unknown", "ready", "running", "done", "reverted", "failed", "interrupted"]
+    awaits_confirmation: bool = Field(default=False, exclude_if=lambda awaits: not awaits)
+    detail: SecretFreeText = ""
