@@ -27,6 +27,14 @@ _FORWARDED = ("forward", "postrouting")
 
 Peer = tuple[Address, ...]
 """The addresses of another host. Empty for anybody on the internet."""
+_ANYBODY: Peer = ()
+
+
+class _Client(NamedTuple):
+    """A peer that connects to a port. See `ServicePacket` for `is_doubtful`."""
+
+    peer: Peer
+    is_doubtful: bool = False
 
 
 class ServicePacket(NamedTuple):
@@ -94,28 +102,49 @@ def is_stranger(source: str, known: Peer) -> bool:
 
 def _list_clients(
     view: HostView, listener: Listener, service: ServiceName, named_sources: Sequence[str]
-) -> list[tuple[Peer, bool]]:
-    """Return who connects to a port, each with whether that is doubtful."""
+) -> list[_Client]:
+    """Return who connects to a port. The clients that a change names come first, because the list is cut off."""
     if any(address.is_loopback for address in _parse_addresses([listener.address])):
-        return [(_LOOPBACK, False)]
-    reported = view.report.firewall.usual_clients if view.report.firewall else ()
-    inner_ports = {
-        other.port for other in view.report.listeners if other.is_internal and other.service == listener.service
-    }
-    usual = [_parse_addresses([address]) for address, port in reported if port == listener.port or port in inner_ports]
-    calling = view.telemetry.topology.callers(service)
-    callers = [_addresses_of(host, view) for host in view.telemetry.hosts if _calls(host, listener, calling, view)]
+        return [_Client(_LOOPBACK)]
+    usual_peers = _list_usual_peers(view, listener)
     # A local connection may be that of an exporter, which says nothing about where the users are.
-    remote = [peer for peer in usual if not _is_local(peer, view)]
-    known = list(filter(None, (*callers, *remote)))
-    is_public = view.telemetry.topology.kind_of(service) == "edge" or not all(map(_is_private, known))
-    anybody: list[Peer] = [()] if is_public or not known else []
-    hosts = (_addresses_of(host, view) for host in view.telemetry.hosts if host is not view.state)
-    named_hosts = [peer for peer in hosts if any(covers_address(source, peer) for source in named_sources)]
-    named_clients = [peer for peer in remote if any(covers_address(source, peer) for source in named_sources)]
-    clients = dict.fromkeys((*named_hosts, *named_clients, *anybody, *known, *filter(None, usual)), False)
-    private = dict.fromkeys(_list_private_peers(named_sources), bool(known))
-    return list((clients | private | clients).items())
+    remote_peers = [peer for peer in usual_peers if not _is_local(peer, view)]
+    known_peers = [peer for peer in (*_list_calling_hosts(view, listener, service), *remote_peers) if peer]
+    other_hosts = [_addresses_of(host, view) for host in view.telemetry.hosts if host is not view.state]
+
+    peers = [peer for peer in (*other_hosts, *remote_peers) if _is_named(peer, named_sources)]
+    if _may_serve_anybody(view, service, known_peers):
+        peers.append(_ANYBODY)
+    peers += known_peers
+    peers += [peer for peer in usual_peers if peer]
+
+    clients = {peer: _Client(peer) for peer in peers}
+    for peer in _list_private_peers(named_sources):
+        clients.setdefault(peer, _Client(peer, is_doubtful=bool(known_peers)))
+    return list(clients.values())
+
+
+def _list_usual_peers(view: HostView, listener: Listener) -> list[Peer]:
+    """Return the usual clients of a port, and of the ports that the same service has inside its container."""
+    ports = {listener.port}
+    ports |= {other.port for other in view.report.listeners if other.is_internal and other.service == listener.service}
+    usual_clients = view.report.firewall.usual_clients if view.report.firewall else ()
+    return [_parse_addresses([address]) for address, port in usual_clients if port in ports]
+
+
+def _list_calling_hosts(view: HostView, listener: Listener, service: ServiceName) -> list[Peer]:
+    callers = view.telemetry.topology.callers(service)
+    return [_addresses_of(host, view) for host in view.telemetry.hosts if _calls(host, listener, callers, view)]
+
+
+def _is_named(peer: Peer, named_sources: Sequence[str]) -> bool:
+    return any(covers_address(source, peer) for source in named_sources)
+
+
+def _may_serve_anybody(view: HostView, service: ServiceName, known_peers: Sequence[Peer]) -> bool:
+    if view.telemetry.topology.kind_of(service) == "edge" or not known_peers:
+        return True
+    return any(not _is_private(peer) for peer in known_peers)
 
 
 def _calls(host: HostState, listener: Listener, callers: Sequence[ServiceName], view: HostView) -> bool:

@@ -105,20 +105,48 @@ def _measure_connections(sample: Sample, owners: ProcessOwners) -> Iterator[Usag
 
 def _measure_ports(sample: Sample, owners: ProcessOwners) -> Iterator[Usage]:
     """Yield the processes outside any service that listen on the port that a service used to listen on."""
-    services, usual = sample.part("services"), sample.part("service_ports")
-    listeners = (entry for entry in sample.part("listeners").values() if not entry.get("is_internal"))
-    current = [entry for entry in listeners if entry["protocol"] == "tcp" and entry["last_seen"] == sample.now]
-    lasting = [entry for entry in current if services.get(entry["service"], {}).get("kind") in LASTING_KINDS]
-    served = {str(entry["port"]): entry["service"] for entry in lasting if not owners.list_strays(entry["service"])}
-    # A service that listens elsewhere now has given up its earlier ports, unless it has had these ones all along.
-    moved = {name for port, name in served.items() if usual.get(port) != name}
-    kept = {port: name for port, name in usual.items() if name in services and name not in moved}
-    sample.state["service_ports"] = {**kept, **served}
-    for port in {str(entry["port"]) for entry in current} & kept.keys() - served.keys():
-        sockets = [entry for entry in list_sockets(sample, HOST_NETWORK) if entry.state == "listening"]
-        for entry in (entry for entry in sockets if entry.port == int(port)):
+    listeners = _list_current_tcp_listeners(sample)
+    current_services = _map_ports_to_services(listeners, sample, owners)
+    earlier_services = _recall_service_ports(sample, current_services)
+    sample.state["service_ports"] = {**earlier_services, **current_services}
+
+    open_ports = {str(listener["port"]) for listener in listeners}
+    lost_ports = earlier_services.keys() - current_services.keys()
+    for port in open_ports & lost_ports:
+        for process in _find_strays_on_port(int(port), sample, owners):
+            yield Usage(process, "port", earlier_services[port], amount=1, threshold=0, port=int(port))
+
+
+def _list_current_tcp_listeners(sample: Sample) -> list[Json]:
+    """Return the TCP listeners of this sample, without those in a container's own network."""
+    on_host = (listener for listener in sample.part("listeners").values() if not listener.get("is_internal"))
+    return [listener for listener in on_host if listener["protocol"] == "tcp" and listener["last_seen"] == sample.now]
+
+
+def _map_ports_to_services(listeners: list[Json], sample: Sample, owners: ProcessOwners) -> dict[str, str]:
+    """Return the service that listens on each port. A port is a string here, because it is stored as a key in JSON."""
+    services = {}
+    for listener in listeners:
+        name = listener["service"]
+        is_lasting = sample.part("services").get(name, {}).get("kind") in LASTING_KINDS
+        if is_lasting and not owners.list_strays(name):
+            services[str(listener["port"])] = name
+    return services
+
+
+def _recall_service_ports(sample: Sample, current_services: dict[str, str]) -> dict[str, str]:
+    """Return the service that each port had in earlier samples. One that has opened a new port gave up its old ones."""
+    recorded = sample.part("service_ports")
+    moved = {name for port, name in current_services.items() if recorded.get(port) != name}
+    return {port: name for port, name in recorded.items() if name in sample.part("services") and name not in moved}
+
+
+def _find_strays_on_port(port: int, sample: Sample, owners: ProcessOwners) -> Iterator[Process]:
+    """Yield the processes outside any service that listen on a port."""
+    for entry in list_sockets(sample, HOST_NETWORK):
+        if entry.state == "listening" and entry.port == port:
             for process, _ in _count_held_sockets(owners.list_strays(entry.service), {entry.inode}):
-                yield Usage(process, "port", kept[port], 1, 0, entry.port)
+                yield process
 
 
 def _count_held_sockets(processes: list[Process], inodes: set[int]) -> Iterator[tuple[Process, int]]:
