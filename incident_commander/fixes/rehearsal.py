@@ -15,7 +15,7 @@ MAX_REFUSAL_LENGTH = 600
 """The characters of an executor's reason that are kept. The reason is shown on the incident, and sent to the model."""
 MAX_REHEARSAL_SECONDS = 60.0
 """How long the rehearsal of one step may take. The incident is not investigated again meanwhile."""
-_PARTLY_LIVE = "Some of the steps are not listed as `live`, so only a part of this fix would be carried out."
+_PARTLY_LIVE = "Some of the steps are not listed as `live`, so only part of this fix would run."
 
 
 async def rehearse_plan(plan: Plan, executor: Executor | None, incident_id: IncidentId) -> str:
@@ -28,8 +28,8 @@ async def rehearse_plan(plan: Plan, executor: Executor | None, incident_id: Inci
             async with asyncio.timeout(MAX_REHEARSAL_SECONDS):
                 are_live.add(await executor.rehearse(action, f"{incident_id}/rehearsal/{uuid4().hex[:16]}"))
         except TimeoutError:
-            return f'A trial run of "{text.describe_action(action)}" got no answer in time.'
+            return f'The dry run of "{text.describe_action(action)}" timed out.'
         except ActionFailed as error:
             reason = text.format_as_one_line(str(error).removeprefix("nothing was changed: "), MAX_REFUSAL_LENGTH)
-            return text.add_full_stop(f'A trial run of "{text.describe_action(action)}" was refused: {reason}')
+            return text.add_full_stop(f'The dry run of "{text.describe_action(action)}" was refused: {reason}')
     return _PARTLY_LIVE if len(are_live) > 1 else ""

@@ -45,7 +45,7 @@ async def test_the_released_probe_reports_and_the_new_one_keeps_its_history(rele
         assert APP_LOG in [log.name for log in old.logs]
         _, row = await fleet_rows(OneHost(host))
         assert row.state == "ok"
-        assert "from version 0.5, so install the current one to also see containers" in row.detail
+        assert "from version 0.5, so install the current one. It also reports containers" in row.detail
 
         host.install_probe(APP_POLICY)
         new = await host.client().report(since)

@@ -51,8 +51,8 @@ def test_a_previous_release_that_does_not_start_is_taken_out_again():
     [
         ("cp -a releases/2 releases/3; ln -sfn releases/3 current", "no longer at releases/2"),
         ("rm -r releases/1", "no longer on the host"),
-        ("chown nobody releases/1", "belongs to a user who has no part"),
-        ("rm -r releases/1; ln -s /opt releases/1; chown -h nobody releases/1", "belongs to a user who has no part"),
+        ("chown nobody releases/1", "belongs to a user who does not own"),
+        ("rm -r releases/1; ln -s /opt releases/1; chown -h nobody releases/1", "belongs to a user who does not own"),
         ("mv /srv/shop /srv/elsewhere; ln -s elsewhere /srv/shop", "no longer at releases/2"),
         ("sed -i 's/restore_release, //' /etc/incident-commander/probe.ini", "does not allow restore_release"),
     ],
@@ -105,9 +105,9 @@ def test_an_image_goes_back_if_the_restart_creates_the_container_again(runtime, 
         (release,) = report_of(host).releases
         read_version = f"{runtime} exec cart head /version"
 
-        assert "`restart` command that creates the container again" in release.restore.refusal
+        assert "`restart` to a command that recreates the container" in release.restore.refusal
         host.install_probe(f"{policy}restart = {runtime} restart cart\n")
-        assert "must create the container again" in perform(host, restoring(release)).detail
+        assert "must recreate the container" in perform(host, restoring(release)).detail
 
         host.install_probe(f"{policy}restart = /usr/local/bin/create-cart\n")
         assert (perform(host, restoring(release)).state, host.run(read_version)) == ("done", "1\n")

@@ -100,10 +100,10 @@ def test_a_deleted_file_that_is_held_open_can_be_truncated_but_not_moved(host):
         ("/data/db/part-7.dat", STORE.format("/data/db/part-7.dat"), "data store"),
         ("/data/db/part-7.dat", f"unshare --net {STORE.format('/data/db/part-8.dat')}", "data store"),
         ("/data/db/index/_0.cfs", "touch /data/db/index/write.lock", "data store"),
-        ("/data/db/program", "dd if=/bin/sleep of=/data/db/program conv=notrunc", "the system"),
-        ("/data/logs/audit/audit.log", "", "its audit"),
-        ("/data/logs/audit.jsonl", "", "its audit"),
-        (FILE, f"cp /bin/sleep /opt/auditd; /opt/auditd 600 >>{FILE} 2>&1 &", "its audit"),
+        ("/data/db/program", "dd if=/bin/sleep of=/data/db/program conv=notrunc", "a system, login"),
+        ("/data/logs/audit/audit.log", "", "audit file"),
+        ("/data/logs/audit.jsonl", "", "audit file"),
+        (FILE, f"cp /bin/sleep /opt/auditd; /opt/auditd 600 >>{FILE} 2>&1 &", "audit file"),
     ],
 )
 def test_a_file_that_is_protected_or_linked_or_elsewhere_is_left_alone(host, path, preparation, reason):

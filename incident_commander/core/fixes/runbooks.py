@@ -58,7 +58,7 @@ class RunbookParameter(_Described):
         if any(known.value == value for known in self.values):
             return ""
         if not self.values:
-            return f"no value is listed for the parameter {self.name} now"
+            return f"the parameter {self.name} currently has no allowed values"
         options = (f"{known.value} ({known.label})" if known.label else known.value for known in self.values)
         return f"the parameter {self.name} must be one of these: {'; '.join(options)}"
 

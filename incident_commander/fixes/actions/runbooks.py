@@ -69,7 +69,7 @@ class RunbookPlanner(RunbookKind):
         if runbook.harm:
             yield add_full_stop(runbook.harm)
         if runbook.undo == "unnecessary":
-            yield "It does not need to be undone."
+            yield "This runbook does not need to be undone."
         for parameter in runbook.parameters:
             for known in parameter.values:
                 if known.label and known.value == fix.values.get(parameter.name):
@@ -114,7 +114,7 @@ def explain_invalid_values(runbook: RunbookDescription, values: Values) -> str:
     """Say what is wrong with the values for a runbook, or return an empty string if it allows them."""
     names = [parameter.name for parameter in runbook.parameters]
     if unknown := sorted(values.keys() - set(names)):
-        return f"it has no parameter {unknown[0]!r}; it has {join_with_and(names) if names else 'none'}"
+        return f"it has no parameter {unknown[0]!r}; it takes {join_with_and(names) if names else 'none'}"
     mistakes = (parameter.explain_invalid(values.get(parameter.name, "")) for parameter in runbook.parameters)
     return next(filter(None, mistakes), "")
 

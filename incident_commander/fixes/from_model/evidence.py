@@ -29,7 +29,7 @@ _BUILD_UP_SLOWLY: frozenset[FaultKind] = frozenset(
 _MIN_QUOTED_LINE_LENGTH = 6
 """A shorter line of a diff, such as a closing brace, does not identify a change."""
 QUOTED_CHANGE_WARNING = (
-    "The problem began after this change, but only the model's reading of the change says that it is the cause."
+    "The problem began after this change, but no check confirms the model's conclusion that the change caused it."
 )
 
 

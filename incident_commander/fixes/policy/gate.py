@@ -318,7 +318,7 @@ async def _decide_step(
         return decided
     # Only a refusal is taken from this, because a note on a cool-down would say that a step has already run.
     limited = await decide(earlier_steps)
-    reason = f"The earlier steps count as runs. {limited.reason}"
+    reason = f"Together with the earlier steps, it would exceed a limit. {limited.reason}"
     return limited.updated({"reason": reason}) if limited.decision == "deny" else decided
 
 

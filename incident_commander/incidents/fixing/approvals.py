@@ -163,7 +163,7 @@ class Approvals:
             return
         _check_answerable(record, option, by, now, may_answer_proposal=may_answer_proposal)
         if answer == "approved" and steps not in (None, count := len(option.plan.all_steps)):
-            raise NotAwaiting(f"this fix has {text.format_count(count, 'step')}; read them, and set `steps` to {count}")
+            raise NotAwaiting(f"this fix has {text.format_count(count, 'step')}; to approve it, set `steps` to {count}")
         despite = compute_warning_key(record, option)
         if answer == "approved" and despite and shown not in (None, despite):
             changed = "investigated again" if option.proposal else "disagreed with the built-in checks"

@@ -42,7 +42,8 @@ def _join_opinions(by_step: Sequence[AgentOpinion]) -> AgentOpinion:
     worst = min(by_step, key=lambda opinion: ("objects", "abstains", "supports").index(opinion.stance))
     if len(by_step) == 1 or worst.stance == "supports":
         return worst
-    return worst.updated({"reason": f"{worst.reason} (It judged step {by_step.index(worst) + 1} alone.)"})
+    step = by_step.index(worst) + 1
+    return worst.updated({"reason": f"{worst.reason} (This is about step {step}, without the other steps.)"})
 
 
 def _opinion(vote: panel.Vote, plan: Plan) -> AgentOpinion:

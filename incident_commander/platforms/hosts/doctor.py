@@ -22,9 +22,9 @@ MIN_RECENT_SAMPLES = 3
 """The timer takes a sample every minute. Without it, only the requests of `doctor` itself take one or two."""
 MAX_CLOCK_OFFSET = timedelta(minutes=1)
 _UPGRADE_ADVICE = (
-    "its host probe is from version 0.5, so install the current one to also see containers, supervised programs, "
-    "releases, banned addresses, the kernel's journal, the process that fills a disk, and gaps in the monitoring, "
-    "and to undo releases, stop runaway processes and free disks"
+    "its host probe is from version 0.5, so install the current one. It also reports containers, supervised programs, "
+    "releases, banned addresses, the kernel's journal, the process that fills a disk, and gaps in the monitoring. "
+    "It can undo releases, stop runaway processes and free disk space"
 )
 
 

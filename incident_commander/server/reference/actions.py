@@ -72,7 +72,7 @@ def _section(name: str, spec: ActionSpec) -> str:
         "Kinds of service": f"{format_code_list(spec.target_kinds)}.{others}",
         "Proposed only if": " ".join(_PRECONDITIONS[each] for each in spec.preconditions),
         "Approval": "Always required." if spec.approval_only or not spec.reversible else "",
-        "Turned on": "Only if an admin names it in the policy and in its platform's file." if spec.opt_in else "",
+        "Enabled": "Only if both the policy and the platform's configuration list it." if spec.opt_in else "",
         "Expected effect": _expected_effect(spec),
         "Capacity unavailable while it runs": f"{spec.disturbs:.0%}" if spec.disturbs else "",
         "Cool-down": format_exact_duration(spec.cool_down_seconds),
@@ -115,7 +115,8 @@ def _changeable_settings() -> str:
             setting = f"`{'PART.' * group.of_part}{name}`: {rules.what}"
             writes = format_code_list(dict.fromkeys(group.means.back))
             rows.append((format_code_list(group.listed), setting, _default_bounds(rules), _YES[rules.costs], writes))
-    return format_markdown_table(("Type", "Setting", "Values without `bounds`", "Costs money", "Writes with"), rows)
+    table = format_markdown_table(("Type", "Setting", "Values without `bounds`", "Costs money", "Writes with"), rows)
+    return f"{table}\n\nReplace `PART` with the name of the Lambda alias, the DynamoDB index or the API's stage."
 
 
 def _default_bounds(rules: ChangeRules) -> str:
@@ -123,11 +124,12 @@ def _default_bounds(rules: ChangeRules) -> str:
         return "One or two sizes larger, or the same size with more memory"
     if rules.range is None:
         return format_code_list(rules.values) or "An earlier value"
-    lowest = f"`{rules.bounds[0]}` if it is set, or else " if rules.bounds[0] else ""
-    lowest = "above the present value" if rules.only_up else f"{lowest}1/{rules.factors[0]} of the present value"
     ceiling = f" or {rules.ceiling}, whichever is higher" if rules.ceiling else ""
-    highest = f"`{rules.bounds[1]}`" if rules.bounds[1] else f"{rules.factors[1]} times the present value{ceiling}"
-    return f"From {lowest}, up to {highest}"
+    highest = f"`{rules.bounds[1]}`" if rules.bounds[1] else f"{rules.factors[1]} times the current value{ceiling}"
+    if rules.only_up:
+        return f"Any increase, up to {highest}"
+    lowest = f"`{rules.bounds[0]}` if it is set, or else " if rules.bounds[0] else ""
+    return f"From {lowest}1/{rules.factors[0]} of the current value, up to {highest}"
 
 
 def _expected_effect(spec: ActionSpec) -> str:

@@ -145,7 +145,7 @@ def _effort(done: ModelInvestigation, seconds: float) -> str:
         f"{text.format_count(_tool_calls(done), 'tool call')} and {tokens}."
     )
     if done.usd is None:
-        return f"{used} The model's price is not known. IC_AI_BUDGET_DAY_TOKENS limits it, but no budget in USD does."
+        return f"{used} The model's price is not known, so IC_AI_BUDGET_DAY_TOKENS limits its use, not the USD budgets."
     return f"{used} It cost {text.format_exact_usd(done.usd)}."
 
 

@@ -51,7 +51,7 @@ def describe_token_needs(settings: Settings) -> str:
     incident, day = format_exact_usd(settings.ai_budget_incident_usd), format_exact_usd(settings.ai_budget_day_usd)
     return (
         f"In our benchmark, an investigation used {MEDIAN_TOKENS:,} tokens (median) and at most {MAX_TOKENS_USED:,}, "
-        "without the model's thinking. A vendor may count half as many again. An incident can need several "
+        "not counting thinking tokens. Your provider may count up to 50% more. An incident can need several "
         f"investigations. The budgets are {incident} for an incident and {day} a day, or "
         f"{settings.ai_budget_day_tokens:,} tokens a day if the price is not known."
     )
@@ -101,7 +101,8 @@ def price_text(model: str, url: str = "", usd_per_million: tuple[Decimal, Decima
     if usd is None:
         return f"The price of {model} is not known. To set it, use IC_AI_PRICE_INPUT_USD and IC_AI_PRICE_OUTPUT_USD."
     return (
-        f"At the {price} price of {model}, the median investigation costs {format_exact_usd(usd)}, plus any thinking. "
+        f"At the {price} price of {model}, the median investigation costs {format_exact_usd(usd)}, "
+        "plus thinking tokens. "
         "A long one can cost several times as much."
     )
 

@@ -118,7 +118,7 @@ POOL_USAGE = moved("db", "connection_pool_utilization", "percent", 9, 100)
 def test_a_client_that_holds_the_connections_of_a_full_server_is_the_cause(logs, metrics, alerting):
     diagnosis = diagnose(observed(CROWDED, LEAKING, logs=logs, metrics=metrics, alerting=alerting))
     assert (diagnosis.cause.service, diagnosis.title) == ("reports", "reports holds most of the connections to db")
-    assert "rose from 4 to 82" in diagnosis.quotations[0]
+    assert "has risen from 4 to 82" in diagnosis.quotations[0]
     assert "holds 82 of the 86 connections to db" in diagnosis.quotations[0]
     assert logs[0].message.rpartition(": ")[2] in diagnosis.quotations[1]
     assert "second fault" not in diagnosis.next_question

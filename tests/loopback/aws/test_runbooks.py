@@ -116,7 +116,7 @@ async def test_the_agents_and_a_model_can_propose_an_open_webhook():
         ({"undo": "missing"}, "the name of a runbook"),
         ({"actions": ["restart"]}, "only the action 'runbook'"),
         ({"parameters": {"mode": {"choices": ["--force"]}}}, "should match pattern"),
-        ({"parameters": {"size": {"range": [-1, 4]}}}, "from 0 up"),
+        ({"parameters": {"size": {"range": [-1, 4]}}}, "of 0 or more"),
         ({"parameters": {"size": {}}}, "exactly one"),
     ],
 )

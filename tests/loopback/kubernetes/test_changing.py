@@ -132,7 +132,7 @@ async def test_an_outdated_unlisted_or_unbounded_change_is_refused(shop: Team) -
     arguments = {"resource": "Service default/checkout", "path": "spec.selector", "value": "app=checkout"}
     async with acting(shop, max_replicas=3, **KEYS) as executor:
         for action, says in (
-            (change(shop, "Deployment", "spec.replicas", "1", "3"), "is now 2, and no longer 1"),
+            (change(shop, "Deployment", "spec.replicas", "1", "3"), "has changed from 1 to 2"),
             (change(shop, "Deployment", "spec.replicas", "2", "0"), "allow 1 to 3"),
             (change(shop, "Deployment", f"{APP}.resources.limits.memory", "256Mi", "600Mi"), "to 512Mi"),
             (change(shop, "Deployment", f"{APP}.image", "unset", "other:1"), "cannot be changed now"),

@@ -143,12 +143,12 @@ class ActionResource(Value):
         rules = dict(ChainMap(*(group.changes for group in groups)))
         for name, bounds in self.bounds.items():
             if name not in rules:
-                raise ValueError(f"bounds names {name!r}, but this type's settings are {', '.join(rules) or 'none'}")
+                raise ValueError(f"bounds lists {name!r}, but this type's settings are {', '.join(rules) or 'none'}")
             numbers = [bound for bound in bounds if isinstance(bound, int)]
             if bounds and rules[name].range and not (numbers and numbers[0] <= numbers[1]):
                 raise ValueError(f"the bounds of {name} must be its lowest and its highest value, such as [1, 10]")
             if numbers and not rules[name].range:
-                raise ValueError(f"{name} is not a number, so its bounds must list the allowed values as texts")
+                raise ValueError(f"{name} is not a number, so its bounds must list the allowed values as strings")
         return self
 
 

@@ -49,7 +49,7 @@ class ParameterEntry(Value):
         if sum(map(bool, (self.choices, self.range, self.list))) != 1:
             raise ValueError("a parameter needs exactly one of 'choices', 'range' and 'list'")
         if self.range and not 0 <= self.range[0] < self.range[1]:
-            raise ValueError("a range must be two whole numbers from 0 up, the lower one first")
+            raise ValueError("a range must be two whole numbers of 0 or more, with the lower one first")
         return self
 
 

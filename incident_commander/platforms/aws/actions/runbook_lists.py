@@ -52,7 +52,9 @@ async def require_allowed_values(
     from incident_commander.fixes.actions.runbooks import explain_invalid_values  # Loading the file must stay cheap.
 
     if entry.name and action.runbook is None:
-        raise Impossible(f"the runbook {entry.name} has been described since this fix was planned; order it again")
+        raise Impossible(
+            f"the definition of the runbook {entry.name} changed after this fix was planned; order it again"
+        )
     if mistake := explain_invalid_values(await _describe_now(entry, http, secrets), entry.read_values(action)):
         raise Impossible(f"nothing was changed: {mistake}")
 

@@ -70,7 +70,7 @@ class ListedRunbooks(RunbookPlanner, PlatformAction[RunbookFix, AwsTarget]):
         return None
 
     def plan_defect_fix(self, defect: Defect, cure: DefectFix, context: FixContext) -> str:
-        return "A runbook of the resources file is not the cure of a defect."
+        return "No runbook in the resources file fixes this defect."
 
     def explain_closed(self, action: Action) -> str:
         return f"Add `propose = true` to the runbook {action.arguments['name']} in the resources file."

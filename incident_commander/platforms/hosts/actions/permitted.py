@@ -46,7 +46,7 @@ class PermittedFix(HostFix):
     @property
     def refusal(self) -> str:
         """Why its host would not run it, or an empty string."""
-        return self.permit.refusal and f"The host probe on {self.steps[0].host} refuses. {self.permit.refusal}"
+        return self.permit.refusal and f"The host probe on {self.steps[0].host} refuses this fix. {self.permit.refusal}"
 
 
 class PermittedAction(HostAction[PermittedFix]):

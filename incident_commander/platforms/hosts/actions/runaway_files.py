@@ -85,7 +85,8 @@ class RunawayFileAction(PermittedAction):
     def rate_recovery(self, fix: PermittedFix, case: Case) -> Rating:
         if len(fix.harms) > 1:
             return Rating(PLAUSIBLE, f"The disk would have room again, at least for a while. {fix.harms[-1]}")
-        return Rating(SHOWN, f"The disk would have room again, and nothing is seen to write {fix.arguments['path']}.")
+        path = fix.arguments["path"]
+        return Rating(SHOWN, f"The disk would have room again, and no process was seen writing to {path}.")
 
     def build_request(self, action: Action, step: HostStep) -> JsonObject:
         return {"path": step.subject.name, "inode": step.subject.id} if step.subject else {}

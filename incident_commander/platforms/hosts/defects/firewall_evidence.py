@@ -47,7 +47,7 @@ def _describe_client(flow: ServicePacket, change: FirewallChange, view: HostView
     callers = view.telemetry.topology.callers(flow.service)
     for host in hosts if change.what == "added" and change.packets else ():
         if any(service in callers for _, service in host.services):
-            yield f"The rule has stopped packets since the change, and it covers those of {host.name} to {port}."
+            yield f"The new rule has blocked packets, and it applies to traffic from {host.name} to {port}."
 
 
 def _describe_closed_port(
@@ -58,7 +58,7 @@ def _describe_closed_port(
     selectors = ("source",) if is_edge else ("source", "entry")
     is_for_everybody = not change.set_name and all(condition.field not in selectors for condition in conditions)
     if is_for_everybody and change.undo and not _list_same_ports(flow, view).isdisjoint(change.undo.used_ports):
-        yield f"Other hosts connected to port {flow.port} of {view.name} before the change, which blocks all of them."
+        yield f"Other hosts connected to port {flow.port} of {view.name} before the change. All are now blocked."
 
 
 def _list_same_ports(flow: ServicePacket, view: HostView) -> set[int]:

@@ -114,7 +114,7 @@ def _list_warnings(
         yield f"The rule that it replaced is put back: {quote_log_message(change.undo.replaced)}."
     if change.what == "added" and any(_list_named_values(path, "source") for path in paths):
         yield "If fail2ban made this ban, its jail also ignores the address until fail2ban is reloaded."
-    yield "Only the running firewall is changed. If the change is also in a file, it returns when that is loaded."
+    yield "Only the running firewall is changed. If the block is saved in a file, loading that file brings it back."
 
 
 def _list_conditions(change: FirewallChange, ruleset: FirewallRuleset) -> list[Conditions]:

@@ -98,7 +98,7 @@ def _observe_rise(client: _Client) -> Observation | None:
     below = [sample.at for sample in service.samples if sample.outgoing_connections < threshold]
     since = next(sample.at for sample in service.samples if sample.at > max(below, default=0.0))
     what = (
-        f"the number of connections that {service.name} on {view.name} holds open rose from {usual:,.0f} "
+        f"the number of connections that {service.name} on {view.name} holds open has risen from {usual:,.0f} "
         f"to {now:,} since {convert_epoch_to_utc(since):%H:%M} UTC"
     )
     advice = build_restart_advice(service, view, "find out why the connections are not closed, and then restart")

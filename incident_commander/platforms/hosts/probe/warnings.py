@@ -50,7 +50,7 @@ def _host_warnings(host: HostPolicy) -> Iterator[str]:
             yield f"has {user} in `users`, but this host has no such user."
     for folder in host.folders:
         if not os.path.isdir(folder) or os.path.realpath(folder) != folder:
-            yield f"has {folder} in `folders`, which is no folder or is reached through a link."
+            yield f"has {folder} in `folders`, but that is not a folder, or its path contains a symbolic link."
     try:
         require_trusted(host.move_to or "/")
     except (OSError, ValueError) as error:

@@ -41,11 +41,11 @@ class ChangeField(KubernetesOperation[Any]):
     async def aim(self, found: Object, action: Action) -> tuple[JsonObject, str]:
         present, _ = self.read(found)
         if "current" not in action.arguments:
-            raise Impossible(f"the plan does not say which value {self._path} must still have")
+            raise Impossible(f"the plan does not include the current value of {self._path}")
         if present["text"] != action.arguments["current"]:
             raise Impossible(
-                f"{self._path} of {self.target.id} is now {present['text']}, and no longer "
-                f"{action.arguments['current']}; decide again"
+                f"{self._path} of {self.target.id} has changed from {action.arguments['current']} "
+                f"to {present['text']} since this fix was planned"
             )
         options = list_field_options(InspectedCluster(await self._fetch_state(found)), action.target)
         option = find_field_option(options, str(action.arguments["resource"]), self._path)

@@ -139,7 +139,7 @@ def find_field_option(options: list[ChangeOption], resource: str, path: str) -> 
             return option
     names = [f"{option.path} of {option.resource}" for option in options]
     return f"{path} of {resource} cannot be changed now; " + (
-        f"choose {format_shortened_list(names, _MAX_NAMED_FIELDS)}" if names else "neither can any other field"
+        f"choose {format_shortened_list(names, _MAX_NAMED_FIELDS)}" if names else "no other field can be changed either"
     )
 
 

@@ -265,7 +265,7 @@ def test_a_client_that_has_lost_its_connection_or_holds_too_many_can_be_restarte
         return [" ".join(fact.text for fact in fix.support) for fix in possible.fixes if fix.action.name == "restart"]
 
     assert restarts(4, 4) == []
-    assert "rose from 4 to 82" in restarts(4, 82)[0]
+    assert "has risen from 4 to 82" in restarts(4, 82)[0]
     assert "store" in restarts(4, 0)[0]
     assert "no connection to app" not in " ".join(restarts(4, 0, server_name="app"))
 

@@ -24,7 +24,7 @@ from ..bounds import normalise_setting_value
 from ..choices import SettingChoice, list_choices_for_model, list_choices_for_person
 from ..operations.settings import ChangeSetting
 
-_COSTS_MONEY = "This can raise your AWS bill for as long as the new value stays."
+_COSTS_MONEY = "This can raise your AWS bill for as long as the new value is in effect."
 _INSTANCE_COUNTS = ("desiredCount", "DesiredCapacity")
 """The settings that scaling out raises. Setting one directly adds something only if a defect or change points to it."""
 
@@ -50,11 +50,11 @@ class AwsChangeResource(AwsAction, ChangeResourceKind):
             raise OutOfBounds(f"{given['setting']} of {action.target} cannot be changed; its settings are {names}")
         if len(matching) > 1:
             resources = join_with_and([choice.resource.id for choice in matching])
-            raise OutOfBounds(f"{given['setting']} is a setting of {resources}; give one of them as the resource")
+            raise OutOfBounds(f"{given['setting']} is a setting of {resources}; set `resource` to one of them")
         (choice,) = matching
         if given["mode"] != "change" or given.get("current", choice.current) != choice.current:
             now = format_aws_setting_value(choice.current)
-            raise OutOfBounds(f"{given['setting']} of {action.target} is {now}, and can only be changed from that")
+            raise OutOfBounds(f"{given['setting']} of {action.target} is now {now}; order a change from that value")
         return self._plan_with(choice, context, given)
 
     def explain_ruled_out(self, fix: AccountFix, telemetry: Observations) -> str:
@@ -70,7 +70,7 @@ class AwsChangeResource(AwsAction, ChangeResourceKind):
         return *own, *super().list_harms(action, fix, telemetry)
 
     def rate_effect(self, fix: AccountFix) -> Rating:
-        return Rating(SHOWN, f"With {fix.cure.setting} at {fix.cure.previous}, {fix.service} is below its limit again.")
+        return Rating(SHOWN, f"With {fix.cure.setting} at {fix.cure.previous}, {fix.service} would be below its limit.")
 
     def rate_resource(self, fix: AccountFix, resource: Resource, case: Case) -> Rating:
         setting = fix.cure.setting

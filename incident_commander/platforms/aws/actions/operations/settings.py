@@ -215,7 +215,7 @@ class ChangeSetting(_SettingOperation):
         self._require_changeable(start, current, value, "the fix was planned")
         what = f"{self._written} of {self._identifier}"
         if start.refusal:
-            raise Impossible(f"{what} is not changed, because {start.refusal}")
+            raise Impossible(f"{what} cannot be changed, because {start.refusal}")
         # Only the plan knows the setting's history, and it has taken the value from there.
         allowed = compute_allowed_values(self._setting, current, self.resource, earlier=(value,))
         if not allowed.allows(value):

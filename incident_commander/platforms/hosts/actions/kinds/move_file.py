@@ -41,7 +41,7 @@ class HostMoveFile(RunawayFileAction):
     def describe_loss(self, file: RunawayFile, *, is_open: bool) -> str:
         subject = f"{file.path} ({format_quantity(file.bytes, 'bytes')})"
         if is_open:
-            return f"{subject} is in use, so it is copied and then emptied. What is written in between is lost."
+            return f"{subject} is in use, so it is copied and then emptied. Data written during the copy is lost."
         return (
             f"A program that needs the content of {subject} will no longer find it there. "
             "Anything that is written to it during the move can be lost."

@@ -129,10 +129,17 @@ def _list_harms(release: HostRelease, host: HostState, report: HostReport) -> It
     sharing = {other.subject for other in report.releases if (other.path, other.before, other.now) == switch}
     for service in report.services:
         if service.name in sharing - {release.subject}:
-            effect = "is restarted too" if "restore_release" in service.also_allows else "changes at its next start"
+            effect = (
+                "is restarted too"
+                if "restore_release" in service.also_allows
+                else "switches to the previous one when it next starts"
+            )
             yield f"{service.name} on {host.name} uses the same release, and {effect}."
     if release.form == "image":
-        yield "The container is created again, so what it has written outside of its volumes is lost."
-        yield f"The tag {release.path} on {host.name} will mean the previous image until it is pulled again."
+        yield "The container is recreated, so any data that it has written outside its volumes is lost."
+        yield f"The tag {release.path} on {host.name} will point to the previous image until it is pulled again."
     if release.form == "package":
-        yield f"Any security fix in {release.path} {release.now} is removed, and an automatic upgrade may put it back."
+        yield (
+            f"This removes any security fix in {release.path} {release.now}. "
+            "An automatic upgrade may reinstall that version."
+        )

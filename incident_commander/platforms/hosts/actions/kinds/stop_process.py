@@ -72,7 +72,7 @@ class HostStopProcess(PermittedAction):
         return ""  # The warnings say what is interrupted.
 
     def rate_recovery(self, fix: PermittedFix, case: Case) -> Rating:
-        return Rating(SHOWN if fix.defect else PLAUSIBLE, "The process would take no more of what the services need.")
+        return Rating(SHOWN if fix.defect else PLAUSIBLE, "Stopping the process would free what the services need.")
 
     def rate_feasibility(self, fix: PermittedFix, case: Case) -> Rating:
         return Rating(PLAUSIBLE, "The host allows stopping the process, but its unfinished work would be lost.")
@@ -159,17 +159,17 @@ def _list_harms(runaway: Runaway, report: HostReport) -> Iterator[str]:
     if first.is_main:
         yield f"This is the main process of {first.service}, which stays down unless its manager starts it again."
     elif first.service:
-        yield f"The process is part of {first.service}, whose work in it fails."
+        yield f"The process is part of {first.service}. Any work that it is doing for that service will fail."
     yield (
-        f"This cannot be undone. What {first.program} has been doing since {format_utc_date_time(first.started_at)} "
-        "UTC is left unfinished, and it is killed if it does not end within 10 seconds."
+        f"This cannot be undone. {first.program} has been running since {format_utc_date_time(first.started_at)} UTC, "
+        "and its work will be left unfinished. It is killed if it does not exit within 10 seconds."
     )
     if first.children:
         yield f"The processes that it has started are stopped too: {join_with_and(first.children)}."
     if first.resource == "disk":
         writers = (file.writer for disk in report.disks for file in disk.grown if file.path == first.subject)
         if any(writer and writer.is_inferred for writer in writers):
-            yield f"The process was identified by how much it has written, and not seen with {first.subject} open."
+            yield f"The process was not seen with {first.subject} open. It was identified by how much data it wrote."
         if not first.subject.endswith(" (deleted)"):
             yield f"Stopping the process does not by itself free the space of {first.subject}."
     if first.resource == "port":

@@ -88,15 +88,15 @@ def _find_rule_obstacle(state: Json, event: Json) -> str:
         return "The probe never changes the policy of a chain."
     replaced = list_replaced_rules(state, event)
     if not all(map(_can_be_put_back, (event, *replaced))):
-        return "The probe has no exact text of the rule, so it could not put the rule back."
+        return "The probe does not have the exact text of the rule, so it would be unable to put the rule back."
     if event["what"] == "removed":
         return "" if read_verdict(event) == "accept" else "The probe puts back only rules that accept packets."
     if read_verdict(event) in ("accept", "RETURN", ""):
         return "The probe removes only rules that block packets."
     if hash_rule_key(event["subject"]) in state.get("firewall_origin", ()):
-        return "The rule was already there when the probe's record began, and has only been loaded again."
+        return "The rule is not new. It existed when the probe began recording, and has only been reloaded."
     if _leads_to_later_bans(state, event):
-        return "The rule applies a list of bans, which the probe lifts only one at a time."
+        return "The rule enforces a whole list of bans, and the probe lifts only individual bans."
     return "The rule replaced several others, so removing it could open too much." if len(replaced) > 1 else ""
 
 

@@ -108,7 +108,7 @@ def _edit_rule(edit: Json) -> None:
     if all(other["text"] != rule["text"] for other in added):
         if len(added) == 1:  # Any further one is somebody else's.
             _delete_rule(added[0])
-        raise CommandFailed(f"the rule came out differently when it was added to the chain {rule['chain']}")
+        raise CommandFailed(f"the rule that was added to the chain {rule['chain']} differs from the original")
 
 
 def _find_rule_place(rule: Json, texts: Sequence[str]) -> int:

@@ -75,7 +75,7 @@ class LinkSwitch(ReleaseSwitch):
         # Anyone may have taken the place of a deleted release, for example in /tmp.
         link_owner = (self.release.get("owners", {}).get(side) or [0])[0]
         if not _find_path_owners(target) <= {0, link_owner, *_find_path_owners(self.path)}:
-            raise Refused(f"The release {self.release[side]} belongs to a user who has no part in the present one.")
+            raise Refused(f"The release {self.release[side]} belongs to a user who does not own the current one.")
 
     def switch_to(self, side: str) -> None:
         if self.is_at(side):
@@ -135,19 +135,19 @@ class ImageSwitch(ReleaseSwitch):
         if not IMAGE_TAG.fullmatch(self.path) or not self._get_image_id(side):
             raise Refused(f"{name} is created from a digest or an ID, and only a tag can be pointed at another image.")
         if not service.get("runtime"):
-            raise Refused(f"The probe cannot change the images of the runtime of {name}.")
+            raise Refused(f"The probe cannot change image tags in the container runtime that runs {name}.")
         listed = self.policy.services.get(name)
         if service.get("manager") in ("docker", "podman") and not (listed and listed.restart):
             raise NotAllowed(
-                f"To allow this, give [service {name}] in {self.policy.path} a `restart` command that creates the "
-                "container again, such as `docker compose up` with `--force-recreate`, and restore_release in `allow`."
+                f"To allow this, add restore_release to `allow` in [service {name}] of {self.policy.path}. Also set "
+                "`restart` to a command that recreates the container, such as `docker compose up --force-recreate`."
             )
 
     def rehearse(self, side: str) -> None:
         if not self._find_image(self._get_image_id(side)):
             raise Refused(f"The image {self.release[side]} is no longer on the host.")
         if self._find_image(self.path) not in (self._get_image_id("before"), self._get_image_id("now")):
-            raise Refused(f"The tag {self.path} has been moved to yet another image, so it was left as it is.")
+            raise Refused(f"The tag {self.path} now points to a different image, so it was left as it is.")
 
     def switch_to(self, side: str) -> None:
         service = self._get_service()
@@ -155,7 +155,7 @@ class ImageSwitch(ReleaseSwitch):
 
     def require_started_with(self, name: str, side: str) -> None:
         if sample_service(self.policy, name).get("image_id") != self._get_image_id(side):
-            raise CommandFailed(f"Its restart must create the container again from {self.path}, without pulling it.")
+            raise CommandFailed(f"The restart must recreate the container from {self.path}, without pulling the image.")
 
     def _get_service(self) -> Json:
         return dict(self.state.get("services", {}).get(self.release["subject"], {}))

@@ -47,7 +47,7 @@ def plan_firewall_restore(policy: Policy, state: Json, request: Json) -> Callabl
     if not policy.reads_firewall:
         raise Refused(f"{policy.path} does not let the probe read the firewall.")
     if any("unconfirmed" in action for action in actions):
-        raise Refused("Another change of the firewall is still waiting for its confirmation.")
+        raise Refused("Another firewall change is still waiting for the server to confirm it.")
     if request["is_undo"]:
         reversed_edits = build_opposite_edits(_find_earlier_edits(request, actions))
         return lambda: _put_change_back(policy, request["token"], reversed_edits)
@@ -59,8 +59,8 @@ def plan_firewall_restore(policy: Policy, state: Json, request: Json) -> Callabl
     if edits:
         return lambda: _edit_until_confirmed(policy, request["token"], edits)
     if request["dry_run"]:
-        raise Refused("The change of the firewall has already been undone.")
-    return lambda: ("done", "The change of the firewall had already been undone, so nothing was changed.")
+        raise Refused("The firewall change has already been undone.")
+    return lambda: ("done", "The firewall change had already been undone, so nothing was changed.")
 
 
 def confirm_firewall_restore(policy: Policy, token: str) -> Json:
@@ -69,7 +69,7 @@ def confirm_firewall_restore(policy: Policy, token: str) -> Json:
         record = load_action(policy, token)
         if record and record.get("unconfirmed", {}).get("is_applied") and not _is_overdue(record):
             del record["unconfirmed"]
-            detail = "The change of the firewall was undone, and the server confirmed that it can still reach the host."
+            detail = "The firewall change was undone, and the server confirmed that it can still reach the host."
             end_action(policy, record, "done", detail + _describe_ignored_addresses(record["edits"]))
             record = load_action(policy, token)
         return get_status(record) if record else {"state": "unknown", "detail": ""}
@@ -86,13 +86,13 @@ def _require_undoable_change(policy: Policy, state: Json, request: Json, actions
     events = (event for event in list_firewall_events(state) if identify_firewall_change(event) == request["change"])
     event = next(events, None)
     if event is None or is_made_by_action(event, actions):
-        raise Refused("The probe has no record of such a change of the firewall.")
+        raise Refused("The probe has no record of this firewall change.")
     if obstacle := find_firewall_obstacle(state, event):
         raise Refused(obstacle)
     if not set(request["elements"] or [event["subject"]]) <= set(list_undoable_parts(state, event, request["service"])):
         raise Refused("The change does not concern the ports or the usual peers of this service.")
     if bool(request["elements"]) != ("set_name" in event):
-        raise Refused("A request names elements only for a change of a set.")
+        raise Refused("A request must list elements for a change to a set, and none for a change to a rule.")
     return event
 
 
@@ -104,7 +104,7 @@ def _find_earlier_edits(request: Json, actions: list[Json]) -> list[Json]:
     effective = [action for action in recent if action["state"] == "done" or not action["request"]["is_undo"]]
     latest = max(effective, key=lambda action: action["started_at"], default=None)
     if not latest or latest["request"]["is_undo"]:
-        raise Refused("The probe has not undone this change of the firewall, so there is nothing to put back.")
+        raise Refused("The probe has not undone this firewall change, so there is nothing to put back.")
     return list(latest.get("edits", ()))
 
 
@@ -114,7 +114,7 @@ def _put_change_back(policy: Policy, token: str, edits: list[Json]) -> tuple[str
         record = {**(load_action(policy, token) or {}), "edits": edits}
         save_action(policy, record)
         apply_firewall_edits(edits)
-    return "done", "The firewall is again as it was before the fix."
+    return "done", "The firewall was returned to its state before the fix."
 
 
 def _edit_until_confirmed(policy: Policy, token: str, edits: list[Json]) -> tuple[str, str]:
@@ -167,7 +167,7 @@ def _revert_edits(policy: Policy, record: Json, reason: str) -> None:
         if _measure_wait_seconds(record) >= MAX_UNCONFIRMED_SECONDS + MAX_REVERTING_SECONDS:
             end_action(policy, ended, "failed", f"{reason} The firewall could not be put back as it was: {error}")
         return
-    end_action(policy, ended, "reverted", f"{reason} The firewall is again as it was before the fix.")
+    end_action(policy, ended, "reverted", f"{reason} The firewall was returned to its state before the fix.")
 
 
 def _describe_ignored_addresses(edits: list[Json]) -> str:

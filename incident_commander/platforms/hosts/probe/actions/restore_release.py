@@ -29,11 +29,11 @@ def plan_release_restore(policy: Policy, state: Json, request: Json) -> Callable
         raise Refused("The probe has not recorded this release for this service.")
     wanted, present = ("now", "before") if request["is_undo"] else ("before", "now")
     if request["is_undo"] and not _was_restored(policy, request):
-        raise Refused("The probe goes forward again only to a release that it has undone itself.")
+        raise Refused("The probe did not roll back this release, so it cannot reapply it.")
     switch = require_switchable(policy, state, release, wanted, present)
     switch.rehearse(wanted)
     names = _list_sharing_services(policy, releases, release)
-    version = f"{release['path']} is at {release[wanted]} again"
+    version = f"{release['path']} is back at {release[wanted]}"
 
     def work() -> tuple[str, str]:
         try:
@@ -62,7 +62,7 @@ def require_switchable(policy: Policy, state: Json, release: Json, wanted: str, 
     name, path = release["subject"], release["path"]
     if release["form"] not in RELEASE_SWITCHES:
         if release["before"].startswith("/"):
-            raise Refused("The service's own command names its version, and the probe never reads or changes that.")
+            raise Refused("The version is part of the service's command, which the probe never reads or changes.")
         raise Refused("The code was replaced in place, so the host has no copy of the earlier version.")
     switch = RELEASE_SWITCHES[release["form"]](policy, state, release)
     if not switch.is_at(present):

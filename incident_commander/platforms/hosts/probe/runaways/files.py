@@ -62,7 +62,7 @@ def pin_runaway_file(file: Json) -> Iterator[str]:
     with _pin_deleted_file(file["link"]) if file["link"] else pin_path(file["path"]) as name:
         status = os.stat(name) if file["link"] else require_plain(name, file["path"])
         if "inode" in file and (str(status.st_ino), status.st_dev) != (file["inode"], file["device"]):
-            raise Refused(f"{file['path']} is now another file, so it was left as it is.")
+            raise Refused(f"{file['path']} has been replaced by another file, so it was left as it is.")
         yield name
 
 

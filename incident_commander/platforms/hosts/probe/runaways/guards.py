@@ -114,7 +114,7 @@ class ProcessGuard:
         subject = f"The process {process.pid} ({process.program}) is never stopped"
         is_essential = matches_pattern(process.program, ACCESS_PROGRAMS + SYSTEM_PROGRAMS)
         if process.pid == 1 or process.pid in self._own_ancestors or is_essential:
-            raise Refused(f"{subject}, because the host or the access to it depends on it.")
+            raise Refused(f"{subject}, because it is needed to run the host or to log in to it.")
         if self.is_data_store(process):
             raise Refused(f"{subject}, because it belongs to a data store.")
 
@@ -127,7 +127,7 @@ def require_disposable(policy: Policy, guard: ProcessGuard, path: str, name: str
     holders = guard.holders.find(status)
     is_of_access = any(matches_pattern(process.program, ACCESS_PROGRAMS) for process in holders)
     if is_own or is_of_access or PROGRAM_START.match(start) or matches_pattern(path.lower(), GUARDED_FILES):
-        raise Refused(f"{path} is never moved or truncated, because the system, its logins or its audit need it.")
+        raise Refused(f"{path} is never moved or truncated, because it is a system, login or audit file.")
     is_data = matches_pattern(path.lower(), DATA_FILES) or NUMBERED_SEGMENT.fullmatch(path.lower())
     is_text_log = LOG_NAME.fullmatch(path) and b"\0" not in end
     is_of_store = any(map(guard.is_data_store, holders)) or _is_in_data_folder(path)

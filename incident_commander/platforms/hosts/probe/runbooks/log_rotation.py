@@ -69,7 +69,7 @@ def _describe_rotation(text: str) -> tuple[str, bool]:
         for directive in ("compress", "delaycompress")
     )
     if kept == 0:
-        return "and deletes the present log", True
+        return "and deletes the current log", True
     if is_compressed and not is_delayed:
-        return "and compresses the present log", True
-    return "but only renames the present log, which frees none of its space", False
+        return "and compresses the current log", True
+    return "but only renames the current log, which frees no space", False

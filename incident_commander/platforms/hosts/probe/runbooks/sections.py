@@ -85,7 +85,7 @@ def _list_runbook_mistakes(runbook: Runbook) -> Iterator[str]:
         yield "`propose` also needs `purpose`, `harm` and `undo`"
     for name, (form, words) in runbook.parameters.items():
         if form == "range" and not _is_parameter_range(words):
-            yield f"the range of {name} must be two whole numbers from 0 up, the lower one first"
+            yield f"the range of {name} must be two whole numbers of 0 or more, with the lower one first"
         elif not words or (form == "choices" and len(words) > MAX_RUNBOOK_VALUES):
             yield f"{name} needs between 1 and {MAX_RUNBOOK_VALUES} values"
         elif form == "choices" and not all(map(PARAMETER_VALUE.fullmatch, words)):

@@ -93,7 +93,7 @@ def _list_certbot_certificates(target: RunbookTarget) -> list[Json]:
             label = f"{certificate['path']}, valid until {expiry} UTC"
             entries.setdefault(renewal, {"label": label, "ends": []})["ends"].append(certificate["path"])
     if not entries:
-        label = f"the configuration of {target.name} does not name it, so it helps only if {target.name} uses a copy"
+        label = f"{target.name} does not refer to this certificate, so renewing it helps only if a copy is in use"
         entries = {renewal: {"label": label} for renewal in sorted(expand_patterns([CERTBOT_RENEWALS]))}
     return [
         {**entry, "value": os.path.basename(renewal).removesuffix(".conf"), "renewal": renewal}
@@ -137,7 +137,7 @@ def _find_session_obstacle(target: RunbookTarget) -> str:
     is_running = target.state.get("services", {}).get(target.name, {}).get("state") == "running"
     if not is_running or target.state.get("database_clients", {}).get(target.name):
         return ""
-    return "the probe finds no local socket of PostgreSQL, MySQL or MariaDB. In a container, it needs a `client`"
+    return "the probe finds no local socket of PostgreSQL, MySQL or MariaDB. If it runs in a container, set `client`"
 
 
 def _end_blocking_session(target: RunbookTarget, entry: Json) -> tuple[str, str]:
@@ -158,8 +158,8 @@ SHIPPED_RUNBOOKS = {
         _describe_shipped(
             "certificate",
             "Renews a certificate with certbot if it is due, and reloads the service.",
-            "certbot runs its hooks, and the service also loads any other change of its files. "
-            "It is restarted instead if it is down or cannot be reloaded, and the host allows restarts.",
+            "certbot runs its hooks, and the reload also applies any other change to the service's files. "
+            "If the service is down or cannot be reloaded, it is restarted, provided that the host allows restarts.",
             "unnecessary",
             "certificate_expiry",
         ),
@@ -170,7 +170,7 @@ SHIPPED_RUNBOOKS = {
     "end-blocking-session": ShippedRunbook(
         _describe_shipped(
             "session",
-            "Ends a database session that holds a lock for which others wait.",
+            "Ends a database session that holds a lock that other sessions are waiting for.",
             "The session's uncommitted work is lost, and a backup or a migration that it runs will fail.",
             "impossible",
             "lock_contention",
@@ -182,8 +182,8 @@ SHIPPED_RUNBOOKS = {
     "rotate-logs": ShippedRunbook(
         _describe_shipped(
             "configuration",
-            "Rotates the service's logs now, with its own configuration of logrotate.",
-            "The oldest logs are deleted early, as that configuration specifies, and its scripts run.",
+            "Rotates the service's logs now, using its logrotate configuration.",
+            "logrotate deletes the oldest logs earlier than usual, and runs the scripts in its configuration.",
             "impossible",
             "disk_full",
         ),
@@ -194,8 +194,8 @@ SHIPPED_RUNBOOKS = {
     "reload": ShippedRunbook(
         _describe_shipped(
             "",
-            "Makes the running service read its configuration and certificates again, after checking them.",
-            "Every change of the service's files since its last start or reload takes effect.",
+            "Checks the configuration, and makes the running service reload its configuration and certificates.",
+            "Every change to the service's files since its last start or reload takes effect.",
             "impossible",
         ),
         _find_reload_obstacle,

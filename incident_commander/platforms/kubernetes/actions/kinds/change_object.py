@@ -70,7 +70,7 @@ class KubernetesChangeObject(KubernetesAction, ChangeObjectKind):
         if blocked := _explain_block(option):
             raise OutOfBounds(blocked)
         if arguments.get("current", option.current) != option.current:
-            raise OutOfBounds(f"{option.path} is now {option.current}, and no longer {arguments['current']}")
+            raise OutOfBounds(f"{option.path} has changed from {arguments['current']} to {option.current}")
         app, cluster = option.place.app, option.place.cluster
         stranded = find_stranded_pods(app, cluster) if app and option.rule.type == "tolerations" else iter(())
         patient = next((victim.service for victim, _ in stranded), action.target)
