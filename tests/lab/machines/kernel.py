@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import re
 import socket
 import sys
 from collections.abc import Iterator
@@ -18,6 +19,7 @@ SOCKET_TABLES = ("tcp", "tcp6", "udp", "udp6")
 LOCAL, REMOTE, STATE, INODE = 1, 2, 3, 9
 """The columns of a socket table."""
 LISTENING = "0A"
+_CONTAINER_CGROUP = re.compile(r"/lab-[0-9a-f]{8}/libpod-([0-9a-f]{64})")
 
 
 @dataclass
@@ -40,16 +42,23 @@ class Running:
 def running_programs() -> dict[str, Running]:
     """Return the programs by name. A process belongs to the program of its parent or of its session.
 
-    What a step has left running counts as a program too, which is named after its first process's id.
+    So does one that `podman exec` has started in its container. What a step has left running counts as a program too,
+    which is named after its first process's id.
     """
     owners = dict(_process_ids())
     programs: dict[str, Running] = {}
+    containers: dict[str, str] = {}
     for _, pid, parent, session, name in sorted(_processes()):
         owner = owners.get(pid) or owners.get(parent) or owners.get(session)
-        if not owner and (machine := _read_stated_machine(pid)) is not None:
+        container = _read_container_id(pid)
+        owner = owner or containers.get(container)
+        # Podman passes no variable on to a container, so a step's own container has no stated machine.
+        if not owner and (machine := "" if container else _read_stated_machine(pid)) is not None:
             programs[owner := f"process {pid}"] = Running(stated_machine=machine)
         if owner:
             owners[pid] = owner
+            if container:
+                containers.setdefault(container, owner)
             program = programs.setdefault(owner, Running())
             program.processes[pid] = name
             for target in _descriptors(pid):
@@ -90,6 +99,15 @@ def _processes() -> Iterator[tuple[int, int, int, int, str]]:
             before, _, after = file.read().rpartition(") ")
             if fields := after.split():
                 yield int(fields[19]), int(pid), int(fields[1]), int(fields[3]), before.partition("(")[2]
+
+
+def _read_container_id(pid: int) -> str:
+    """Return the ID of the lab's container that a process is in, or an empty string."""
+    try:
+        container = _CONTAINER_CGROUP.search(Path(f"/proc/{pid}/cgroup").read_text())
+    except OSError:  # The process has just ended.
+        return ""
+    return container[1] if container else ""
 
 
 def _read_stated_machine(pid: int) -> str | None:
