@@ -5,7 +5,17 @@ Everything in a report is untrusted input, and says something only about the hos
 
 from .answers import ActionStatus, HostReport, HostSample, LogsAnswer, ProbeAnswer
 from .disks import DISPOSABLE_PATH, Disk, DiskSample, FileGrowth, FileWriter
-from .events import FileChange, HostEvent, HostRelease, PackageChange, Permissions, ProbeEvent, Restore, ServiceEvent
+from .events import (
+    FileChange,
+    HostEvent,
+    HostRelease,
+    LimitChange,
+    PackageChange,
+    Permissions,
+    ProbeEvent,
+    Restore,
+    ServiceEvent,
+)
 from .fields import (
     MAX_ITEMS,
     MAX_NAME_CHARACTERS,
@@ -67,6 +77,7 @@ __all__ = [
     "HostSection",
     "HostService",
     "HostState",
+    "LimitChange",
     "Listener",
     "LogChunk",
     "LogLines",

@@ -6,7 +6,7 @@ from pydantic import Field
 
 from ..base import UtcDatetime
 from .disks import Disk
-from .events import FileChange, HostEvent, HostRelease, PackageChange, ServiceEvent
+from .events import FileChange, HostEvent, HostRelease, LimitChange, PackageChange, ServiceEvent
 from .fields import MAX_ITEMS, Amount, Count, Name, Reported, Seconds, SecretFreeText
 from .firewall import Firewall, FirewallChange
 from .logs import HostLog, LogLines
@@ -63,6 +63,9 @@ class HostReport(ProbeAnswer):
     certificates: tuple[HostCertificate, ...] = Field(default=(), max_length=MAX_ITEMS)
     host_events: tuple[HostEvent, ...] = Field(default=(), max_length=MAX_ITEMS)
     service_events: tuple[ServiceEvent, ...] = Field(default=(), max_length=MAX_ITEMS)
+    limit_changes: tuple[LimitChange, ...] = Field(
+        default=(), max_length=MAX_ITEMS, exclude_if=lambda changes: not changes
+    )
     file_changes: tuple[FileChange, ...] = Field(default=(), max_length=MAX_ITEMS)
     package_changes: tuple[PackageChange, ...] = Field(default=(), max_length=MAX_ITEMS)
     releases: tuple[HostRelease, ...] = Field(

@@ -6,7 +6,7 @@ from typing import Literal
 from pydantic import Field
 
 from ..base import UtcDatetime
-from .fields import MAX_ITEMS, Name, OptionalName, Reported, SecretFreeDiff
+from .fields import MAX_ITEMS, Amount, Name, OptionalName, Reported, SecretFreeDiff
 from .permits import Permit
 
 
@@ -40,6 +40,21 @@ class ServiceEvent(ProbeEvent):
 
     what: Literal["started", "stopped", "restarted", "paused", "resumed", "out_of_memory"]
     reason: Name = ""
+
+
+class LimitChange(ProbeEvent):
+    """A new limit of the container `subject`.
+
+    Attributes:
+        resource: `memory`, `cpu` or `tasks`.
+        before, now: The limit in bytes, cores or tasks, or None if there is none.
+        is_recreated: Whether the limit came with a new container, and was not set on the existing one.
+    """
+
+    resource: Name
+    before: Amount | None = None
+    now: Amount | None = None
+    is_recreated: bool = False
 
 
 class Permissions(Reported):

@@ -60,6 +60,7 @@ class HostService(Reported):
         described_runbooks: Those of its `runbooks` that have a description or parameters.
         blocking_sessions: They are listed only if the runbook that ends them is enabled.
         has_check: Whether the host knows a command that checks its configuration.
+        has_restart_command: For a container, whether the host restarts it with a command of its policy file.
         manager: What runs it other than the system's systemd, such as `docker`, `podman`, `supervisord` or `pm2`.
         user: The user who runs that manager, unless it is root. The service's name then ends in `@USER`.
         handle: What the manager's commands call it, such as the name of a container or the folder of a service.
@@ -76,6 +77,7 @@ class HostService(Reported):
     oom_kills: Count = 0
     open_files_limit: Count | None = None
     memory_limit_bytes: Count | None = None
+    cpu_limit_cores: Amount | None = Field(default=None, exclude_if=lambda cores: cores is None)
     task_limit: Count | None = None
     blocked_processes: Count = 0
     paused_processes: Count = 0
@@ -83,6 +85,7 @@ class HostService(Reported):
     allows: tuple[HostActionName, ...] = Field(default=(), max_length=MAX_ITEMS)
     also_allows: tuple[Name, ...] = Field(default=(), max_length=MAX_ITEMS, exclude_if=lambda names: not names)
     has_check: bool = False
+    has_restart_command: bool = Field(default=False, exclude_if=lambda has_command: not has_command)
     runbooks: tuple[Name, ...] = Field(default=(), max_length=MAX_ITEMS)
     described_runbooks: tuple[RunbookDescription, ...] = Field(
         default=(), max_length=MAX_ITEMS, exclude_if=lambda runbooks: not runbooks

@@ -1,7 +1,7 @@
 """Describes the files and releases on hosts without quoting their content, so that the texts can be sent to anyone."""
 
-from ..hosts import BlockingSession, FileWriter, FirewallChange, HostCertificate, HostRelease, Permissions
-from .wording import format_count, join_with_and
+from ..hosts import BlockingSession, FileWriter, FirewallChange, HostCertificate, HostRelease, LimitChange, Permissions
+from .wording import format_count, format_quantity, join_with_and
 
 FILE_CHANGED_AGAIN = "The file was changed again after this fix was proposed."
 """The reason for which the approval request for a restore is withdrawn."""
@@ -27,6 +27,22 @@ def describe_release(release: HostRelease, host: str) -> str:
         old, new = (f"commit {commit[:_COMMIT_CHARACTERS]}" for commit in (release.previous_commit, release.commit))
         before, now = (old, new) if release.form == "code" else (f"{before} ({old})", f"{now} ({new})")
     return _RELEASES[release.form].format(path=release.path, service=release.subject, host=host, before=before, now=now)
+
+
+def describe_limit_change(change: LimitChange, host: str) -> str:
+    """Say how a limit of a container was changed, without the time, as a clause."""
+    resource = {"cpu": "CPU", "tasks": "task"}.get(change.resource, change.resource)
+    before, now = (_format_limit(change.resource, limit) for limit in (change.before, change.now))
+    place = "a new container" if change.is_recreated else "the existing container"
+    return f"the {resource} limit of {change.subject} on {host} was changed from {before} to {now} in {place}"
+
+
+def _format_limit(resource: str, limit: float | None) -> str:
+    if limit is None:
+        return "unlimited"
+    if resource == "memory":
+        return format_quantity(limit, "bytes")
+    return f"{limit:g} cores" if resource == "cpu" else f"{limit:,.0f}"
 
 
 def describe_set_change(change: FirewallChange) -> str:

@@ -60,6 +60,7 @@ def _report_until(report: HostReport, until: datetime) -> HostReport:
             "disks": tuple(_disk_until(each, until) for each in report.disks),
             "host_events": _events_until(report.host_events, until),
             "service_events": _events_until(report.service_events, until),
+            "limit_changes": _events_until(report.limit_changes, until),
             "file_changes": _events_until(report.file_changes, until),
             "package_changes": _events_until(report.package_changes, until),
             "releases": _events_until(report.releases, until),

@@ -211,6 +211,14 @@ def test_a_service_at_its_limit_of_open_files_is_the_cause():
     assert "uses 1,024 of its 1,024 file descriptors" in found.headline
 
 
+@pytest.mark.parametrize(("cpu_seconds", "is_cause"), [(6.0, True), (0.6, False)])
+def test_a_lowered_limit_is_the_cause_only_if_the_container_uses_most_of_it(cpu_seconds, is_cause):
+    samples = [(at(seconds).timestamp(), used, 1, 1, 1, 1, 2, 0) for seconds, used in ((-40, 0), (20, cpu_seconds))]
+    lowered = {"subject": "worker", "at": at(-40), "after": at(-100), "resource": "cpu", "before": 2, "now": 0.1}
+    diagnosis = diagnose(host("worker", {"samples": samples}, limit_changes=[lowered]))
+    assert ("CPU limit of worker on app1 was changed from 2 cores to 0.1 cores" in diagnosis.headline) == is_cause
+
+
 @pytest.mark.parametrize(("expired", "title"), [(-80, "a certificate of proxy has expired"), (-900_000, None)])
 def test_a_certificate_is_the_cause_only_if_it_has_just_expired(expired, title):
     certificate = {"path": "/etc/ssl/site.crt", "services": ["proxy"], "expires_at": at(expired)}

@@ -14,6 +14,7 @@ from ..containers import remove_cgroups
 from ..example.system import SYSTEM
 from ..host import Host
 from ..isolation import PROJECT, continue_below_init, furnish
+from ..machines.kernel import running_programs
 from ..machines.setup import set_up_machines
 from ..machines.timer import Timer
 from ..test_machine_views import ask_probe
@@ -32,8 +33,11 @@ def _report_after_faults(folder: Path) -> dict:
     machines = set_up_machines(SYSTEM, allows_everything=True)
     Timer(machines)
     host.release("stock", "stock:2")
+    Timer(machines).reports()
     host.run("exec >/var/spool/shop/dump 2>&1; head -c 13M /dev/zero; setsid sleep 600 &")
+    host.run("podman update --cpus=0.5 stock; podman exec --detach stock sleep 600")
     reports = {name: reports[-1] for name, reports in Timer(machines).reports().items()}
+    reports["programs"] = list(running_programs()["stock"].processes.values())
     host.stop("stock")
     request = {"token": "a" * 16, "service": "shop", "expires_at": time.time() + 60, "dry_run": False}
     request |= {"operation": "runbook", "runbook": "restart-program", "values": {"program": "stock"}, "version": None}
@@ -55,6 +59,8 @@ def test_a_container_and_a_stray_script_appear_only_on_their_own_machines(tmp_pa
     web, stock = reports["web1"], reports["stock1"]
     (container,) = stock["services"]
     assert (container["name"], container["manager"], container["image"]) == ("stock", "podman", "localhost/stock:2")
+    assert [(change["resource"], change["now"]) for change in stock["limit_changes"]] == [("cpu", 0.5)]
+    assert reports["programs"] == ["conmon", "python3", "sleep"]
     assert [(release["subject"], release["form"]) for release in stock["releases"]] == [("stock", "image")]
     assert [service["name"] for service in web["services"]] == ["shop"]
     assert reports["runbook"] == ["done", True]

@@ -6,7 +6,8 @@ from itertools import takewhile
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import DefectFix
-from incident_commander.core.hosts import HostService, ServiceEvent, ServiceSample
+from incident_commander.core.hosts import HostService, LimitChange, ServiceEvent, ServiceSample
+from incident_commander.core.texts.host_texts import describe_limit_change
 from incident_commander.core.texts.wording import format_count
 from incident_commander.diagnosis.meaning.errors import extract_error_excerpt, parse_error
 from incident_commander.diagnosis.observations.observation import Advice, Observation
@@ -17,6 +18,8 @@ from .view import HostView, describe_event_time
 
 _MIN_SHARE_OF_LIMIT = 0.95
 """A process at its limit keeps closing a few files or threads, so a sample rarely shows the limit itself."""
+_MIN_SHARE_OF_LOWERED_LIMIT = 0.7
+"""A throttled container uses less than its CPU limit on average, and its page cache takes a part of its memory."""
 _MIN_CRASH_LOOP_RESTARTS = 3
 """Fewer restarts without a reason may be somebody's work."""
 _UNDATED_FACTOR = 0.5
@@ -77,8 +80,9 @@ def observe_service_restarts(view: HostView) -> Iterator[Observation]:
 
 
 def observe_reached_limits(view: HostView) -> Iterator[Observation]:
-    """Yield the services that have used up their file descriptors or their tasks."""
+    """Yield the services that have used up their file descriptors or their tasks, or a limit that was lowered."""
     for service, component in view.services():
+        yield from _observe_lowered_limits(service, component, view)
         limits: dict[str, tuple[int | None, Callable[[ServiceSample], int]]] = {
             "file descriptors": (service.open_files_limit, lambda sample: sample.open_files),
             "tasks": (service.task_limit, lambda sample: sample.threads),
@@ -89,6 +93,28 @@ def observe_reached_limits(view: HostView) -> Iterator[Observation]:
                 since = view.period.onset if full[0] is service.samples[0] else full[0].at
                 advice = build_restart_advice(service, view, f"find out what holds the {resource}, and then restart")
                 yield view.observation("out_of_files", component, what, since, view.fit_of_state(since), advice)
+
+
+def _observe_lowered_limits(service: HostService, component: ServiceName, view: HostView) -> Iterator[Observation]:
+    latest = {change.resource: change for change in view.report.limit_changes if change.subject == service.name}
+    for change in latest.values():
+        since = view.time_of(change)
+        if not change.is_by_probe and not view.is_response(since) and _is_held_back(service, change):
+            what = f"{describe_limit_change(change, view.name)} {describe_event_time(change)}"
+            what += f", and {service.name} now uses most of it"
+            advice = view.advice(f"service {service.name}", f"give {service.name} its previous limit.")
+            yield view.observation("throttled", component, what, since, view.fit_of_state(since), advice)
+
+
+def _is_held_back(service: HostService, change: LimitChange) -> bool:
+    """Return whether a container uses most of a limit on its CPU or its memory that was lowered."""
+    samples = [sample for sample in service.samples if sample.at >= int(change.at.timestamp())]
+    if not samples or not change.now or (change.before is not None and change.before <= change.now):
+        return False
+    first, last = samples[0], samples[-1]
+    cores = (last.cpu_seconds - first.cpu_seconds) / max(1.0, last.at - first.at)
+    use = {"cpu": cores, "memory": last.memory_bytes}.get(change.resource, 0.0)
+    return use >= _MIN_SHARE_OF_LOWERED_LIMIT * change.now
 
 
 def _observe_restarts(service: HostService, component: ServiceName, view: HostView) -> Iterator[Observation]:

@@ -42,6 +42,8 @@ MAX_PROBLEMS = 20
 MAX_SERVICES = 300
 MAX_CONTAINERS = 1_000
 """How many containers of one runtime are examined, including those that have stopped."""
+MAX_MOUNTS = 50
+"""The mounts of one container. Most have a few."""
 MAX_PUBLISHED_PORTS = 16
 MAX_MANAGING_USERS = 10
 """For how many users each manager of services, such as Podman or pm2, is read."""

@@ -43,7 +43,7 @@ from .warnings import list_policy_warnings
 SERVICE_FACTS = (
     "state", "programs", "started_at", "restarts", "exit_reason", "oom_kills", "open_files_limit",
     "memory_limit_bytes", "task_limit", "blocked_processes", "paused_processes", "manager", "user", "handle", "image",
-    "image_id", "container_id", "members",
+    "image_id", "container_id", "members", "cpu_limit_cores",
 )  # fmt: skip
 DISK_FACTS = ("size_bytes", "inodes", "is_read_only", "grown")
 FIRST_ACTIONS = ("restart", "restore_file")
@@ -113,6 +113,7 @@ def build_report(policy: Policy, state: Json, since: float, share: float = 1.0) 
         "certificates": certificates[: limit(MAX_CERTIFICATES)],
         "host_events": events("host"),
         "service_events": [_with_author(each, [each["subject"]], actions) for each in events("service")],
+        "limit_changes": [_with_author(change, [change["subject"]], actions) for change in events("limit")],
         "file_changes": changes,
         "package_changes": [_with_restorer(change, actions) for change in events("package")],
         "releases": [_reported_release(policy, state, release, actions) for release in events("release")],
@@ -151,6 +152,7 @@ def _reported_service(policy: Policy, state: Json, name: str, service: Json, sam
         "allows": [action for action in allowed if action in FIRST_ACTIONS],
         "also_allows": [action for action in allowed if action not in FIRST_ACTIONS],
         "has_check": bool(listed and listed.check),
+        **({"has_restart_command": True} if listed and listed.restart and "container_id" in service else {}),
         **state.get("runbook_offers", {}).get(name, {}),
         "samples": samples,
     }

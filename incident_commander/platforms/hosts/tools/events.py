@@ -5,7 +5,12 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from incident_commander.core.hosts import FileChange, FirewallChange, ProbeEvent, ServiceEvent
-from incident_commander.core.texts.host_texts import describe_release, describe_set_change, format_file_permissions
+from incident_commander.core.texts.host_texts import (
+    describe_limit_change,
+    describe_release,
+    describe_set_change,
+    format_file_permissions,
+)
 from incident_commander.core.texts.wording import append_time_range
 from incident_commander.llm.investigation.briefing.platform_states import HostFact
 
@@ -36,6 +41,8 @@ def describe_host_events(host: InspectedHost) -> Iterator[HostFact]:
         yield _fact(host, "package", package, text, is_minor=not package.before)
     for release in report.releases:
         yield _fact(host, "release", release, describe_release(release, host.name), release.subject)
+    for limit in report.limit_changes:
+        yield _fact(host, "service", limit, describe_limit_change(limit, host.name), limit.subject)
     for rule in report.firewall_changes:
         yield _fact(host, "firewall", rule, _describe_firewall_change(rule, host.name))
     for event in report.host_events:

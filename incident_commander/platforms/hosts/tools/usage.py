@@ -39,7 +39,7 @@ class ResourceUsage:
     peak: float
     last: float
     min_notable: float
-    limit: int | None = None
+    limit: float | None = None
 
     @property
     def is_near_limit(self) -> bool:
@@ -68,7 +68,7 @@ def measure_service_usage(service: HostService, onset: float) -> Iterator[Resour
         if later.at > earlier.at and later.cpu_seconds >= earlier.cpu_seconds  # A restart resets the counter.
     ]
     if cores:
-        yield ResourceUsage("CPU cores", *_levels(cores, onset), _MIN_NOTABLE_CORES)
+        yield ResourceUsage("CPU cores", *_levels(cores, onset), _MIN_NOTABLE_CORES, service.cpu_limit_cores)
     limits = {"memory": service.memory_limit_bytes, "open files": service.open_files_limit}
     limits["threads"] = service.task_limit
     for resource, (field, min_notable) in _GAUGES.items() if samples else ():

@@ -381,3 +381,9 @@ def test_no_restart_is_proposed_for_an_outage_that_has_ended():
     assert diagnosis.examine(case).diagnosis.title == "app went down, and is running again"
     assert texts(proposed(case)) == []
     assert texts(proposed(case, blaming("service_down"))) == []
+
+
+@pytest.mark.parametrize("has_restart_command", [True, False])
+def test_the_approver_learns_that_a_hosts_own_command_may_create_a_container_again(has_restart_command):
+    (plan, *_) = proposed(case_of(observed(host(container_id="0123456789ab", has_restart_command=has_restart_command))))
+    assert any("may create it again" in warning for warning in plan.warnings) == has_restart_command

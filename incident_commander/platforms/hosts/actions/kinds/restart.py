@@ -87,6 +87,11 @@ class HostRestart(HostAction[HostFix], RestartKind):
         for unit in fix.units:
             if _stores_data(fix.service, telemetry) and unit.is_running:
                 yield f"{unit.service} stores data and is still running. A restart ends its open transactions."
+            if unit.reported.container_id and (unit.reported.has_restart_command or unit.reported.kind == "unit"):
+                yield (
+                    f"{unit.host.name} restarts this container with its own command, which may create it again. That "
+                    "resets the limits and options that were set by hand, and removes its files outside of volumes."
+                )
             started = unit.reported.started_at
             for change in unit.file_changes:
                 if started is not None and change.at > started and not change.is_by_probe:

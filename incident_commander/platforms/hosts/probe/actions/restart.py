@@ -8,17 +8,18 @@ from ..errors import CommandFailed
 from ..limits import Json
 from ..policy import Policy
 from .registry import register_action
-from .running import require_allowed_service, require_running, restart_service, run_command
+from .running import check_configuration, require_allowed_service, require_running, restart_service
 
 
 @register_action("restart")
 def plan_restart(policy: Policy, state: Json, request: Json) -> Callable[[], tuple[str, str]]:
     """Return the work of a restart. It begins with the syntax check, because a bad file would keep the service down."""
-    name, service = request["service"], require_allowed_service(policy, request)
+    require_allowed_service(policy, request)
+    name = request["service"]
 
     def work() -> tuple[str, str]:
         try:
-            run_command(service.check)
+            check_configuration(policy, name)
         except CommandFailed as error:
             return "reverted", f"{name} was not restarted, because its configuration is invalid. {error}"
         restart_service(policy, name)

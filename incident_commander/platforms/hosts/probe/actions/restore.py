@@ -7,14 +7,15 @@ import os
 import re
 import shutil
 import stat
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 
 from ..action_records import list_recent_actions
 from ..commands import find_programs
 from ..errors import CommandFailed, Refused
-from ..history import get_state_path
+from ..history import get_state_path, load_state
 from ..limits import COMMAND_ENVIRONMENT, Json
-from ..policy import Policy, ServicePolicy
+from ..managers.mounts import is_mounted_by_itself
+from ..policy import Policy
 from ..protocol import is_name
 from ..system import is_inside, matches_pattern, pin_path, require_plain, write_atomically
 from ..versions import (
@@ -30,7 +31,14 @@ from ..versions import (
     read_version,
 )
 from .registry import register_action
-from .running import require_allowed_service, require_running, restart_service, run_command, sample_service
+from .running import (
+    can_reload,
+    check_configuration,
+    require_allowed_service,
+    require_running,
+    restart_service,
+    run_command,
+)
 
 NEVER_RESTORED = (
     "*/sudo*", "*/doas.conf", "*/polkit-1/*", "/etc/ssh/*", "*/.ssh/*", "*/sshd_config*", "/etc/default/ssh*",
@@ -67,15 +75,15 @@ def plan_restore(policy: Policy, state: Json, request: Json) -> Callable[[], tup
             _require_version(path, current)
             return "reverted", f"{path} could not be written, so it was left as it is. {error}"
         try:
-            run_command(service.check)
+            check_configuration(policy, name)
         except CommandFailed as error:
             _put_version(policy, path, current, wanted)
             return "reverted", f"The earlier version of {path} failed the check, so it was taken out again. {error}"
         try:
-            _reload(policy, name, service)
+            _reload(policy, name, path)
         except CommandFailed as error:
             _put_version(policy, path, current, wanted)
-            outcome = _reload_after_revert(policy, name, service)
+            outcome = _reload_after_revert(policy, name, path)
             return (
                 "reverted",
                 f"{name} did not load the earlier version of {path}, so it was taken out. {error}{outcome}",
@@ -171,16 +179,43 @@ def _put_version(policy: Policy, path: str, wanted: Json, current: Json) -> None
     elif is_link(wanted):
         _put_link(path, wanted)
     elif has_same_content(wanted, current):
-        with pin_path(path) as name:
-            if get_stamp(require_plain(name, path)) != present["stamp"]:  # Another file must never get this owner.
-                raise Refused(f"{path} has just been replaced, so it was left as it is.")
+        with _pin_version(path, present) as name:
             _set_permissions(name, wanted)
     else:
         content = read_stored_content(policy, wanted)
         if content is None:
             raise Refused(f"The stored version of {path} is gone.")
+        has_same_access = all(wanted[key] == present.get(key) for key in ("owner", "mode"))
+        if has_same_access and is_mounted_by_itself(load_state(policy), path):
+            with _pin_version(path, present) as name:
+                _overwrite_file(name, content)
+            return
         attributes = _extended_attributes(path) if current["digest"] != ABSENT else {}
         write_atomically(path, content, lambda descriptor: _set_permissions(descriptor, wanted, attributes))
+
+
+@contextlib.contextmanager
+def _pin_version(path: str, present: Json) -> Iterator[str]:
+    """Yield a name for the file that has just been examined. Another file must never get its owner or content."""
+    with pin_path(path) as name:
+        if get_stamp(require_plain(name, path)) != present["stamp"]:
+            raise Refused(f"{path} has just been replaced, so it was left as it is.")
+        yield name
+
+
+def _overwrite_file(name: str, content: bytes) -> None:
+    """Change a file without replacing it. The space is reserved first, so that a full disk leaves it as it was."""
+    with open(name, "r+b") as file:
+        size = os.fstat(file.fileno()).st_size
+        try:
+            if len(content) > size:
+                os.posix_fallocate(file.fileno(), size, len(content) - size)
+        except OSError:
+            file.truncate(size)
+            raise
+        file.write(content)
+        file.truncate()
+        os.fsync(file.fileno())
 
 
 def _put_link(path: str, version: Json) -> None:
@@ -207,18 +242,18 @@ def _set_permissions(file: int | str, version: Json, attributes: dict[str, bytes
     os.chmod(file, version["mode"])
 
 
-def _reload(policy: Policy, name: str, service: ServicePolicy) -> None:
-    """Make a service read its files. If it is stopped or has no command for that, it is restarted."""
-    if service.reload and sample_service(policy, name).get("state") == "running":
-        run_command(service.reload)
+def _reload(policy: Policy, name: str, path: str) -> None:
+    """Make a service read a file. If a reload is impossible or would not do that, the service is restarted."""
+    if (command := policy.services[name].reload) and can_reload(policy, name, [path]):
+        run_command(command)
     else:
         restart_service(policy, name)
     require_running(policy, name)
 
 
-def _reload_after_revert(policy: Policy, name: str, service: ServicePolicy) -> str:
+def _reload_after_revert(policy: Policy, name: str, path: str) -> str:
     try:
-        _reload(policy, name, service)
+        _reload(policy, name, path)
     except CommandFailed as error:
         return f" {name} does not run with the newer version either. {error}"
     return ""

@@ -12,7 +12,7 @@ from ..policy import Policy
 from ..protocol import is_flag, is_name
 from .registry import register_action
 from .release_forms import RELEASE_SWITCHES, ReleaseSwitch
-from .running import require_allowed_service, require_running, restart_service, run_command
+from .running import check_configuration, require_allowed_service, require_running, restart_service
 
 RELEASE_KEYS = ("form", "path", "before", "now")
 RELEASE_ID_CHARACTERS = 16
@@ -93,7 +93,7 @@ def _list_sharing_services(policy: Policy, releases: Sequence[Json], release: Js
 def _switch_and_check(switch: ReleaseSwitch, names: Sequence[str], side: str) -> None:
     switch.switch_to(side)
     for name in names if side == "before" else ():
-        run_command(switch.policy.services[name].check)
+        check_configuration(switch.policy, name)
 
 
 def _restart_with(switch: ReleaseSwitch, names: Sequence[str], side: str) -> None:

@@ -9,6 +9,7 @@ import subprocess
 import tempfile
 import time
 from collections.abc import Sequence
+from itertools import product
 from typing import BinaryIO
 
 from ..collectors.units import get_unit_name
@@ -22,6 +23,7 @@ from ..limits import (
     MAX_QUOTED_CHARACTERS,
     Json,
 )
+from ..managers.mounts import has_outdated_mount
 from ..policy import ACTIONS_OF_COMMAND, Policy, ServicePolicy
 from ..redaction import redact_lines
 from ..sampling import take_sample
@@ -58,6 +60,11 @@ def _require_restart_command(policy: Policy, name: str) -> Json:
 
 def restart_service(policy: Policy, name: str) -> None:
     """Restart a service with the policy's command, or else through its manager, as the user who runs that."""
+    for container in _list_service_containers(policy, name):
+        if container["state"] == "paused" and container.get("runtime"):  # Podman cannot stop a paused container.
+            with contextlib.suppress(CommandFailed):  # It was suspended by a signal instead.
+                resume = [*container["runtime"], "unpause", container["container_id"]]
+                run_command(resume, container["managed"]["owner"])
     if command := policy.services[name].restart:
         run_command(command)
         return
@@ -67,6 +74,45 @@ def restart_service(policy: Policy, name: str) -> None:
     with contextlib.suppress(CommandFailed):  # It lifts the limit on starts, and fails for a unit that is not loaded.
         run_command(["systemctl", "reset-failed", "--", get_unit_name(name)])
     run_command(["systemctl", "restart", "--", get_unit_name(name)])
+
+
+def _list_service_containers(policy: Policy, name: str) -> list[Json]:
+    """Return the container that a service is, or the ones that it stands for, as of the latest sample."""
+    services = load_state(policy).get("services", {})
+    own = (services.get(member, {}) for member in (name, *services.get(name, {}).get("members", ())))
+    return [service for service in own if "container_id" in service]
+
+
+def check_configuration(policy: Policy, name: str) -> None:
+    """Run a service's `check` before it is started or reloaded. Raises CommandFailed.
+
+    The check of a container usually runs inside it, so a failure counts only if the container stays up. One that is
+    down has nothing to lose, and its start then shows whether the configuration is valid.
+    """
+    try:
+        run_command(policy.services[name].check)
+    except CommandFailed:
+        if not _list_service_containers(policy, name) or _keeps_running(policy, name):
+            raise
+
+
+def _keeps_running(policy: Policy, name: str) -> bool:
+    try:
+        require_running(policy, name)
+    except CommandFailed:
+        return False
+    return True
+
+
+def can_reload(policy: Policy, name: str, paths: Sequence[str]) -> bool:
+    """Return whether a service is running and would see some files as they are now. If not, it needs a restart."""
+    if sample_service(policy, name).get("state") != "running":
+        return False
+    containers = _list_service_containers(policy, name)
+    if any(has_outdated_mount(container, path) for container, path in product(containers, paths)):
+        return False
+    # A container in a crash loop runs for moments, and a command cannot be run in it.
+    return not any(container.get("restarts") for container in containers) or _keeps_running(policy, name)
 
 
 def sample_service(policy: Policy, name: str) -> Json:

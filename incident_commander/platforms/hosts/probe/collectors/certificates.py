@@ -9,9 +9,11 @@ import os
 import re
 import time
 from collections import defaultdict
+from itertools import product
 
 from ..history import Sample
 from ..limits import MAX_CERTIFICATES, MAX_TIME, Json, limit_fairly
+from ..managers.mounts import find_host_path, get_mounts
 from ..system import PRIVATE_KEY_MARK, expand_patterns, matches_pattern, open_safely, require_trusted
 from ..versions import CERTIFICATE_NAMES
 from .files import find_file_services
@@ -77,9 +79,10 @@ def _find_certificate_users(sample: Sample) -> dict[str, set[str]]:
     users: dict[str, set[str]] = defaultdict(set)
     for path, version in sample.part("files").items():
         services = find_file_services(sample.policy, sample.state, path) if "certificates" in version else []
-        for named in version["certificates"] if services else ():
-            for name in _list_certificate_files(sample, named):
-                users[name].update(services)
+        for service, named in product(services, version.get("certificates", ())):
+            mounts = get_mounts(sample.part("services").get(service, {}))
+            for name in _list_certificate_files(sample, find_host_path(mounts, named)):
+                users[name].add(service)
     return users
 
 

@@ -92,6 +92,13 @@ def find_service_code(name: str, processes: Sequence[Process], unit_paths: Seque
     return {"links": links, "files": files, "folders": folders, "endings": endings, "users": users}
 
 
+def find_mounted_code(sources: Sequence[str]) -> Json:
+    """Return the same for a container, from the paths that it mounts. Only a link named `current` is known as code."""
+    paths = _select_code_paths(source for source in sources if WRITTEN_FOLDERS.isdisjoint(source.split("/")[2:]))
+    links = [link for path in paths for link in _list_links_in_path(f"{path}/current") if link.endswith("/current")]
+    return {"links": links, "files": [], "folders": [], "endings": [], "users": []}
+
+
 def _list_process_code(process: Process, executable: str) -> list[str]:
     """Return the working folder of a process, its script, and the code that it has mapped or open."""
     paths = [os.readlink(f"/proc/{process.pid}/cwd")]

@@ -28,6 +28,7 @@ from ..limits import (
     MAX_WATCHED_FILES,
     Json,
 )
+from ..managers.mounts import is_file_of_host
 from ..policy import Policy
 from ..system import compile_patterns, write_atomically
 from ..versions import (
@@ -44,6 +45,7 @@ from ..versions import (
     read_version_text,
 )
 from .network import keep_only
+from .services import LASTING_KINDS
 
 NEVER_WATCHED = (
     "*/.git", "*/__pycache__", "*/node_modules", "*.log", "*.pid", "*.lock", "*.sw?", "*~", "*.dpkg-*", "*.probe-new",
@@ -257,8 +259,9 @@ def find_file_services(policy: Policy, state: Json, path: str) -> list[str]:
 def collect_data_permissions(sample: Sample) -> None:
     """Notice a new owner or mode of the files that services write, and of their folders. None of them is opened."""
     known, services = sample.part("data_files"), sample.part("services")
-    for path, (service, _) in sample.written_files.items():
-        if services.get(service, {}).get("kind") in ("unit", "listed") and not path.endswith(" (deleted)"):
+    for path, (service, link) in sample.written_files.items():
+        is_lasting = services.get(service, {}).get("kind") in LASTING_KINDS and not path.endswith(" (deleted)")
+        if is_lasting and path not in known and is_file_of_host(services[service], path, link):
             known.setdefault(os.path.dirname(path), {"service": service})
             known.setdefault(path, {"service": service})
     keep_only(known, [path for path in known if path not in sample.part("files")], MAX_DATA_FILES)

@@ -15,6 +15,7 @@ from typing import NamedTuple
 
 from ..history import Sample
 from ..limits import HOUR, MAX_LOGS, Json
+from ..managers.mounts import is_file_of_host
 from ..policy import Policy
 from ..protocol import is_name
 from ..system import NEVER_READ, expand_patterns, has_systemd, is_inside, matches_pattern, open_safely
@@ -104,16 +105,8 @@ def _open_logs(sample: Sample) -> Iterator[tuple[str, str]]:
     services = sample.part("services")
     for path, (service, link) in sample.written_files.items():
         is_log = matches_pattern(path, LOG_NAMES) or is_inside(path, sample.policy.log_folders)
-        if is_log and ("container_id" not in services.get(service, {}) or _is_same_file(path, link)):
+        if is_log and is_file_of_host(services.get(service, {}), path, link):
             yield path, service
-
-
-def _is_same_file(path: str, link: str) -> bool:
-    """Return whether a path in a container means the same file on the host."""
-    try:
-        return os.path.samestat(os.lstat(path), os.stat(link))
-    except OSError:
-        return False
 
 
 def _managed_logs(sample: Sample) -> dict[str, str]:

@@ -13,13 +13,15 @@ from ..managers.base import ManagedService, require_time_for
 from ..system import read_kernel_text, read_numbers
 from ..users import get_user_name
 
-CONTAINER_CGROUP = re.compile(r"^\d+:(memory|pids|freezer|):(/.*[0-9a-f]{64}.*)$", re.MULTILINE)
+CONTAINER_CGROUP = re.compile(r"^\d+:(memory|pids|freezer|cpu|cpu,cpuacct|):(/.*[0-9a-f]{64}.*)$", re.MULTILINE)
 CGROUP_LIMITS = {
     "memory": {"memory_limit_bytes": "memory.limit_in_bytes"},
     "pids": {"task_limit": "pids.max"},
     "": {"memory_limit_bytes": "memory.max", "task_limit": "pids.max"},
 }
 """The files with the limits of each controller. Version 2 of cgroups has one hierarchy, whose name is empty."""
+CONTAINER_LIMITS = {"memory_limit_bytes": "memory", "cpu_limit_cores": "cpu", "task_limit": "tasks"}
+"""The resource of each limit whose changes are recorded."""
 MAX_ROOTS = 50
 
 
@@ -35,6 +37,7 @@ def read_managed_facts(service: ManagedService, processes: list[Process]) -> Jso
         "logs": [path for path in service.logs[:MAX_LOGS_PER_SERVICE] if _may_claim_log(service.owner, path)],
         "journal": list(service.journal),
         "published": list(service.published),
+        "mounts": list(service.mounts),
     }
     facts = {"managed": managed, **({"exit_reason": ""} if service.roots else {}), **service.facts}
     if service.kind != "unit":
@@ -79,12 +82,21 @@ def _read_controller(controller: str, folder: str) -> Json:
     if "memory_limit_bytes" in facts:
         events = read_numbers(f"{folder}/{'memory.oom_control' if controller else 'memory.events'}")
         facts["oom_kills"] = events.get("oom_kill", 0)
+    if controller in ("cpu", "cpu,cpuacct", ""):
+        with contextlib.suppress(FileNotFoundError):
+            facts["cpu_limit_cores"] = _read_cpu_limit(controller, folder)
     if controller in ("freezer", ""):
         with contextlib.suppress(FileNotFoundError):
             text = read_kernel_text(f"{folder}/{'freezer.state' if controller else 'cgroup.events'}")
             if "FROZEN" in text or "frozen 1" in text:
                 facts["state"] = "paused"
     return facts
+
+
+def _read_cpu_limit(controller: str, folder: str) -> float | None:
+    names = ("cpu.cfs_quota_us", "cpu.cfs_period_us") if controller else ("cpu.max",)
+    quota, period = " ".join(read_kernel_text(f"{folder}/{name}") for name in names).split()
+    return round(int(quota) / int(period), 3) if quota.isdigit() else None
 
 
 def read_managed_exit_reason(sample: Sample, name: str, service: ManagedService | None) -> str:
@@ -103,6 +115,18 @@ def is_unreported_memory_kill(sample: Sample, service: ManagedService | None, re
     """Return whether SIGKILL ended a service while the kernel killed for memory. Only Docker reliably knows that."""
     is_unexplained = service is not None and service.manager != "docker" and reason == "signal SIGKILL"
     return is_unexplained and sample.has_killed_for_memory
+
+
+def note_new_limits(sample: Sample, name: str, service: Json, cgroup: Json) -> None:
+    """Record the limits of a container that have changed, while it ran or when it was created again."""
+    known = service.setdefault("container_limits", {})
+    for key, resource in CONTAINER_LIMITS.items():
+        if key in cgroup and known.get(key, cgroup[key]) != cgroup[key]:
+            is_recreated = known["container_id"] != service["container_id"]
+            sample.add_event(
+                "limit", name, resource=resource, before=known[key], now=cgroup[key], is_recreated=is_recreated
+            )
+    known.update({key: cgroup[key] for key in CONTAINER_LIMITS if key in cgroup}, container_id=service["container_id"])
 
 
 def note_new_image(sample: Sample, name: str, old: Json, new: Json) -> None:

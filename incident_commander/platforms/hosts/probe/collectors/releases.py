@@ -12,10 +12,12 @@ from itertools import islice
 
 from ..history import Process, Sample
 from ..limits import MAX_COMPARING_SECONDS, Json
+from ..managers.mounts import get_mounts
 from ..system import is_inside
-from .code import MAX_CODE_PLACES, find_service_code, read_unit_code_paths
+from .code import MAX_CODE_PLACES, find_mounted_code, find_service_code, read_unit_code_paths
 from .code_versions import compare_code, list_code_files, read_commit
 from .packages import find_package_change
+from .services import LASTING_KINDS
 
 MAX_STARTUP_SECONDS = 120
 """For this long after its start, a service may still change its folder, run another program or load code."""
@@ -55,14 +57,18 @@ def _locate_code(sample: Sample) -> None:
         del known[name]
     due = []
     for name, service in services.items():
-        is_service = service["kind"] in ("unit", "listed") or service.get("has_listened")
+        is_service = service["kind"] in LASTING_KINDS or service.get("has_listened")
         is_settled = known.get(name, {}).get("settled") == service.get("identity")
-        if is_service and sample.processes.get(name) and not is_settled and "container_id" not in service:
+        is_users_container = "container_id" in service and service["managed"]["owner"]  # It can claim any mount.
+        if is_service and sample.processes.get(name) and not is_settled and not is_users_container:
             due.append(name)
     unit_paths = read_unit_code_paths([name for name in due if sample.processes[name][0].unit == name])
     for name in due:
         processes = _select_main_processes(sample.processes[name], services[name])
-        code = find_service_code(name, processes, unit_paths.get(name, []))
+        if "container_id" in services[name]:
+            code = find_mounted_code([source for source, _ in get_mounts(services[name])])
+        else:
+            code = find_service_code(name, processes, unit_paths.get(name, []))
         known[name] = _update_code_places(sample, name, known.get(name, {}), code, processes)
 
 

@@ -23,6 +23,8 @@ from ..limits import (
     compute_fair_share,
 )
 from ..managers.base import ManagedService
+from ..managers.containers import CONTAINER_ID, SHORT_ID_CHARACTERS
+from ..managers.mounts import Mounts, find_open_host_path
 from ..policy import Policy
 from ..system import read_kernel_text
 from .grouping import CLOCK_TICKS, ProcessGroups, group_processes
@@ -31,6 +33,7 @@ from .managed import (
     is_manager_silent,
     is_unreported_memory_kill,
     note_new_image,
+    note_new_limits,
     read_container_cgroup,
     read_managed_exit_reason,
     read_managed_facts,
@@ -58,7 +61,7 @@ def collect_services(sample: Sample) -> None:
     sample.processes = groups.own
     _forget_adopted_processes(known, groups)
     processes = {**groups.own, **_list_shared_processes(known, groups)}
-    open_files, memory = _scan_descriptors(sample), measure_memory(sample, processes)
+    open_files, memory = _scan_descriptors(sample, groups), measure_memory(sample, processes)
     booted_at = time.time() - time.clock_gettime(time.CLOCK_BOOTTIME)  # /proc/stat has only whole seconds.
     failed = [name for name, unit in units.items() if unit["ActiveState"] in ("failed", "activating")]
     for name in dict.fromkeys((*sample.policy.services, *processes, *groups.managed, *failed, *known)):
@@ -109,7 +112,9 @@ def _add_facts_of_managers(
         service.update(forget_managed_facts(sample, service))
     service.update(read_systemd_facts(sample, name, service, units))
     if managed and managed.is_container and managed.roots:
-        service.update(read_container_cgroup(managed.roots[0]))
+        cgroup = read_container_cgroup(managed.roots[0])
+        note_new_limits(sample, name, service, cgroup)
+        service.update(cgroup)
     if name in sample.policy.services and "managed" not in service:
         _note_members(sample, name, service, groups, is_named_exactly=name in units)
 
@@ -166,7 +171,7 @@ def _usage(processes: Sequence[Process], booted_at: float) -> Json:
     }
 
 
-def _scan_descriptors(sample: Sample) -> dict[str, Json]:
+def _scan_descriptors(sample: Sample, groups: ProcessGroups) -> dict[str, Json]:
     """Note the sockets and the written files of each service. Return the use of its process nearest to its limit."""
     fullest: dict[str, Json] = {}
     links: dict[str, list[str]] = defaultdict(list)
@@ -183,23 +188,39 @@ def _scan_descriptors(sample: Sample) -> dict[str, Json]:
             links[name] += [f"/proc/{process.pid}/fd/{each}" for each in descriptors[:MAX_DESCRIPTORS_PER_PROCESS]]
     sample.warn_of_limit(sum(map(len, links.values())), MAX_DESCRIPTORS, "open files and sockets")
     share = compute_fair_share([len(own) for own in links.values()], MAX_DESCRIPTORS)
+    mounts = _map_process_mounts(groups)
     for name, own in links.items():
         for link in own[:share]:
-            _note_descriptor(sample, name, link)
+            _note_descriptor(sample, name, link, mounts.get(int(link.split("/")[2]), ()))
     return fullest
+
+
+def _map_process_mounts(groups: ProcessGroups) -> dict[int, Mounts]:
+    """Return the mounts of each process in a container. Only its cgroup identifies one that `podman exec` started."""
+    by_id = {service.facts["container_id"]: service.mounts for service in groups.managed.values() if service.mounts}
+    mounts = {}
+    for name, processes in groups.own.items() if by_id else ():
+        for process in processes:
+            if name in groups.managed:
+                mounts[process.pid] = groups.managed[name].mounts
+            elif container_id := CONTAINER_ID.search(process.cgroup):
+                mounts[process.pid] = by_id.get(container_id[0][:SHORT_ID_CHARACTERS], ())
+    return mounts
 
 
 def _share_of_limit(use: Json) -> float:
     return float(use["open_files"] / (use["open_files_limit"] or sys.maxsize))
 
 
-def _note_descriptor(sample: Sample, service: str, link: str) -> None:
+def _note_descriptor(sample: Sample, service: str, link: str, mounts: Mounts) -> None:
     try:
         target = os.readlink(link)
         is_file = target.startswith("/") and not target.startswith(("/dev/", "/proc/", "/sys/", "/memfd:"))
-        is_new_file = is_file and target not in sample.written_files and len(target) <= MAX_NAME_CHARACTERS
+        is_new_file = is_file and (mounts or target not in sample.written_files)
         if is_new_file and (target.endswith(" (deleted)") or os.lstat(link).st_mode & stat.S_IWUSR):
-            sample.written_files[target] = (service, link)
+            path = find_open_host_path(mounts, target, link)
+            if len(path) <= MAX_NAME_CHARACTERS:
+                sample.written_files.setdefault(path, (service, link))
     except OSError:  # The descriptor has just been closed.
         return
     if target.startswith("socket:["):

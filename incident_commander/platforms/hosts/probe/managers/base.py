@@ -45,6 +45,7 @@ class ManagedService(NamedTuple):
         restart: The command that restarts it, which runs as the owner.
         journal: The matches that select its entries in the journal.
         published: For each published port, the protocol, the host's address and port, and the container's port.
+        mounts: For each file or folder that a container mounts, its path on the host and its path in the container.
         kind: Its kind in the history. One that is only meant to run for a while is a `process`.
         read_exit_reason: Returns why it last exited since a time. It is called only after an exit.
     """
@@ -59,6 +60,7 @@ class ManagedService(NamedTuple):
     logs: Sequence[str] = ()
     journal: Sequence[str] = ()
     published: Sequence[tuple[str, str, int, int]] = ()
+    mounts: Sequence[Sequence[str]] = ()
     kind: str = "listed"
     read_exit_reason: Callable[[float], str] | None = None
 

@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable, Sequence
 from datetime import datetime
 
-from ..limits import MAX_NAME_CHARACTERS, MAX_PUBLISHED_PORTS, Json
+from ..limits import MAX_MOUNTS, MAX_NAME_CHARACTERS, MAX_PUBLISHED_PORTS, Json
 from .base import ManagedService, describe_exit_status
 
 COMPOSE_PROJECT = "com.docker.compose.project"
@@ -26,12 +26,14 @@ def describe_container(
 ) -> ManagedService:
     """Return the service for a container, whose fields have the keys that `read_container_fields` gives them."""
     name = container["name"]
+    names = _list_container_names(name, container["project"], container["service"])
     facts = {
         "container_id": container["id"][:SHORT_ID_CHARACTERS],
         "image": container["image"],
         "image_id": container["image_id"],
         "runtime": list(restart[:-2]),  # Its client, without the words `restart ID`.
         "restarts": container["restarts"],
+        "is_one_off": names == [name] and container.get("has_restart_policy") is False,
         "exit_reason": "",
         "changed_at": container["finished_at"],
     }
@@ -44,7 +46,7 @@ def describe_container(
     return ManagedService(
         manager,
         owner,
-        names=_list_container_names(name, container["project"], container["service"]),
+        names=names,
         handle=name,
         roots=roots,
         facts=facts,
@@ -52,6 +54,7 @@ def describe_container(
         logs=[container["log"]] if container["log"] else [],
         journal=[f"CONTAINER_NAME={name}", f"_UID={owner}"] if container["uses_journal"] else [],
         published=container["published"],
+        mounts=container.get("mounts", ()),
         kind="process" if container["is_temporary"] else "container",
         read_exit_reason=read_exit_reason,
     )
@@ -77,6 +80,8 @@ def read_container_fields(fields: Json) -> Json:
         "finished_at": _parse_runtime_time(fields.get("FinishedAt") or ""),
         "restarts": abs(int(fields.get("RestartCount") or 0)) % 2**31,
         "is_temporary": bool(fields.get("AutoRemove")),
+        "has_restart_policy": (fields.get("RestartPolicy") or {}).get("Name") not in (None, "", "no"),
+        "mounts": _list_container_mounts(fields.get("Mounts") or ()),
         "log": _as_short_text(fields.get("LogPath")) if driver in ("json-file", "k8s-file") else "",
         "uses_journal": driver == "journald",
         "published": _list_published_ports(fields.get("Ports") or {}),
@@ -105,6 +110,11 @@ def _list_published_ports(ports: Json) -> list[tuple[str, str, int, int]]:
             if protocol in ("tcp", "udp") and 0 < int(binding["HostPort"] or 0) < 2**16:
                 published.append((protocol, address, int(binding["HostPort"]), int(port)))
     return published[:MAX_PUBLISHED_PORTS]
+
+
+def _list_container_mounts(mounts: Sequence[Json]) -> list[list[str]]:
+    pairs = ([_as_short_text(mount.get("Source")), _as_short_text(mount.get("Destination"))] for mount in mounts)
+    return [pair for pair in pairs if all(path.startswith("/") and path.isprintable() for path in pair)][:MAX_MOUNTS]
 
 
 def _list_container_names(name: str, project: str, service: str) -> list[str]:

@@ -23,9 +23,11 @@ DOCKER_CGROUP = re.compile(r"/(?:docker/|(?!user\.slice)(?:[^/]+\.slice/)+docker
 DOCKER_KEYS = frozenset((
     "ID", "Name", "Image", "LogPath", "RestartCount", "HasBeenManuallyStopped", "State", "Paused", "Restarting", "Pid",
     "OOMKilled", "ExitCode", "FinishedAt", "Config", "Labels", COMPOSE_PROJECT, COMPOSE_SERVICE, "NetworkSettings",
-    "Ports", "HostIp", "HostPort", "AutoRemove", "LogConfig", "Type", "data-root",
+    "Ports", "HostIp", "HostPort", "AutoRemove", "LogConfig", "Type", "data-root", "MountPoints", "Source",
+    "Destination", "RestartPolicy",
 ))  # fmt: skip
 """The parser drops all other keys of Docker's files, including those of the command and the environment."""
+DOCKER_PORT_OR_MOUNT = re.compile(r".*/(?:tcp|udp)|/.*")
 
 
 def find_docker_services(tree: ProcessTree) -> Iterator[ManagedService]:
@@ -95,15 +97,24 @@ def _read_docker_container(folder: str, owner: int) -> Json:
         "Status": next((key.lower() for key in ("Restarting", "Paused") if state.get(key)), ""),
         "Ports": (stored.get("NetworkSettings") or {}).get("Ports"),
         "AutoRemove": settings.get("AutoRemove"),
+        "RestartPolicy": settings.get("RestartPolicy"),
+        "Mounts": [_locate_docker_mount(folder, mount) for mount in (stored.get("MountPoints") or {}).values()],
         "LogDriver": (settings.get("LogConfig") or {}).get("Type"),
         "LogPath": f"{folder}/{os.path.basename(folder)}-json.log",
     }
     return read_container_fields(fields)
 
 
+def _locate_docker_mount(folder: str, mount: Json) -> Json:
+    """Return a mount with its source. For some volumes, Docker stores only the name."""
+    if mount.get("Source") or not mount.get("Name"):
+        return mount
+    return {**mount, "Source": os.path.normpath(f"{folder}/../../volumes/{mount['Name']}/_data")}
+
+
 def _read_docker_file(path: str, owner: int) -> Json:
     def keep_known(pairs: list[tuple[str, Any]]) -> Json:
-        return {key: value for key, value in pairs if key in DOCKER_KEYS or key.endswith(("/tcp", "/udp"))}
+        return {key: value for key, value in pairs if key in DOCKER_KEYS or DOCKER_PORT_OR_MOUNT.fullmatch(key)}
 
     try:
         content = read_owned_file(path, owner, 4 * MAX_FILE_BYTES)

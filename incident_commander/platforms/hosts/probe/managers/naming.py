@@ -148,8 +148,9 @@ def _join_user_units(tree: ProcessTree, services: Sequence[ManagedService]) -> l
             del joined[container.key]
             joined[unit.key] = unit._replace(
                 roots=[*container.roots, *unit.roots],
-                facts={**container.facts, **unit.facts},
+                facts={**container.facts, **unit.facts, "is_one_off": False},
                 logs=container.logs,
                 published=container.published,
+                mounts=container.mounts,
             )
     return list(joined.values())

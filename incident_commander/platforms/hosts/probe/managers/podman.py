@@ -19,6 +19,8 @@ PODMAN_FIELDS = {
     **{key: f".State.{key}" for key in ("Status", "Pid", "ExitCode", "OOMKilled", "FinishedAt")},
     **{label: f'(index .Config.Labels "{label}")' for label in (COMPOSE_PROJECT, COMPOSE_SERVICE)},
     "Ports": ".NetworkSettings.Ports",
+    "Mounts": ".Mounts",
+    "RestartPolicy": ".HostConfig.RestartPolicy",
     "AutoRemove": ".HostConfig.AutoRemove",
     "LogDriver": ".HostConfig.LogConfig.Type",
     "LogPath": ".HostConfig.LogConfig.Path",

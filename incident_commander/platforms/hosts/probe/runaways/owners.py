@@ -35,6 +35,8 @@ class ProcessOwners(ProcessGuard):
         if name in self._sample.policy.services:
             return name
         service = self._sample.part("services").get(name, {})
+        if service.get("is_one_off") and service["kind"] != "unit" and not service.get("has_listened"):
+            return ""  # A container that nothing starts again and that serves nobody is somebody's command.
         is_service = service.get("kind") in LASTING_KINDS or "container_id" in service
         return name if is_service and not matches_pattern(name, LAUNCHER_UNITS) else ""
 

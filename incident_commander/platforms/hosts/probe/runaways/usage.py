@@ -95,8 +95,9 @@ def _measure_connections(sample: Sample, owners: ProcessOwners) -> Iterator[Usag
     """Yield the connections of processes outside any service. A service is expected to have a pool of them."""
     crowds = (entry for entry in sample.part("connections").values() if entry["open"] >= MIN_RUNAWAY_CONNECTIONS)
     of_strays = sorted((entry for entry in crowds if owners.list_strays(entry["service"])), key=itemgetter("open"))
-    sockets = list(list_sockets(sample, HOST_NETWORK)) if of_strays else []
     for connection in of_strays[-MAX_EXAMINED_SERVERS:]:
+        pid = sample.part("services").get(connection["service"], {}).get("managed", {}).get("network_pid")
+        sockets = list_sockets(sample, f"/proc/{pid}/net" if pid else HOST_NETWORK)
         address, port = connection["address"], connection["port"]
         inodes = {entry.inode for entry in sockets if (entry.peer_address, entry.peer_port) == (address, port)}
         for process, count in _count_held_sockets(owners.list_strays(connection["service"]), inodes):

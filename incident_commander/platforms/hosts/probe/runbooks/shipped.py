@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable
 from typing import NamedTuple
 
-from ..actions.running import require_running, restart_service, run_command, sample_service
+from ..actions.running import can_reload, check_configuration, require_running, restart_service, run_command
 from ..collectors.certificates import find_certbot_renewal
 from ..collectors.units import get_unit_name
 from ..errors import CommandFailed
@@ -108,12 +108,13 @@ def _renew_certificate(target: RunbookTarget, entry: Json) -> tuple[str, str]:
     folder = os.path.dirname(os.path.dirname(entry["renewal"]))
     options = ["--non-interactive", "--no-random-sleep-on-renew", "--config-dir", folder, "--cert-name", entry["value"]]
     run_command([program, "renew", *options])
-    run_command(policy.services[name].check)
-    is_running = sample_service(policy, name).get("state") == "running"
-    if is_running and (reload := _find_reload_command(target)):
+    check_configuration(policy, name)
+    if (reload := _find_reload_command(target)) and can_reload(policy, name, entry.get("ends", ())):
         run_command(reload)
     elif "restart" in policy.services[name].allow:
         restart_service(policy, name)
+    else:
+        return "failed", f"certbot has run, but {name} needs a restart to load the certificate, which is not allowed."
     require_running(policy, name)
     return "done", f"certbot has renewed {entry['value']} if it was due, and {name} has loaded its certificates again."
 
