@@ -52,7 +52,7 @@ _SECRET_KEYS = _words(
 _NO_CREDENTIALS = _words(
     "idempotency idempotence dedup deduplication partition cache primary foreign sort hash range row shard object "
     "public pub host kms group lock message next page pagination continuation sync resume cancellation fencing "
-    "request max min num total tls pull existing has is use using require no missing unexpected"
+    "attribute request max min num total tls pull existing has is use using require no missing unexpected"
 )
 """The words before `key`, `token` or `secret` that make it an identifier, a count or a switch."""
 _DESCRIBING = _words(

@@ -142,6 +142,7 @@ HARMLESS_MESSAGES = [
     "duplicate key value violates unique constraint; KeyError: 'user_id'",
     "cache miss key=user:1234:profile routing_key=order.created max_tokens=4096 tokens=12000",
     "idempotency_key=0b9e6a52-7c1d-4e0a-9f3b-2d8c5e71a640 key=orders/2026/03/01.csv",
+    '{"AttributeKey": "ReadOnly", "AttributeValue": "false"} AttributeKey=EventName AttributeKey: ResourceName',
     "password=${DB_PASSWORD} token=<nil> secret=*** password_file=/run/secrets/db PWD=/srv/app",
     "trace 4bf92f3577b34da6a3ce929d0e0e4736 on i-0abc123def4567890 at 10.0.12.7:5432",
     "commit 9fceb02d0ae598e95dc970b74767f19372d61af8 took 1764417600123 ns; order_id=4111111111111111",

@@ -18,6 +18,8 @@ from incident_commander.diagnosis.observations import has_requirements
         ("write /var/lib/data: no space left on device", "out_of_space"),
         ("server reached pm.max_children setting (10), consider raising it", "pool_full"),
         ("processlist threads state waiting for table metadata lock", "locked"),
+        ('nextval: reached maximum value of sequence "orders_id_seq" (2147483647)', "out_of_range"),
+        ('column "colour" of relation "orders" does not exist', "missing_in_database"),
     ],
 )
 def test_an_error_gives_its_reason(line, kind):
