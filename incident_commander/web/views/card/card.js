@@ -20,12 +20,12 @@ function showLocally(time) {
 
 async function approve({ currentTarget: button, detail }) {
   if (detail > 1) return; // the second half of a double tap on the previous page
-  const { incident, plan, shown, then } = button.dataset;
+  const { incident, plan, shown, steps, then } = button.dataset;
   button.disabled = true;
   const response = await fetch(`../../incidents/${encodeURIComponent(incident)}/approval`, {
     method: "POST",
     headers: { "Content-Type": "application/json" },
-    body: JSON.stringify({ plan, shown, answer: "approved" }),
+    body: JSON.stringify({ plan, shown, steps: Number(steps) || undefined, answer: "approved" }),
   }).catch(() => null);
   if (response?.ok) return location.replace(then);
   const problem = (await response?.json().catch(() => null))?.error?.problem ?? "the server did not answer";

@@ -72,7 +72,13 @@ def _option(asked: ApprovalRow, button: str = "") -> str:
 
 def _approve(asked: ApprovalRow, approver: str, incident_url: str, *, is_primary: bool) -> str:
     """Return the button that approves a plan. Where there is a choice, no button is primary, and each names its fix."""
-    data = {"incident": asked.incident_id, "plan": asked.plan, "shown": asked.disagreement_key, "then": incident_url}
+    data = {
+        "incident": asked.incident_id,
+        "plan": asked.plan,
+        "shown": asked.disagreement_key,
+        "steps": str(len(asked.steps)),
+        "then": incident_url,
+    }
     attributes = " ".join(f'data-{name}="{escape(value)}"' for name, value in data.items())
     if is_primary:
         return f'<button id="approve" class="primary" {attributes}>Approve as {escape(approver)}</button>'
