@@ -164,6 +164,13 @@ class IncidentRecord:
         )
         return IncidentRecord(self.incident, self.events[began:])
 
+    @cached_property
+    def newest_fix(self) -> "IncidentRecord":
+        """A copy of the record without the events before the newest fix began, such as an earlier fix's results."""
+        starts = [event.sequence for event in self.of_kind("action.requested") if "step" not in event.payload]
+        since = max(starts, default=0)
+        return IncidentRecord(self.incident, tuple(event for event in self.events if event.sequence >= since))
+
     def _value(self, model: type[V], *kinds: EventKind) -> V | None:
         event = self.latest(*kinds)
         return model.model_validate(event.payload) if event else None

@@ -25,14 +25,14 @@ _NOT_SET_UP = (TRUST_RULE, "no-policy")
 
 def suggest_next_step(record: IncidentRecord) -> str:
     """Return the next step. An action that failed, was denied or is not allowed is reported as such."""
-    failed = _failed_action(record)
-    failure = f"This fix did not pass its checks: {text.describe_action(failed)}." if failed else ""
+    failed = _list_failed_steps(record)
+    failure = f"This fix did not pass its checks: {text.describe_actions(failed)}." if failed else ""
     if (plan := _find_suggested_plan(record)) is not None:
         return text.join_sentences(failure, _recommendation(record, plan))
     diagnosis = record.diagnosis
     cause = diagnosis.cause if diagnosis else None
     # The usual advice for a cause is often the very action that has failed.
-    was_cause_treated = failed and cause and cause.defect is None and cause.service == failed.target
+    was_cause_treated = cause and cause.defect is None and cause.service in (action.target for action in failed)
     step = _FIND_ANOTHER_FIX if was_cause_treated else _next_look(diagnosis, record.model_opinion)
     is_only_declared = record.incident.sources == (DECLARED_SOURCE,)
     return text.join_sentences(
@@ -43,13 +43,13 @@ def suggest_next_step(record: IncidentRecord) -> str:
 def has_just_failed(record: IncidentRecord) -> bool:
     """Return whether the newest action failed its checks, and the incident has not been diagnosed again since."""
     last = record.latest("check.judged", "diagnosis.made")
-    return last is not None and last.kind == "check.judged" and _failed_action(record) is not None
+    return last is not None and last.kind == "check.judged" and bool(_list_failed_steps(record))
 
 
-def _failed_action(record: IncidentRecord) -> Action | None:
-    """Return the newest action that was applied, if it failed its checks."""
+def _list_failed_steps(record: IncidentRecord) -> tuple[Action, ...]:
+    """Return the steps of the newest fix that was applied, if it failed its checks."""
     tried = list_attempts(record)
-    return tried[-1].action if tried and tried[-1].unmet else None
+    return tried[-1].steps if tried and tried[-1].unmet else ()
 
 
 def _find_suggested_plan(record: IncidentRecord) -> Plan | None:
@@ -59,7 +59,7 @@ def _find_suggested_plan(record: IncidentRecord) -> Plan | None:
         return None
     last = record.latest("diagnosis.made", "quorum.reached", "order.accepted")
     is_for_earlier_cause = last is not None and last.kind == "diagnosis.made" and agreed.action.target != cause.service
-    was_run = receipt is not None and receipt.action == agreed.action
+    was_run = receipt is not None and receipt.action in agreed.actions
     has_failed = any(each.unmet and is_same_step(each.action, agreed.action) for each in list_attempts(record))
     return None if is_for_earlier_cause or was_run or has_failed else agreed
 

@@ -406,12 +406,22 @@ def describe_action_taken(record: IncidentRecord) -> str:
         "applied": "", "refused": ", not carried out", "dry_run": ", dry run only",
         "half_done": ", partly applied", "unknown": ", outcome unknown",
     }[receipt.ended]  # fmt: skip
-    undone = "; it did not work and was rolled back" if record.latest("rollback.received") else ""
-    acted, reopened = record.latest("action.received"), record.reopened
-    if not undone and receipt.applied and list_attempts(record)[-1].unmet:
-        undone = "; it did not pass its checks"
-    before = " before it came back" if acted and reopened and acted.sequence < reopened.sequence else ""
-    return f"Done{before}: {text.describe_actions(list_received_steps(record))}{outcome}{undone}"
+    acted, reopened = record.of_kind("action.received")[-1], record.reopened
+    failure = _describe_failure(record, acted) if receipt.applied else ""
+    before = " before it came back" if reopened and acted.sequence < reopened.sequence else ""
+    return f"Done{before}: {text.describe_actions(list_received_steps(record))}{outcome}{failure}"
+
+
+def _describe_failure(record: IncidentRecord, acted: Event) -> str:
+    """Return a clause if the fix whose last step is `acted` has failed. An earlier fix's rollback does not count."""
+    attempt = list_attempts(record)[-1]
+    rollbacks = [event for event in record.of_kind("rollback.received") if event.sequence > acted.sequence]
+    undone = sum(bool(event.payload["applied"]) for event in rollbacks)
+    if undone == len(attempt.steps):
+        return "; it did not work and was rolled back"
+    if undone:
+        return "; it did not work and was partly rolled back"
+    return "; it did not pass its checks" if attempt.unmet else ""
 
 
 def _ending(record: IncidentRecord) -> str:

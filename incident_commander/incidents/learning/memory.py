@@ -263,7 +263,7 @@ def _proof(record: IncidentRecord) -> Proof:
 
     A failed check refutes the fix, unless the check's metric could not be read.
     """
-    if any(outcome.seen and not outcome.met for outcome in record.check_outcomes):
+    if any(outcome.seen and not outcome.met for outcome in record.newest_fix.check_outcomes):
         return "refuted"
     return "proven" if record.incident.status == "resolved" else "open"
 

@@ -6,6 +6,7 @@ from typing import Literal
 
 from incident_commander.core.base import Digest, Value
 from incident_commander.core.event import Event, Update
+from incident_commander.core.fixes.attempts import list_received_steps
 from incident_commander.core.fixes.ballot import VOTERS, QuorumRule, SignedBallot, Tally, Voter
 from incident_commander.core.fixes.plan import Action, Check, CheckOutcome, Plan, Receipt
 from incident_commander.core.incident import Incident
@@ -270,8 +271,7 @@ def build_action_view(record: IncidentRecord) -> ActionView:
     """Return the view of the action that carried out the certified plan."""
     tally, authorisation = record.tally, record.authorisation
     approval = next((each for each in reversed(record.approvals) if each.proposal is None), None)
-    requested, refused = record.latest("action.requested"), record.latest("action.refused", "action.unknown")
-    chosen = record.chosen
+    chosen, fix = record.chosen, record.newest_fix
     view = ActionView(
         policy=text.format_clause_as_sentence(update_stored_wording(authorisation.reason)) if authorisation else "",
         approval=f"{text.format_as_label(approval.answer)} by {approval.by}: {approval.reason}".removesuffix(": ")
@@ -279,31 +279,12 @@ def build_action_view(record: IncidentRecord) -> ActionView:
         else "",
         text=text.describe_plan(chosen) if chosen else "",
         told_only=authorisation is not None and authorisation.trust in ("observe", "advise"),
-    ).model_copy(update={**_certificate(record.incident, tally), **_rollback(record)})
+    ).model_copy(update={**_certificate(record.incident, tally), **_describe_rollback(fix)})
     if order := record.order:
         said = f"{order.by} ordered it without a vote at {format_local_date_time(order.given_at)}: {order.reason}"
         view = view.updated({"certificate": order.plan.digest, "certificate_text": said, "approval": ""})
-    if fields := _describe_receipt(record):
+    if fields := _describe_progress(fix):
         return view.model_copy(update=fields)
-    if refused is not None and (requested is None or requested.sequence < refused.sequence):
-        reason = refused.payload.get("reason")
-        sure = refused.kind == "action.refused"
-        return view.model_copy(
-            update={
-                "state": "refused" if sure else "unknown",
-                "state_text": "Refused" if sure else "Outcome unknown",
-                "detail": reason if isinstance(reason, str) else "",
-                "at": format_local_time(refused.occurred_at),
-            }
-        )
-    if requested is not None:
-        return view.model_copy(
-            update={
-                "state": "requested",
-                "state_text": "Running",
-                "at": format_local_time(requested.occurred_at),
-            }
-        )
     if chosen is not None and chosen.action is None:
         return view.model_copy(update={"state": "nothing", "state_text": "Handed to a person"})
     if chosen is not None:
@@ -331,23 +312,26 @@ def _certificate(incident: Incident, tally: Tally | None) -> dict[str, str]:
     }
 
 
-def _describe_receipt(record: IncidentRecord) -> dict[str, str]:
-    """Return the fields of the newest receipt. There are none if a later step is running or has no receipt."""
-    chosen, receipt = record.chosen, record.receipt
-    if receipt is None:
+def _describe_progress(fix: IncidentRecord) -> dict[str, str]:
+    """Return the fields for the newest step of a fix. There are none if it has not begun."""
+    newest = fix.latest("action.requested", "action.received", "action.refused", "action.unknown")
+    if newest is None:
         return {}
-    if chosen is None or not chosen.steps:
-        return _build_receipt_fields(receipt)
-    newest = record.of_kind("action.requested", "action.received", "action.refused", "action.unknown")[-1]
-    whole = {**_build_receipt_fields(receipt), "text": text.describe_plan(chosen)}
-    return whole if newest.kind == "action.received" else {}
+    if newest.kind == "action.received":
+        steps = text.describe_actions(list_received_steps(fix))
+        return {**_build_receipt_fields(Receipt.model_validate(newest.payload)), "text": steps}
+    at, reason = format_local_time(newest.occurred_at), str(newest.payload.get("reason", ""))
+    if newest.kind == "action.requested":
+        return {"state": "requested", "state_text": "Running", "at": at}
+    if newest.kind == "action.refused":
+        return {"state": "refused", "state_text": "Refused", "detail": reason, "at": at}
+    return {"state": "unknown", "state_text": "Outcome unknown", "detail": reason, "at": at}
 
 
 def _build_receipt_fields(receipt: Receipt) -> dict[str, str]:
     return {
         "state": "applied" if receipt.applied else "unknown" if receipt.ended == "unknown" else "not_applied",
         "state_text": "Applied" if receipt.applied else text.format_as_label(ENDED_WORDS[receipt.ended]),
-        "text": text.describe_action(receipt.action),
         "detail": update_stored_wording(receipt.detail),
         "at": format_local_time(receipt.received_at),
         "kind": receipt.provenance.kind,
@@ -355,23 +339,23 @@ def _build_receipt_fields(receipt: Receipt) -> dict[str, str]:
     }
 
 
-def _rollback(record: IncidentRecord) -> dict[str, str]:
-    received, requested = record.latest("rollback.received"), record.latest("rollback.requested")
-    told = record.latest("rollback.refused", "rollback.unknown")
-    if received is not None:
-        receipt = Receipt.model_validate(received.payload)
+def _describe_rollback(fix: IncidentRecord) -> dict[str, str]:
+    newest = fix.latest("rollback.requested", "rollback.received", "rollback.refused", "rollback.unknown")
+    if newest is None:
+        return {}
+    if newest.kind == "rollback.requested":
+        return {"rollback": "The result has not arrived yet.", "rollback_state": "Rollback requested"}
+    if newest.kind == "rollback.received":
+        receipt = Receipt.model_validate(newest.payload)
         said = "Rolled back" if receipt.applied else f"Rollback {ENDED_WORDS[receipt.ended]}"
         return {"rollback": f"{text.describe_action(receipt.action)}. {receipt.detail}", "rollback_state": said}
-    if told is not None:
-        refused = told.kind == "rollback.refused"
-        said = "Rollback refused" if refused else "Rollback outcome unknown"
-        return {"rollback": str(told.payload["reason"]), "rollback_state": said}
-    return {"rollback": "The result has not arrived yet.", "rollback_state": "Rollback requested"} if requested else {}
+    said = "Rollback refused" if newest.kind == "rollback.refused" else "Rollback outcome unknown"
+    return {"rollback": str(newest.payload["reason"]), "rollback_state": said}
 
 
 def check_rows(record: IncidentRecord) -> tuple[CheckRow, ...]:
     """Return the registered checks, with their results so far."""
-    outcomes = {outcome.check.content_digest(): outcome for outcome in record.check_outcomes}
+    outcomes = {outcome.check.content_digest(): outcome for outcome in record.newest_fix.check_outcomes}
     return tuple(_check(check, outcomes.get(check.content_digest())) for check in record.checks)
 
 
