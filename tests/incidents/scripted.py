@@ -10,7 +10,7 @@ import numpy as np
 
 from incident_commander.core.base import JsonObject, RunId, ServiceName, Value
 from incident_commander.core.event import EventKind, NewEvent
-from incident_commander.core.fixes.ballot import VOTERS, Certificate
+from incident_commander.core.fixes.ballot import VOTERS, Certificate, Tally
 from incident_commander.core.fixes.plan import (
     Action,
     ActionName,
@@ -262,19 +262,19 @@ class ScriptedIncident:
         )
 
 
+def vote_for(wanted: Plan) -> Tally:
+    """The result of a vote in which every agent chooses a plan."""
+    ballots = sent(votes(dict.fromkeys(VOTERS, wanted.digest), (wanted,)))
+    return tally_ballots(poll((wanted,)), ballots, load_quorum_rule(), KEYS.public_keys, NOW)
+
+
 @asynccontextmanager
 async def scripted_incident(
     folder: Path, certified: Plan | None = None, answered: ApprovalAnswer | None = None
 ) -> AsyncIterator[ScriptedIncident]:
     """An incident with a plan that is certified and permitted, and approved, or answered otherwise."""
     wanted = certified or plan()
-    outcome = tally_ballots(
-        poll((wanted,)),
-        sent(votes(dict.fromkeys(VOTERS, wanted.digest), (wanted,))),
-        load_quorum_rule(),
-        KEYS.public_keys,
-        NOW,
-    )
+    outcome = vote_for(wanted)
     assert outcome.certificate is not None
     async with opened(folder) as database:
         clock = StillClock()

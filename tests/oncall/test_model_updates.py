@@ -1,8 +1,11 @@
 """A model's conclusion is sent once, as an update, to those who were paged. It never changes who is paged or when."""
 
 from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.llm.investigation import ModelFix
+from incident_commander.core.store.manual_changes import record_manual_change
 
 from ..conclusions import QUOTED, TITLE, UNMONITORED, WORDS, cause, conclude, diagnose, has_model_text
+from ..incidents.scripted import plan, vote_for
 from ..web.ui import story
 from .team import team
 from .test_paging import ANA, BEN, CHAIN, CY, DATABASES, STEPS
@@ -144,3 +147,17 @@ async def test_a_person_with_a_limited_role_and_the_timeline_get_the_fixed_sente
             sent = await unit.ledger.newest_of((await shop.incident("Errors")).id, ("update.published",), 20)
         assert not has_model_text(str(sent))
         assert sum("also had the model's own title" in each.payload["body"] for each in sent) == 1
+
+
+async def test_a_page_reports_no_disagreement_if_the_agents_voted_for_the_models_fix(tmp_path):
+    async with team(tmp_path, CHAIN) as shop:
+        await shop.fire("Errors")
+        incident = (await shop.incident("Errors")).id
+        await diagnose(shop.database, incident, story.DIAGNOSIS)
+        await concludes(shop, cause(), fix=ModelFix(plan=plan(), reason=""))
+        assert "The built-in checks disagree." in shop.attempts[-1].message.body
+        async with shop.database.write() as unit:
+            await record_manual_change(unit, incident, "plans.proposed", "resolution", {"plans": [story.json(plan())]})
+            await record_manual_change(unit, incident, "quorum.reached", "consensus", story.json(vote_for(plan())))
+        await shop.wait(60)
+        assert "The built-in checks agree in part." in shop.attempts[-1].message.body

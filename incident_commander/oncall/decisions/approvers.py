@@ -18,6 +18,7 @@ def find_approvers_to_page(
     """Return the approvers who must be paged for an incident's approval request.
 
     The approvers on the incident's own routes are preferred, then those who are on call, and then all the others.
+    One who is away is paged only while they are on call, or if all of them are away.
 
     Args:
         notified: The channels that get the request anyway. If there are none, the incident is muted.
@@ -31,7 +32,12 @@ def find_approvers_to_page(
     for preferred in (on_routes, set(list_on_call_recipients(routing, now))):
         if approvers := [approver for approver in able if approver in preferred]:
             return approvers
-    return able
+    return [approver for approver in able if not _is_away(approver, routing, now)] or able
+
+
+def _is_away(person: Recipient, routing: Routing, now: datetime) -> bool:
+    absences = routing.on_call.away_of(person.name) if routing.on_call else ()
+    return any(absence.starts_at <= now < absence.ends_at for absence in absences)
 
 
 def _approvers(record: IncidentRecord, routing: Routing) -> list[Recipient]:

@@ -123,7 +123,7 @@ async def prepare_dispatch(
             addressed = add_approver_envelopes(
                 addressed, find_approvers_to_page(record, paging, routing, channels, now), notified.severity
             )
-        opinion = history.model_opinion(may_be_firing=not record.has_ended_by_itself)
+        opinion = history.model_opinion(may_be_firing=not record.has_ended_by_itself, voted_plan=record.voted_plan)
         addressed = mark_model_quotations(addressed, opinion, incident, routing, may_quote=may_quote_model)
         for shown, group in split_by_log_access(addressed, record, routing):
             notifications += await write_notifications(

@@ -11,6 +11,7 @@ from incident_commander.core.base import Digest, Fingerprint, JsonObject
 from incident_commander.core.diagnosis.findings import Diagnosis, Hypothesis
 from incident_commander.core.event import PAGER, EventKind
 from incident_commander.core.fixes.manual import Silence
+from incident_commander.core.fixes.plan import Plan
 from incident_commander.core.incident import ACKNOWLEDGER
 from incident_commander.core.llm.investigation import ModelInvestigation
 from incident_commander.core.llm.opinion import ModelOpinion, build_model_opinion
@@ -128,7 +129,7 @@ class PagingHistory:
         """The conditions of all alerts that the incident has had, whether or not they are firing."""
         return {condition for _, condition in self._alerts.values()}
 
-    def model_opinion(self, *, may_be_firing: bool = True) -> ModelOpinion | None:
+    def model_opinion(self, *, may_be_firing: bool = True, voted_plan: Plan | None = None) -> ModelOpinion | None:
         """Return the model's current conclusion, as in `IncidentRecord.model_opinion`."""
         investigation = self._investigation
         if investigation is None or (self._recurred_at is not None and investigation.started_at < self._recurred_at):
@@ -139,6 +140,7 @@ class PagingHistory:
             is_labelled=self._is_labelled,
             confirmed_number=self._confirmed_number,
             may_be_firing=may_be_firing,
+            voted_plan=voted_plan,
         )
 
     def add(self, fact: PagingEvent) -> bool:

@@ -7,6 +7,7 @@ import pytest
 from incident_commander.core.fixes.plan import ApprovalRequest
 from incident_commander.core.store.manual_changes import record_manual_change
 
+from ..duty.away import AwayTeam
 from ..outage import SCALE
 from ..team import team
 
@@ -51,3 +52,13 @@ async def test_the_nearest_approver_is_asked_once_if_the_person_on_call_may_not_
         body = [each for each in shop.attempts if each.to == "ana"][-1].message.body
         assert ("the request was also sent to" in body) == (len(expected) > 1)
         assert await shop.wait(600) == []
+
+
+@pytest.mark.parametrize(("away", "expected"), [(["cy"], ["dba"]), (["cy", "dba"], ["cy", "dba"])])
+async def test_an_approver_who_is_away_is_asked_only_if_all_are(tmp_path, away, expected):
+    async with team(tmp_path, 'routes = [{ notify = "ana" }]', kind=AwayTeam) as shop:
+        await shop.give_roles(ana="responder", cy="approver", dba="approver")
+        for name in away:
+            await shop.go_away(name, 0, 3)
+        await shop.fire("Errors")
+        assert sorted(await request_approval(shop)) == [WAITING, *map(asked, expected)]
