@@ -49,6 +49,8 @@ ASK_SOURCES_EVERY = timedelta(seconds=30)
 
 _LAST_ROUNDS = 20
 """The number of recent voting events to read. One investigation produces fewer events than this."""
+_LAST_RESULTS = 20
+"""The number of recent results of checks to read. A check that passes can be recorded after one that has failed."""
 _LAST_STAGES = 80
 """The number of recent stage events to read. One investigation produces fewer events than this."""
 
@@ -394,11 +396,11 @@ async def _list_checks_after_fix(unit: Unit, incident: Incident, since: datetime
 
     The model is asked at once. At that time, a service that the rollback has restarted may still seem healthy.
     """
-    newest = await unit.ledger.newest_of(incident.id, ("check.judged", "rollback.received"), 1)
-    if not newest or newest[0].recorded_at <= since or newest[0].payload.get("met"):
+    results = await unit.ledger.newest_of(incident.id, ("check.judged", "rollback.received"), _LAST_RESULTS)
+    failures = [event.recorded_at for event in results if event.recorded_at > since and not event.payload.get("met")]
+    if not failures or not await unit.ledger.newest_of(incident.id, ("model.finished",), 1):
         return []
-    has_model = bool(await unit.ledger.newest_of(incident.id, ("model.finished",), 1))
-    return [Due("The last fix did not end the incident.", newest[0].recorded_at + AFTER[0])] if has_model else []
+    return [Due("The last fix did not end the incident.", max(failures) + AFTER[0])]
 
 
 async def _opened_last(unit: Unit, incident: Incident) -> datetime:

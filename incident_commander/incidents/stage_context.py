@@ -158,6 +158,14 @@ class StageContext:
         async with self._database.read() as unit:
             return tuple(await unit.alerts.of_incident(self.incident.id))
 
+    async def list_watched_alerts(self) -> tuple[Alert, ...]:
+        """Return the alerts that can verify the incident's fix. After a merge, they are in the other incident."""
+        if alerts := await self.alerts():
+            return alerts
+        async with self._database.read() as unit:
+            successor = (await read_incident_record(unit, self.incident.id)).coded_status_reason.successor
+            return tuple(await unit.alerts.of_incident(IncidentId(successor))) if successor else ()
+
     async def is_test(self) -> bool:
         """Return whether the incident has only test alerts, such as those of a monitoring tool's test button."""
         alerts = await self.alerts()

@@ -438,8 +438,9 @@ class Stages:
         cause = (await self.analysts.examine(diagnosis.examine, case)).value.diagnosis.cause
         await renew_snapshot(self.database, record, case, environment)
         self.summarise(case, record.diagnosis)
-        action = record.chosen.action if record.chosen else None
-        outdated = get_action_kind(action).explain_outdated(action, case.observations) if action else ""
+        actions = record.chosen.actions if record.chosen else ()
+        reasons = (get_action_kind(action).explain_outdated(action, case.observations) for action in actions)
+        outdated = next(filter(None, reasons), "")
         change = outdated or _change_of_cause(record.diagnosis.cause if record.diagnosis else None, cause)
         if not change:  # otherwise the check stays due, and starts the next investigation
             await note_check(self.database, record.incident.id, case.now)

@@ -5,7 +5,7 @@ from typing import Self
 
 from ..base import Digest, ServiceName, UtcDatetime, Value
 from .arguments import ArgumentSpec
-from .plan import MAX_STEPS, Action, ActionName, Argument, Plan
+from .plan import AMOUNT_ARGUMENTS, MAX_STEPS, Action, ActionName, Argument, Plan
 
 ChosenValues = Mapping[Digest, Mapping[str, Argument]]
 """The values that a model gave the parameters of some fixes, by `PossibleFix.key`."""
@@ -50,6 +50,12 @@ class PossibleFix(Value):
     blocked_by: str = ""
     undoes_change_at: UtcDatetime | None = None
     same_as: ActionName | None = None
+
+    @property
+    def is_example(self) -> bool:
+        """Whether other values of its parameters make it another fix, and not only a larger or a smaller one."""
+        # A runbook's parameter may be called `size` too, but it is not one of the action's own arguments.
+        return not self.parameters.keys() <= AMOUNT_ARGUMENTS.intersection(self.action.arguments)
 
 
 class PossibleFixes(Value):

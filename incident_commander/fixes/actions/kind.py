@@ -86,6 +86,11 @@ class ActionKind(ActionClass):
         """Whether it puts back a setting or a file whose earlier value was read from the target's own system."""
         return self.undoes_change and not self.undoes_release
 
+    @property
+    def needs_own_approval(self) -> bool:
+        """Whether a person must see each use of the action, so that no approval can cover later uses."""
+        return self.has_fixed_steps or self.has_own_terms or self.spec.cure_only or self.spec.opt_in
+
     def acts_at_cause(self, action: Action, cause: Hypothesis) -> bool:
         """Return whether the action applies to the component that a cause blames."""
         is_on_faulty_host = cause.defect is not None and cause.defect.host in action.host_names

@@ -143,6 +143,11 @@ def restrict_in_trial_mode(permitted: Authorisation) -> Authorisation:
     return permitted.updated({"decision": "needs_approval", "rule": TRIAL_MODE_RULE, "reason": reason})
 
 
+def build_past_action(action: Action, incident: Incident, now: datetime, *, undoes: bool = False) -> PastAction:
+    """Return the entry with which an action counts towards the rate limits."""
+    return PastAction(name=action.name, target=action.listed_target, incident_id=incident.id, at=now, undoes=undoes)
+
+
 def compute_rate_window_start(catalogue: Catalogue, now: datetime) -> datetime:
     """Return the start of the period in which actions from other incidents count towards the rate limits."""
     longest = max(spec.cool_down_seconds for spec in catalogue.actions.values())

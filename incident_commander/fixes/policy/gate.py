@@ -18,7 +18,8 @@ A person's signed order can replace the certificate and needs no separate approv
 disagreement limit only what the agents may decide, so they do not apply to an order. An order for a plan that a model
 proposed counts as its approval, so the policy's list of approvers applies to it even if the policy allows the action.
 
-Each step of a plan passes the gate by itself, just before it runs. The certificate or order covers all steps.
+Each step of a plan passes the gate by itself, just before it runs. The certificate or order covers all steps. A
+model's disagreement can stop only the first step, because a fix that has started is completed.
 """
 
 from collections.abc import Awaitable, Callable, Sequence
@@ -30,7 +31,7 @@ from incident_commander.core.fixes.action_classes import find_action_class
 from incident_commander.core.fixes.ballot import Certificate
 from incident_commander.core.fixes.manual import Order
 from incident_commander.core.fixes.plan import Action, ApprovalAnswer, Authorisation, Plan, Receipt
-from incident_commander.core.fixes.policy import Circumstances, PastAction
+from incident_commander.core.fixes.policy import Circumstances
 from incident_commander.core.incident import Incident
 from incident_commander.core.ports import ActionFailed, Clock, Executor, Policy, SourceUnavailable, TopologyPort
 from incident_commander.core.telemetry import ServiceKind, Topology
@@ -41,6 +42,7 @@ from .authority import (
     apply_model_disagreement,
     apply_rate_limits,
     authorise_plan,
+    build_past_action,
     compute_rate_window_start,
     explain_missing_approval,
     join_step_decisions,
@@ -148,7 +150,10 @@ class Gate:
             for position, (step, topology) in enumerate(zip(plan.all_steps, topologies, strict=True)):
                 decide = partial(self._decided, entry, incident, step, site, topology, "", chooser)
                 decisions.append(await _decide_step(decide, plan.actions[:position]))
-            return join_step_decisions(decisions)
+            decided = join_step_decisions(decisions)
+            if chooser == "agents" and plan.action is not None:
+                decided = apply_model_disagreement(decided, await entry.model_opinion(incident))
+            return decided
 
     async def execute(
         self,
@@ -187,13 +192,15 @@ class Gate:
             decided = await self._decided(entry, incident, step, site, topology, idempotency_key, _chooser(proof))
             if decided.decision == "deny":
                 raise Unauthorised(decided.reason)
+            if isinstance(proof, Certificate) and position == 0:
+                decided = apply_model_disagreement(decided, await entry.model_opinion(incident))
             now = await site.clock.now()
             missing = explain_missing_approval(
                 decided, proof.approval if isinstance(proof, Order) else approval, plan, now
             )
             if missing:
                 raise (Disputed if decided.disagreement else Unauthorised)(f"{decided.reason} {missing}")
-            await entry.let_through(idempotency_key, incident, _past(step.action, incident, now))
+            await entry.let_through(idempotency_key, incident, build_past_action(step.action, incident, now))
         return await self._run(executor, step.action, idempotency_key)
 
     async def undo(
@@ -220,7 +227,7 @@ class Gate:
         async with self._register.writing() as entry:
             await _check_issued(entry, proof)
             await _check_round(entry, incident, proof.round, plan)
-            past = _past(step.undo, incident, await site.clock.now(), undoes=True)
+            past = build_past_action(step.undo, incident, await site.clock.now(), undoes=True)
             await entry.let_through(idempotency_key, incident, past)
         return await self._run(executor, step.undo, idempotency_key)
 
@@ -279,7 +286,7 @@ class Gate:
             return Authorisation(decision="deny", rule="broken-policy", reason=reason)
         now = await site.clock.now()
         history = await entry.history(incident, compute_rate_window_start(self._catalogue, now), without)
-        history += tuple(_past(action, incident, now) for action in earlier_steps)
+        history += tuple(build_past_action(action, incident, now) for action in earlier_steps)
         by_policy = site.policy.authorise(incident, plan, Circumstances(now, topology, history))
         if plan.action is None:
             return by_policy
@@ -299,7 +306,7 @@ class Gate:
         permitted = restrict_risk_fixes(permitted, incident, by_policy.names_risks)
         if incident.traits.world == "live" and await entry.in_trial_mode(now):
             permitted = restrict_in_trial_mode(permitted)
-        return apply_model_disagreement(permitted, await entry.model_opinion(incident))
+        return permitted
 
     async def _run(self, executor: Executor, action: Action, idempotency_key: str) -> Receipt:
         try:
@@ -394,7 +401,3 @@ def _executor(site: Site) -> Executor:
     if site.executor is None:
         raise NothingToDo("there is no executor that could run the action")
     return site.executor
-
-
-def _past(action: Action, incident: Incident, now: datetime, *, undoes: bool = False) -> PastAction:
-    return PastAction(name=action.name, target=action.listed_target, incident_id=incident.id, at=now, undoes=undoes)

@@ -48,8 +48,8 @@ def bind_answer_to_plan(answer: ApprovalAnswer, plan: Plan, now: datetime, catal
     if answer.answer != "approved":
         return answer.model_copy(update={"answered_at": now, "plan": plan.digest, "action": name})
     wanted = apply_plan_edits(plan, answer, catalogue)
-    if name is not None and (catalogue[name].cure_only or catalogue[name].opt_in):
-        answer = answer.updated({"scope": "plan"})  # a person must see each setting and value
+    if any(get_action_kind(action).needs_own_approval for action in plan.actions):
+        answer = answer.updated({"scope": "plan"})
     return answer.model_copy(
         update={"answered_at": now, "plan": wanted.digest, "action": name, "expires_at": now + APPROVAL_LIFE}
     )

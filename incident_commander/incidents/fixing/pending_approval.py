@@ -125,8 +125,7 @@ class PendingApproval(Value):
     @property
     def may_cover_class(self) -> bool:
         """Whether an approval can also cover later fixes with the same action."""
-        kind = get_named_kind(self.action, self.hosts)
-        return not (kind.reverts_setting or kind.has_fixed_steps or kind.spec.opt_in or self.proposed_by == "model")
+        return self.proposed_by != "model" and not get_named_kind(self.action, self.hosts).needs_own_approval
 
     @property
     def options(self) -> tuple["PendingApproval", ...]:

@@ -164,7 +164,8 @@ async def _read(
         clusters += await read_or(gaps, port.cluster, ())
     found += await _host_states(context, checks, gaps)
     for key in (check.alert for check in checks if check.alert):
-        read = await reread_alert_signal(context.environment.rules, await context.alerts(), key, window, found)
+        alerts = await context.list_watched_alerts()
+        read = await reread_alert_signal(context.environment.rules, alerts, key, window, found)
         # If the server no longer lists the rule, the signal comes from the alert's link, which must verify nothing.
         found = (*found, *(each.series for each in read if each.is_trusted and each.series is not None))
         gaps += read.gaps

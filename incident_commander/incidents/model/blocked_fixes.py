@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
-from incident_commander.core.fixes.plan import Action, is_same_fix
+from incident_commander.core.fixes.plan import Action, Authorisation, Plan, is_same_fix
 from incident_commander.core.fixes.policy import Circumstances, PastAction
 from incident_commander.core.fixes.possible_fixes import PossibleFix, PossibleFixes
 from incident_commander.core.incident import Incident
@@ -18,7 +18,12 @@ from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.supported import is_supported
 from incident_commander.fixes.agents.workloads import find_running_workload
 from incident_commander.fixes.catalogue import ActionSpec, Catalogue
-from incident_commander.fixes.policy.authority import apply_rate_limits, compute_rate_window_start
+from incident_commander.fixes.policy.authority import (
+    apply_rate_limits,
+    build_past_action,
+    compute_rate_window_start,
+    join_step_decisions,
+)
 
 _NO_MATCHING_RULE = "default"
 """The rule name that a policy reports if none of its rules matches."""
@@ -32,23 +37,43 @@ async def split_blocked_fixes(
     """Move the fixes that the configuration would refuse to `blocked`, each with all the settings to change.
 
     A fix that no setting would allow is left out. The kill switch is no setting, so a proposal waits for it.
+    While a worker of an earlier version runs, the result has nothing that it could not read, such as several steps.
     """
-    now = await environment.clock.now()
+    configuration = await _read_configuration(case, environment, catalogue, database)
     async with database.read() as unit:
-        since = compute_rate_window_start(catalogue, now)
-        history = await unit.passages.history(case.incident.practice_run, case.incident.id, since, without="")
         has_earlier_worker = await unit.has_earlier_worker()
-    configuration = _Configuration(case.incident, case.observations, environment, catalogue, now, history)
     checked = [await configuration.check(fix) for fix in (*possible.fixes, *possible.blocked)]
     runnable = tuple(fix for fix in checked if fix and not fix.blocked_by)
 
     def is_worth_naming(fix: PossibleFix) -> bool:
-        # An earlier worker could not read an investigation with the name of an action that nobody has turned on.
-        is_unreadable = has_earlier_worker and catalogue[fix.action.name].opt_in
-        return not is_unreadable and not any(is_same_fix(fix.action, other.action) for other in runnable)
+        is_new = catalogue[fix.action.name].opt_in or fix.action.runbook is not None
+        can_run_otherwise = any(is_same_fix(fix.action, other.action) for other in runnable)
+        return not (has_earlier_worker and is_new) and not can_run_otherwise
 
     blocked = tuple(fix for fix in checked if fix and fix.blocked_by and is_worth_naming(fix))
-    return possible.updated({"fixes": runnable, "blocked": blocked})
+    max_steps = 1 if has_earlier_worker else possible.max_steps
+    return possible.updated({"fixes": runnable, "blocked": blocked, "max_steps": max_steps})
+
+
+async def explain_forbidden_steps(
+    plan: Plan, case: Case, environment: Environment, catalogue: Catalogue, database: Database
+) -> str:
+    """Return why the policy refuses a plan's steps together, such as by a limit, or an empty string if it does not."""
+    if not plan.steps:
+        return ""
+    configuration = await _read_configuration(case, environment, catalogue, database)
+    decided = join_step_decisions([configuration.decide(plan, position) for position in range(len(plan.steps))])
+    return decided.reason if decided.decision == "deny" else ""
+
+
+async def _read_configuration(
+    case: Case, environment: Environment, catalogue: Catalogue, database: Database
+) -> "_Configuration":
+    now = await environment.clock.now()
+    async with database.read() as unit:
+        since = compute_rate_window_start(catalogue, now)
+        history = await unit.passages.history(case.incident.practice_run, case.incident.id, since, without="")
+    return _Configuration(case.incident, case.observations, environment, catalogue, now, history)
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,19 +99,22 @@ class _Configuration:
         settings = join_sentences(fix.blocked_by, by_executor, self._explain_denial(fix))
         return fix.updated({"blocked_by": join_sentences(settings, _advise_restart(settings))})
 
+    def decide(self, plan: Plan, position: int) -> Authorisation:
+        """Apply the policy and the rate limits to one step of a plan, as if the steps before it had just run."""
+        action = plan.actions[position]
+        earlier = (build_past_action(step, self.incident, self.now) for step in plan.actions[:position])
+        history = (*self.history, *earlier)
+        stated = action.target if get_action_kind(action).is_allowed_by_target else None
+        circumstances = Circumstances(self.now, self.telemetry.topology.established(stated), history)
+        decided = self.environment.policy.authorise(self.incident, plan.all_steps[position], circumstances)
+        return apply_rate_limits(decided, self.catalogue[action.name], action, history, self.now)
+
     def _explain_denial(self, fix: PossibleFix) -> str:
-        action = fix.action
-        topology = self.telemetry.topology.established(
-            action.target if get_action_kind(action).is_allowed_by_target else None
-        )
-        decided = self.environment.policy.authorise(
-            self.incident, fix.plan, Circumstances(self.now, topology, self.history)
-        )
-        decided = apply_rate_limits(decided, self.catalogue[action.name], action, self.history, self.now)
+        action, decided = fix.action, self.decide(fix.plan, 0)
         if decided.decision != "deny":
             return ""
         if decided.rule == _NO_MATCHING_RULE:
-            return f"Add a rule for {action.name} on {action.listed_target} to IC_POLICY_FILE."
+            return f"Add a rule to IC_POLICY_FILE that allows {action.name} on {action.listed_target} at this time."
         return decided.reason
 
 

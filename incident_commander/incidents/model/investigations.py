@@ -34,7 +34,7 @@ from ..proposals.examination import add_agent_opinions
 from ..stage_context import load_record
 from ..workers import Workers
 from .aws_lookups import store_aws_lookup
-from .blocked_fixes import split_blocked_fixes
+from .blocked_fixes import explain_forbidden_steps, split_blocked_fixes
 from .follow_up import describe_developments, list_conversation_so_far, list_explained_services
 from .fresh_runbooks import reread_runbooks
 from .possible_fixes import apply_listed_resources, filter_runnable_fixes
@@ -119,17 +119,20 @@ class ModelInvestigations:
             seen = replace(offered.observations, aws_lookups=tuple(lookups.made))
             return await self._possible_fixes(replace(case, observations=seen), environment, faults, chosen)
 
-        check_fix = partial(self._explain_refusal, record.incident.id, environment)
+        check_fix = partial(self._explain_refusal, case, environment)
         done = await investigator.investigate(asked, overview, tools, case.alerts, journal.note, list_fixes, check_fix)
         if done.conclusion is not None:
             done = done.updated({"conclusion": done.conclusion.updated({"may_quote_diffs": may_quote_diffs})})
         result = await self._result(begun, mark_shared_causes(done, found), case)
         await journal.write("model.finished", result.model_dump(mode="json"))
 
-    async def _explain_refusal(self, incident_id: IncidentId, environment: Environment, plan: Plan) -> str:
-        """Return why a plan is ruled out or would be refused by its executor, or an empty string."""
-        record = await load_record(self.database, incident_id)
-        return explain_ruled_out_plan(plan, record) or await rehearse_plan(plan, environment.executor, incident_id)
+    async def _explain_refusal(self, case: Case, environment: Environment, plan: Plan) -> str:
+        """Return why a plan is ruled out, or would be refused by the policy or its executor, or an empty string."""
+        return (
+            explain_ruled_out_plan(plan, await load_record(self.database, case.incident.id))
+            or await explain_forbidden_steps(plan, case, environment, self.catalogue, self.database)
+            or await rehearse_plan(plan, environment.executor, case.incident.id)
+        )
 
     async def _result(self, begun: ModelInvestigation, done: ModelInvestigation, case: Case) -> ModelInvestigation:
         """Return what is stored at the end of an investigation. Its steps are in the ledger already."""
@@ -163,12 +166,9 @@ class ModelInvestigations:
             chosen=chosen,
             authenticated=authenticated,
         )
-        # An action may have been tried or denied while the model was investigating.
         fixes = apply_listed_resources(listed.value, case.incident, case.observations.topology, environment)
         fixes = await split_blocked_fixes(fixes, case, environment, self.catalogue, self.database)
-        async with self.database.read() as unit:
-            if await unit.has_earlier_worker():  # It could not read a plan with several steps.
-                fixes = fixes.updated({"max_steps": 1})
+        # An action may have been tried or denied while the model was investigating.
         return filter_runnable_fixes(fixes, await load_record(self.database, case.incident.id), environment)
 
 

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 from datetime import timedelta
 
-from incident_commander.core.fixes.plan import AMOUNT_ARGUMENTS, Action, ApprovalAnswer, Receipt, is_same_fix
+from incident_commander.core.fixes.plan import Action, ApprovalAnswer, Receipt, is_same_fix
 from incident_commander.core.fixes.possible_fixes import PossibleFix, PossibleFixes
 from incident_commander.core.incident import Incident
 from incident_commander.core.ports import Environment
@@ -56,12 +56,11 @@ def _undoes_own_fix(fix: PossibleFix, receipt: Receipt) -> bool:
 
 
 def _is_among(fix: PossibleFix, actions: Sequence[Action]) -> bool:
-    is_example = not fix.parameters.keys() <= AMOUNT_ARGUMENTS  # Other values make it another fix.
-    return not is_example and any(is_same_fix(fix.action, action) for action in actions)
+    return not fix.is_example and any(is_same_fix(fix.action, action) for action in actions)
 
 
 def _list_tried(record: IncidentRecord, since: int) -> Iterator[Action]:
-    """Yield the actions that reached their executor, including those that it refused.
+    """Yield the actions that reached their executor, including those that it refused or may have run.
 
     A step that was undone only because a later one failed has not been tried.
     """
@@ -76,7 +75,7 @@ def _list_tried(record: IncidentRecord, since: int) -> Iterator[Action]:
                 requested, was_judged = event, False
             case "action.received":
                 tried[key] = Receipt.model_validate(event.payload).action
-            case "action.refused" if event.actor == "executor" and requested:
+            case "action.refused" | "action.unknown" if event.actor == "executor" and requested:
                 yield Action.model_validate(requested.payload["action"])
             case "check.judged":
                 was_judged = True

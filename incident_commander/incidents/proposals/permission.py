@@ -1,7 +1,9 @@
 """Decides whether a model's proposal may run if a person approves it."""
 
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
+from itertools import pairwise
 
 from incident_commander.core.base import Digest
 from incident_commander.core.fixes.approval_options import find_model_option
@@ -95,15 +97,21 @@ def _unrunnable(plan: Plan, environment: Environment) -> str:
 
 
 def _already_ordered(plan: Plan, record: IncidentRecord) -> str:
-    """Return a refusal if this action was ordered since the incident was last opened, whatever its result was.
+    """Return a refusal if this action ran on an order since the incident was last opened, whatever its result was.
 
     An order with several steps does not count, because it may have stopped before a step could show its effect.
     """
-    opened = record.reopened.sequence if record.reopened else 0
-    orders = (Order.model_validate(each.payload) for each in record.of_kind("order.accepted") if each.sequence > opened)
     actions = list_new_actions(plan)
-    orders = (order for order in orders if not order.plan.steps)
-    order = next((each for each in orders if any(is_same_step(each.plan.action, new) for new in actions)), None)
-    return (
-        f"{order.by} already ordered this action in this incident: {text.describe_plan(order.plan)}." if order else ""
-    )
+    for order in _list_attempted_orders(record):
+        if not order.plan.steps and any(is_same_step(order.plan.action, action) for action in actions):
+            return f"{order.by} already ordered this action in this incident: {text.describe_plan(order.plan)}."
+    return ""
+
+
+def _list_attempted_orders(record: IncidentRecord) -> Iterator[Order]:
+    """Yield the orders that reached their executor. One that the kill switch or a freeze stopped has not been tried."""
+    opened = record.reopened.sequence if record.reopened else 0
+    events = record.of_kind("order.accepted", "action.received", "action.refused", "action.unknown")
+    for accepted, outcome in pairwise(event for event in events if event.sequence > opened):
+        if accepted.kind == "order.accepted" and outcome.actor == "executor":
+            yield Order.model_validate(accepted.payload)

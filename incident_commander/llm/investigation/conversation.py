@@ -348,8 +348,8 @@ class _Conversation(Generic[A, T]):
             await self._with.note(
                 ConversationStep(kind="rejected", title=str(rejected), text=claim, invented=rejected.invented)
             )
-            advice = "Answer again, after more tool calls if you need them. Copy exactly, and calculate no numbers."
-            return ToolResult(f"{rejected} {advice}", refused=True)
+            advice = "Answer again, after more tool calls if you need them." if self._tools else "Answer again."
+            return ToolResult(f"{rejected} {advice} Copy exactly, and calculate no numbers.", refused=True)
         self.is_over = True
         return ToolResult("The answer was accepted.")
 

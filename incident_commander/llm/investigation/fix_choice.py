@@ -9,7 +9,7 @@ from typing import Annotated, Protocol
 
 from pydantic import BaseModel, BeforeValidator, Field, model_validator
 
-from incident_commander.core.fixes.plan import AMOUNT_ARGUMENTS, Argument, Plan
+from incident_commander.core.fixes.plan import Argument, Plan
 from incident_commander.core.fixes.possible_fixes import (
     ChosenValues,
     FixRefused,
@@ -32,7 +32,8 @@ from ..prompts import load_request_text
 from .citations import MAX_LINE_LENGTH, Section, Shown, remove_control_characters
 from .conversation import AnswerRejected, ModelQuestion, Participants, ask_model, reject_invented_evidence
 from .fix_values import describe_parameters, list_assignments, read_chosen_values, remove_chosen_values
-from .transcript import build_answered_question
+from .tools import Tool
+from .transcript import AnsweredQuestion, build_answered_question
 
 CheckFix = Callable[[Plan], Awaitable[str]]
 """A function that returns why a plan would be refused, or an empty string if it would not."""
@@ -110,7 +111,8 @@ async def add_fix_choice(
         if not possible.fixes and not possible.blocked:
             return done
         done = _with_offers(done, possible)
-        earlier = (*participants.earlier, build_answered_question(done))
+        answered = (*participants.earlier, build_answered_question(done))
+        earlier = [_remove_tool_advice(question, participants.tools) for question in answered]
         choice = _Choice(possible.without_repetitions(), partial(list_fixes, faults), check_fix)
         fix = await choice.ask(replace(participants, tools=(), earlier=earlier))
     except Exception as error:
@@ -123,14 +125,22 @@ async def add_fix_choice(
     return done.model_copy(update={"fix": fix})
 
 
+def _remove_tool_advice(question: AnsweredQuestion, tools: Sequence[Tool]) -> AnsweredQuestion:
+    """Return an earlier question without the advice to use tools, because the question about the fix has none."""
+    opening = question.opening
+    for tool in tools:
+        opening = opening.replace(tool.advice, "")
+    return replace(question, opening=opening.rstrip())
+
+
 def _with_offers(done: ModelInvestigation, possible: PossibleFixes) -> ModelInvestigation:
     """Record the possible actions, and give each cause its own, reversible ones first."""
     # A person can order these with one click, so an action whose values are only examples is left out.
-    complete = (fix for fix in possible.fixes if fix.parameters.keys() <= AMOUNT_ARGUMENTS)
-    supported = sorted(complete, key=lambda each: not each.plan.reversible)
+    complete = (fix for fix in possible.fixes if not fix.is_example)
+    reversible_first = sorted(complete, key=lambda fix: not fix.plan.reversible)
     suggestions = []
     for position, cause in enumerate(done.suggestions):
-        actions = PossibleFixes(fixes=tuple(each for each in supported if each.cause == position)).actions
+        actions = PossibleFixes(fixes=tuple(fix for fix in reversible_first if fix.cause == position)).actions
         suggestions.append(cause.model_copy(update={"actions": actions[:MAX_OFFERED_ACTIONS]}))
     return done.model_copy(update={"suggestions": tuple(suggestions), "possible_fixes": possible.actions})
 
@@ -145,8 +155,8 @@ class _Choice:
         check_fix: CheckFix | None,
     ) -> None:
         self._list_again, self._check_fix = list_again, check_fix
-        self._tried = PossibleFixes(fixes=possible.repeatable if possible.max_steps > 1 else ())
-        by_action = (*_group_by_action(possible), *_group_by_action(self._tried))
+        self._repeatable = PossibleFixes(fixes=possible.repeatable if possible.max_steps > 1 else ())
+        by_action = (*_group_by_action(possible), *_group_by_action(self._repeatable))
         self._actions = {f"A{number}": fixes for number, fixes in enumerate(by_action, 1)}
         blocked = {fix.description: fix for fix in sorted(possible.blocked, key=lambda fix: fix.description)}
         self._blocked = {f"B{number}": fix for number, fix in enumerate(blocked.values(), 1)}
@@ -163,7 +173,7 @@ class _Choice:
         lines = [line for label in self._actions for line in self._describe_action(label, shared)]
         lines += (f"{label} (not allowed here) {fix.description}" for label, fix in self._blocked.items())
         actions = _continue_long_lines([line.replace("\n", " ") for line in lines])
-        facts = [_line(label, fact) for label, fact in self._facts.items()]
+        facts = [_format_fact(label, fact) for label, fact in self._facts.items()]
         sections = (Section("possible actions", actions, is_evidence=False), Section(_FACTS, facts))
         title, request = "Would one of the possible actions end the fault?", load_request_text("choose_fix")
         form = _Form
@@ -175,7 +185,7 @@ class _Choice:
         reason = await ask_model(participants, question)
         self.is_answered = reason is not None
         text = participants.allowance.spent if reason is None else reason
-        await participants.note(ConversationStep(kind="answer", title=self._outcome(), text=text))
+        await participants.note(ConversationStep(kind="answer", title=self._describe_outcome(), text=text))
         return self._fix
 
     def _find_shared_warnings(self) -> dict[str, list[str]]:
@@ -195,17 +205,17 @@ class _Choice:
                 description = description.replace(f" {warning}", "")
             if label == first:
                 warnings.append(f"{label}.warning (also for {', '.join(later)}): {warning}")
-        note = f"{_ONLY_LATER} " if fix in self._tried.fixes else ""
+        note = f"{_ONLY_LATER} " if fix in self._repeatable.fixes else ""
         return [f"{label} {note}{description}", *warnings, *describe_parameters(label, fix.parameters)]
 
     async def _accept(self, form: _Form, shown: Shown) -> str:
         """Keep the choice, and return the model's reason. A choice without evidence is returned to the model once."""
+        reason = form.reason.strip()
         if blocked := self._blocked.get(form.action):
-            reason = form.reason.strip()
             reject_invented_evidence(shown.check((), reason))
             self._fix = ModelFix(plan=blocked.plan, reason=reason, withheld=f"{BLOCKED} {blocked.blocked_by}")
             return reason
-        reason, labels = form.reason.strip(), self._read_labels(form)
+        labels = self._read_labels(form)
         values = {
             label: read_chosen_values(label, self._actions[label][0].parameters, form.values, shown.masks.unmask)
             for label in labels
@@ -222,26 +232,27 @@ class _Choice:
         elif not self._lacked_evidence:
             self._lacked_evidence = True
             label = next(label for label, step in zip(labels, steps, strict=True) if not _is_supported(step, cited))
-            raise AnswerRejected(f"{NO_EVIDENCE} {self._advice(label)}")
+            raise AnswerRejected(f"{NO_EVIDENCE} {self._advise_on_evidence(label)}")
         return reason
 
     def _read_labels(self, form: _Form) -> list[str]:
         """Return the labels of the chosen steps. There are none if the model chose no action."""
         if form.action == "NONE":
             return []
-        labels = list(dict.fromkeys((form.action, *(label for label in form.later_steps if label not in ("", "NONE")))))
+        later = [label for label in form.later_steps if label not in ("", "NONE")]
+        labels = list(dict.fromkeys((form.action, *later)))
         if form.action not in self._actions:
             raise AnswerRejected('`action` is neither the label of a possible action nor "none".')
         if not self._actions.keys() >= set(labels) or len(labels) > self._max_steps:
             raise AnswerRejected(f"`then` may have at most {self._max_steps - 1} labels of possible actions.")
-        if self._actions[form.action][0] in self._tried.fixes:
+        if self._actions[form.action][0] in self._repeatable.fixes:
             raise AnswerRejected(f"{form.action} was already tried, so it can only follow another action.")
         return labels
 
     async def _apply_values(self, values: Mapping[str, dict[str, Argument]], shown: Shown) -> list[list[PossibleFix]]:
         """Return the fixes of each label, with their final plans."""
         offered = {label: self._actions[label] for label in values}
-        chosen = {key: values[label] for label, fixes in offered.items() if values[label] and (key := fixes[0].key)}
+        chosen = {fix.key: values[label] for label, (fix, *_) in offered.items() if values[label] and fix.key}
         try:
             listed = (await self._list_again(chosen)).fixes if chosen else ()
         except FixRefused as refusal:
@@ -263,12 +274,12 @@ class _Choice:
             self._fix = self._refused = fix.updated({"withheld": refusal})
             raise _explain_to_model(refusal, shown)
 
-    def _advice(self, action: str) -> str:
+    def _advise_on_evidence(self, action: str) -> str:
         fixes = self._actions[action]
         labels = [label for label, fact in self._facts.items() if any(fact in fix.support for fix in fixes)]
         return f'For {action}, cite at least one of these facts, or choose "none": {", ".join(labels)}.'
 
-    def _outcome(self) -> str:
+    def _describe_outcome(self) -> str:
         if self._fix is None:
             return "The model chose none of the possible actions." if self.is_answered else NO_FIX_CHOSEN
         return f"The model chose this fix: {add_full_stop(describe_plan(self._fix.plan))} {self._fix.withheld}".rstrip()
@@ -311,7 +322,7 @@ def _build_fix(steps: Sequence[PossibleFix], cited: Sequence[MeasuredFact], reas
     if not all(_is_supported(step, cited) for step in steps):
         return ModelFix(plan=plan, reason=reason, withheld=NO_EVIDENCE)
     facts = (fact for fact in cited if any(fact in step.support for step in steps))
-    return ModelFix(plan=plan, reason=reason, evidence=tuple(_citation(fact, shown) for fact in facts))
+    return ModelFix(plan=plan, reason=reason, evidence=tuple(_build_citation(fact, shown) for fact in facts))
 
 
 def _explain_to_model(refusal: str, shown: Shown) -> AnswerRejected:
@@ -319,10 +330,10 @@ def _explain_to_model(refusal: str, shown: Shown) -> AnswerRejected:
     return AnswerRejected(f'{reason} Choose other values, another action, or "none".')
 
 
-def _line(label: str, fact: MeasuredFact) -> str:
+def _format_fact(label: str, fact: MeasuredFact) -> str:
     return " ".join(f"{label} {fact.service}: {fact.text}".split())
 
 
-def _citation(fact: MeasuredFact, shown: Shown) -> Citation:
+def _build_citation(fact: MeasuredFact, shown: Shown) -> Citation:
     text = " ".join(remove_control_characters(shown.masks.hide(fact.text)).split())[:MAX_LINE_LENGTH]
     return Citation(quote=text, line=f"{fact.service}: {text}", source=_FACTS, service=fact.service)

@@ -11,7 +11,8 @@ import pytest
 
 from incident_commander.core.access import Operator
 from incident_commander.core.access.rights import Rights
-from incident_commander.core.store.manual_changes import NotPossible
+from incident_commander.core.reason_codes import CodedReason
+from incident_commander.core.store.manual_changes import NotPossible, record_manual_change
 from incident_commander.core.telemetry import Snapshot
 from incident_commander.incidents import stages
 from incident_commander.incidents.collecting.file_diffs import read_file_diffs
@@ -51,6 +52,7 @@ class OnHost(ScriptedIncident):
     """An incident without metrics. Its probe succeeds 20 seconds after the first action, if that `helps`."""
 
     helps = True
+    owner = INCIDENT
 
     async def environment(self, run):
         fleet = ScriptedFleet({"app-1": self.probe})
@@ -62,7 +64,7 @@ class OnHost(ScriptedIncident):
         has_recovered = self.helps and self.probe.ran
         if has_recovered:
             async with self.database.write() as unit:
-                await unit.alerts.save(ALERT.updated({"status": "resolved", "ends_at": self.clock.at}), INCIDENT)
+                await unit.alerts.save(ALERT.updated({"status": "resolved", "ends_at": self.clock.at}), self.owner)
         return [probe_signal(window.end, NOW + timedelta(seconds=20) if has_recovered else None)]
 
     async def through(self, *names):
@@ -118,6 +120,22 @@ async def test_one_approval_restarts_a_stopped_service_and_verifies_it(waiting):
     assert (record.incident.status, len(record.of_kind("approval.requested"))) == ("resolved", 1)
     assert [each.met for each in record.check_outcomes] == [True, True]
     assert scripted.clock.at - NOW < timedelta(minutes=2)
+
+
+@pytest.mark.full
+async def test_a_fix_is_verified_by_its_alert_although_the_incident_is_merged_meanwhile(waiting):
+    scripted, record = await waiting(host())
+    await scripted.approve(record.chosen)
+    record, scripted.owner = await scripted.through("execute"), "inc-other"
+    merged = {"from": "open", "to": "closed", "reason": ""} | CodedReason("merged", successor="inc-other").fields()
+    async with scripted.database.write() as unit:
+        await unit.incidents.add(incident("inc-other"))
+        await unit.alerts.remove(ALERT.fingerprint, INCIDENT)
+        await unit.alerts.save(ALERT, "inc-other")
+        await unit.incidents.update(record.incident.updated({"status": "closed", "ended_at": NOW}))
+        await record_manual_change(unit, INCIDENT, "incident.status_changed", "Ada", merged)
+    record = await scripted.through("verify")
+    assert ([outcome.met for outcome in record.check_outcomes], record.incident.status) == ([True, True], "closed")
 
 
 async def test_one_approval_ends_a_blocking_session_and_verifies_it(waiting):

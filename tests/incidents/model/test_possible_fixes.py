@@ -5,17 +5,20 @@ from datetime import timedelta
 
 import pytest
 
+from incident_commander.core.fixes.arguments import NumberArgument
 from incident_commander.core.fixes.plan import ApprovalAnswer, HostStep, Receipt
 from incident_commander.core.fixes.possible_fixes import PossibleFixes
+from incident_commander.core.fixes.steps import join_plans
 from incident_commander.core.record import IncidentRecord
 from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.fixes.policy.policy import FilePolicy
-from incident_commander.fixes.policy.rules import Rule
-from incident_commander.incidents.model.blocked_fixes import split_blocked_fixes
+from incident_commander.fixes.policy.rules import Limits, Rule
+from incident_commander.incidents.model.blocked_fixes import explain_forbidden_steps, split_blocked_fixes
 from incident_commander.incidents.model.possible_fixes import filter_runnable_fixes
 from incident_commander.telemetry.unconfigured import build_live_environment
 from tests.core.store.databases import opened
 from tests.fixes.agents.shop import NOW, SIMULATED, Shop
+from tests.fixes.sites import says
 from tests.llm.investigation.test_fix_choice import FAILOVER, POSSIBLE, RESTART
 from tests.web.ui import story
 
@@ -75,7 +78,7 @@ ON_HOST = RESTART.updated({"action": RESTART.action.updated({"hosts": (HostStep(
         (
             RESTART,
             {"explain_not_live": not_live, "policy": FilePolicy(name="empty")},
-            "Add restart to `live`. Add a rule for restart on core-db to IC_POLICY_FILE. "
+            "Add restart to `live`. Add a rule to IC_POLICY_FILE that allows restart on core-db at this time. "
             "Restart the server after you change IC_POLICY_FILE.",
         ),
     ],
@@ -100,3 +103,26 @@ async def test_a_fix_that_would_be_refused_is_not_offered_and_names_every_settin
 )
 def test_what_was_tried_or_denied_is_not_listed(event, expected):
     assert offered(event) == expected
+
+
+def test_an_action_with_an_unknown_outcome_is_not_listed():
+    requested = ("action.requested", "response", {"action": story.json(RESTART.action)}, 2.0)
+    assert offered(requested, ("action.unknown", "executor", {"reason": "The answer was lost."}, 3.0)) == ["failover"]
+
+
+def test_a_runbook_stays_listed_for_other_values_even_if_its_parameter_is_named_like_an_amount():
+    action = RESTART.action.updated({"name": "runbook", "arguments": {"name": "resize", "parameters": "size=1"}})
+    size = NumberArgument(type="number", minimum=1, maximum=9, describe="a whole number")
+    possible = PossibleFixes(fixes=(RESTART.updated({"action": action, "parameters": {"size": size}}),))
+    tried = ("action.received", "executor", story.json(RECEIPT.updated({"action": action})), 2.0)
+    record = IncidentRecord(story.incident("escalated", None), story.events(tried))
+    assert filter_runnable_fixes(possible, record, CONNECTED).actions == (action,)
+
+
+@pytest.mark.parametrize(("limit", "is_refused"), [(1, True), (2, False)])
+async def test_the_model_is_told_if_the_policy_allows_its_steps_only_one_by_one(limit, is_refused, tmp_path):
+    environment = replace(CONNECTED, policy=says("allow", limits=Limits(max_per_incident=limit)))
+    steps = join_plans([FAILOVER.plan, RESTART.plan])
+    async with opened(tmp_path) as database:
+        refusal = await explain_forbidden_steps(steps, Shop().case(), environment, load_catalogue(), database)
+    assert refusal.startswith("Step 2 is not allowed. The policy allows 1 action") == bool(refusal) == is_refused

@@ -1,5 +1,7 @@
 """After its conclusion, a model chooses one of the listed actions or none, and must cite a measured fact for it."""
 
+from dataclasses import replace
+
 import pytest
 
 from incident_commander.core.fixes.arguments import ChoiceArgument, NumberArgument
@@ -243,3 +245,19 @@ async def test_a_long_description_reaches_the_model_whole():
     about_restart = " ".join(line for line in shown if line.startswith("A2"))
     assert [sentence for sentence in sentences if sentence not in about_restart] == []
     assert done.fix.plan == RESTART.plan
+
+
+async def test_the_question_about_the_fix_does_not_repeat_the_advice_to_use_a_tool():
+    advice, first, *others = "Look in AWS before you answer.", *TELEMETRY_TOOLS
+    choose, is_advised = choosing(CONCLUDE, "restart"), []
+
+    def script(sent):
+        is_advised.append(advice in sent.text)
+        return choose(sent)
+
+    async def list_fixes(faults, chosen=None):
+        return POSSIBLE
+
+    tools = (replace(first, advice=advice), *others)
+    await Investigator(ScriptedChat(script)).investigate(Asked("diagnosis"), OVERVIEW, tools, list_fixes=list_fixes)
+    assert is_advised == [True, False]
