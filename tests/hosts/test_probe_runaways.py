@@ -226,3 +226,9 @@ def test_a_process_does_not_stay_suspended_if_the_probe_is_killed(host):
 
     assert perform(host, stopping(loop)).state == "interrupted"
     assert host.run(f"ps -o stat= -p {pid}")[0] in "RSD"
+
+
+def test_the_writer_of_a_file_is_found_although_it_has_mounted_the_folder_elsewhere(host):
+    script = f"mount --bind /data/logs /spare; exec >/spare/export.csv; head -c {DISK_BYTES + 1} /dev/zero; sleep 600"
+    pid = fill_disk(host, script, user="unshare --mount")
+    assert [(process.pid, process.subject) for process in report_of(host).runaway_processes] == [(pid, FILE)]

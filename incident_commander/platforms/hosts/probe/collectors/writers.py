@@ -30,10 +30,8 @@ def find_file_writer(sample: Sample, path: str, size: int) -> Json | None:
     """Return the process that has a file open, or else the only one that has written about as much as it holds."""
     processes = {process.pid: (name, process) for name, own in sample.processes.items() for process in own}
     try:
-        if path in sample.written_files:
-            pid = _find_holder(processes, sample.written_files[path][1], size)
-        else:
-            pid = _infer_writer(sample, os.lstat(path), size)
+        link = _find_descriptor(sample, path)
+        pid = _find_holder(processes, link, size) if link else _infer_writer(sample, os.lstat(path), size)
         if pid not in processes:
             return None
         name, process = processes[pid]
@@ -48,8 +46,19 @@ def find_file_writer(sample: Sample, path: str, size: int) -> Json | None:
         "program": process.program,
         "user": get_user_name(user),
         "service": name if is_service else "",
-        "is_inferred": path not in sample.written_files,
+        "is_inferred": not link,
     }
+
+
+def _find_descriptor(sample: Sample, path: str) -> str:
+    """Return a descriptor that writes a file, if there is one. A process with unknown mounts has another path."""
+    if path in sample.written_files:
+        return sample.written_files[path][1]
+    for other, (_, link) in sample.written_files.items():
+        with contextlib.suppress(OSError):  # It has just been closed.
+            if os.path.basename(other) == os.path.basename(path) and os.path.samestat(os.lstat(path), os.stat(link)):
+                return link
+    return ""
 
 
 def _find_holder(processes: dict[int, tuple[str, Process]], link: str, size: int) -> int:
