@@ -475,6 +475,22 @@ class IncidentRecord:
         changes = self.of_kind("incident.status_changed")
         return next((event for event in reversed(changes) if "began_at" in event.payload), None)
 
+    def has_changed_since(self, event: Event) -> bool:
+        """Return whether a fix may fare differently now than it would have at an event.
+
+        That is so if the incident was reopened, a fix was applied and not rolled back, or another cause was found.
+        """
+        if self.reopened is not None and self.reopened.sequence > event.sequence:
+            return True
+        receipts = self.of_kind("action.received", "rollback.received")
+        applied = [later.kind for later in receipts if later.sequence > event.sequence and later.payload["applied"]]
+        if applied.count("action.received") > applied.count("rollback.received"):
+            return True
+        earlier = tuple(made for made in self.of_kind("diagnosis.made") if made.sequence < event.sequence)
+        diagnoses = IncidentRecord(self.incident, earlier).diagnosis, self.diagnosis
+        causes = (diagnosis.cause for diagnosis in diagnoses if diagnosis)
+        return len({(cause.service, cause.fault) for cause in causes if cause}) > 1
+
     @property
     def began_at(self) -> datetime:
         """The time at which the incident began. For a reopened incident, this is the start of its latest occurrence."""

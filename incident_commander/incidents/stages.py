@@ -354,7 +354,7 @@ class Stages:
         )
         await self._publish(context, "acting")
         await context.flush()
-        approval = find_earlier_approval(context.record, plan, await context.environment.clock.now())
+        approval = find_earlier_approval(context.record, plan, await context.environment.clock.now(), key)
         acted = await run_plan_action(context, self.gate, plan, certificate, key, approval)
         if acted.done:
             return "go_on"

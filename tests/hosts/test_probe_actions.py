@@ -48,6 +48,15 @@ def test_a_restart_runs_once_for_each_token(host):
     assert [(event.what, event.is_by_probe) for event in report_of(host).service_events] == [("restarted", True)]
 
 
+def test_a_service_that_stays_down_is_unchanged_and_its_output_is_quoted_in_whole_lines(host):
+    host.write("/run/start", 'for n in $(seq 40); do echo "attempt $n found no data directory"; done; exit 1\n')
+    host.write(probe.POLICY_FILE, "[service db]\npidfile = /run/db.pid\nallow = restart\nrestart = sh /run/start\n")
+    status = perform(host, action("restart", "db"))
+    assert status.state == "reverted"
+    assert status.detail.startswith("db did not start, and is still down. sh exited with status 1: attempt ")
+    assert status.detail.endswith("attempt 40 found no data directory")
+
+
 @pytest.mark.full
 def test_a_service_with_an_invalid_configuration_is_not_restarted(host):
     host.write(APP_CONFIGURATION, "password hunter2\n")

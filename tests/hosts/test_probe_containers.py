@@ -175,7 +175,7 @@ def test_a_container_of_a_user_has_that_users_name_and_is_restarted_as_that_user
         assert ports_of(report, "cart@dev") == [(3000, True), (8080, False)]
         assert service_in(report, "cart").state == "stopped"
         assert "write [service cart@dev]" in report.policy_warnings[0]
-        assert perform(host, action("restart", "cart")).state == "failed"
+        assert perform(host, action("restart", "cart")).state == "reverted"
         assert events_of(report_of(host), "cart@dev") == []
 
         assert perform(host, action("restart", "cart@dev")).state == "done"

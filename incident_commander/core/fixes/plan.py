@@ -163,6 +163,11 @@ def is_same_fix(one: Action | None, other: Action | None) -> bool:
     return _is_same_except(AMOUNT_ARGUMENTS, one, other)
 
 
+def is_same_fix_of_units(one: Action, other: Action) -> bool:
+    """Return whether two actions are the same fix, and act on the same services of their hosts, if they have any."""
+    return is_same_fix(one, other) and {step.unit for step in one.hosts} == {step.unit for step in other.hosts}
+
+
 def _is_same_except(ignored: frozenset[str], one: Action | None, other: Action | None) -> bool:
     if one is None or other is None or (one.name, one.target) != (other.name, other.target):
         return False

@@ -14,7 +14,7 @@ from incident_commander.core.fixes.approval_options import (
     list_shown_options,
 )
 from incident_commander.core.fixes.plan import ApprovalAnswer, Argument, Plan, Proposal
-from incident_commander.core.fixes.steps import has_all_steps_of
+from incident_commander.core.fixes.steps import get_first_key, has_all_steps_of
 from incident_commander.core.incident import Incident
 from incident_commander.core.privacy.log_access import get_current_log_access, limit_logs_to
 from incident_commander.core.record import IncidentRecord
@@ -74,9 +74,25 @@ def apply_plan_edits(plan: Plan, answer: ApprovalAnswer, catalogue: Catalogue) -
     return plan.model_copy(update={"action": action, "undo": catalogue.undo(action)})
 
 
-def find_earlier_approval(record: IncidentRecord, plan: Plan, now: datetime) -> ApprovalAnswer | None:
-    """Return an unexpired approval from this incident that covers the plan or its class of actions, or None."""
-    for answer in reversed(record.approvals):
+def find_earlier_approval(
+    record: IncidentRecord, plan: Plan, now: datetime, run_key: str = ""
+) -> ApprovalAnswer | None:
+    """Return an unexpired approval from this incident that covers the plan or its class of actions, or None.
+
+    The approval of a plan is used up when its action is requested. It then covers only its class, if it had that scope.
+
+    Args:
+        run_key: The idempotency key of the run that needs the approval. An interrupted run keeps its own approval.
+    """
+    requested: set[object] = set()
+    for event in reversed(record.of_kind("approval.answered", "action.requested")):
+        if event.kind == "action.requested":
+            if get_first_key(str(event.payload["idempotency_key"])) != run_key:
+                requested.add(event.payload["plan"])
+            continue
+        answer = ApprovalAnswer.model_validate(event.payload)
+        if answer.plan in requested:
+            answer = answer.updated({"plan": None})
         expired = answer.expires_at is not None and now >= answer.expires_at
         if answer.answer == "approved" and not expired and covers_plan(answer, plan):
             return answer

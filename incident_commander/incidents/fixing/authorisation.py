@@ -3,7 +3,16 @@
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.fixes.approval_options import is_about
 from incident_commander.core.fixes.attempts import list_attempts
-from incident_commander.core.fixes.plan import TRUST_RULE, Action, ApprovalAnswer, Authorisation, Plan, is_same_step
+from incident_commander.core.fixes.plan import (
+    TRUST_RULE,
+    Action,
+    ApprovalAnswer,
+    Authorisation,
+    Plan,
+    Receipt,
+    is_same_fix_of_units,
+    is_same_step,
+)
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.diagnosis_texts import describe_failing_service
@@ -60,6 +69,19 @@ def _explain_earlier_failure(action: Action, record: IncidentRecord) -> str:
         if attempt.unmet and raised and get_action_kind(action).undoes_release:
             # Taking the value back was a rollout too, and undoing that one would set it again without approval.
             return f"A rollback of {action.target} would restore a value that was tried and did not help."
+    return _explain_failed_run(action, record)
+
+
+def _explain_failed_run(action: Action, record: IncidentRecord) -> str:
+    """Return a refusal if an action failed at its target, so that it has no checks, and nothing has changed since."""
+    for event in reversed(record.of_kind("action.received")):
+        receipt = Receipt.model_validate(event.payload)
+        has_failed = receipt.ended in ("refused", "half_done") and is_same_fix_of_units(receipt.action, action)
+        if has_failed and not record.has_changed_since(event):
+            return (
+                f"This action was already tried and failed: {text.describe_action(action)}. "
+                f"Details: {text.add_full_stop(receipt.detail)}"
+            )
     return ""
 
 

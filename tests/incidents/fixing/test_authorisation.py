@@ -5,6 +5,7 @@ import pytest
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.fixes.plan import Authorisation, CheckOutcome, Plan
 from incident_commander.core.record import IncidentRecord
+from incident_commander.incidents.fixing.approvals import find_earlier_approval
 from incident_commander.incidents.fixing.authorisation import explain_policy_refusal, find_plan_refusal
 from tests.fixes.sites import approval
 from tests.web.ui.story import BEGAN, DIAGNOSIS, DO_NOTHING, POOL_CHECK, RAISE_POOL, RECEIPT, events, incident
@@ -68,3 +69,41 @@ def test_a_refusal_by_policy_says_what_is_left_for_a_person(decided: Authorisati
     said = explain_policy_refusal(decided, RAISE_POOL)
     assert said.startswith(reason)
     assert bool(said) == bool(reason)
+
+
+OTHER_FIX = RECEIPT.updated({"action": RECEIPT.action.updated({"name": "restart", "arguments": {}})})
+OTHER_CAUSE = DIAGNOSIS.updated({"hypotheses": (DIAGNOSIS.cause.updated({"service": "cart"}),)})
+
+
+@pytest.mark.parametrize(
+    ("ended", "since", "is_refused"),
+    [
+        ("half_done", [], True),
+        ("refused", [("diagnosis.made", DIAGNOSIS)], True),
+        ("dry_run", [], False),
+        ("half_done", [("action.received", OTHER_FIX)], False),
+        ("half_done", [("action.received", OTHER_FIX), ("rollback.received", OTHER_FIX)], True),
+        ("half_done", [("diagnosis.made", OTHER_CAUSE)], False),
+    ],
+)
+def test_what_failed_at_its_target_is_not_tried_again_until_something_has_changed(ended, since, is_refused):
+    failed = RECEIPT.updated({"applied": False, "ended": ended, "detail": "It did not start."})
+    happened = [("diagnosis.made", DIAGNOSIS), ("action.received", failed), *since]
+    told = events(*((kind, "response", value.model_dump(mode="json"), 20.0) for kind, value in happened))
+    reason = find_plan_refusal(RAISE_POOL, DIAGNOSIS, IncidentRecord(incident(), told))
+    assert reason.endswith("Details: It did not start.") if is_refused else reason == ""
+
+
+@pytest.mark.parametrize("scope", ["plan", "class"])
+def test_the_approval_of_a_plan_covers_only_the_run_that_was_requested_first(scope):
+    given = approval(RAISE_POOL, scope=scope, expires_at=None)
+    answered = ("approval.answered", "ana", given.model_dump(mode="json"), 20.0)
+    requested = ("action.requested", "response", {"plan": RAISE_POOL.digest, "idempotency_key": "first"}, 20.0)
+
+    def is_approved(run_key, *happened):
+        record = IncidentRecord(incident(), events(*happened))
+        return find_earlier_approval(record, RAISE_POOL, BEGAN, run_key) is not None
+
+    assert is_approved("first", answered, requested)
+    assert is_approved("second", answered, requested) is (scope == "class")
+    assert is_approved("second", answered, requested, answered)

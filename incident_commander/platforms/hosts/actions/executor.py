@@ -130,10 +130,11 @@ class HostExecutor(JournalExecutor):
         return ""
 
     async def _finish(self, execution: Execution, task: RunningOperation, ended: Ended, detail: str) -> Receipt:
-        """Record the outcome. An action that the first host has reverted by itself has changed nothing."""
+        """Record the outcome. If the first host is as it was before, the action has changed nothing."""
         if ended == "half_done":
-            _, now = await self._look(execution, task)
-            ended = "refused" if Statuses.model_validate(now).changed_nothing else ended
+            progress, now = await self._look(execution, task)
+            if Statuses.model_validate(now).changed_nothing:
+                ended, detail = "refused", detail.replace(f"it failed: {progress.detail}", progress.detail)
         return await super()._finish(execution, task, ended, detail)
 
 

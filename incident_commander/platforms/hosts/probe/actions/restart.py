@@ -8,7 +8,7 @@ from ..errors import CommandFailed
 from ..limits import Json
 from ..policy import Policy
 from .registry import register_action
-from .running import check_configuration, require_allowed_service, require_running, restart_service
+from .running import check_configuration, require_allowed_service, require_running, restart_service, sample_service
 
 
 @register_action("restart")
@@ -16,14 +16,25 @@ def plan_restart(policy: Policy, state: Json, request: Json) -> Callable[[], tup
     """Return the work of a restart. It begins with the syntax check, because a bad file would keep the service down."""
     require_allowed_service(policy, request)
     name = request["service"]
+    was_down = _is_service_down(state.get("services", {}).get(name, {}))
 
     def work() -> tuple[str, str]:
         try:
             check_configuration(policy, name)
         except CommandFailed as error:
             return "reverted", f"{name} was not restarted, because its configuration is invalid. {error}"
-        restart_service(policy, name)
-        require_running(policy, name)
+        try:
+            restart_service(policy, name)
+            require_running(policy, name)
+        except CommandFailed as error:
+            if was_down and _is_service_down(sample_service(policy, name)):
+                return "reverted", f"{name} did not start, and is still down. {error}"
+            raise
         return "done", f"{name} was restarted."
 
     return work
+
+
+def _is_service_down(service: Json) -> bool:
+    """Return whether a service is known not to run. A job does not count, as it may have done part of its work."""
+    return service.get("state") in ("stopped", "failed") and service.get("kind") != "job"

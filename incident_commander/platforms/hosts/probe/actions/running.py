@@ -153,7 +153,18 @@ def run_command(command: Sequence[str], user: int = 0) -> None:
         if status:
             output.seek(max(0, output.seek(0, os.SEEK_END) - MAX_FILE_BYTES))
             lines = [line[:MAX_DIFF_LINE_CHARACTERS] for line in redact_lines(split_lines(output.read(MAX_FILE_BYTES)))]
-            raise CommandFailed(f"{program} exited with status {status}: {' '.join(lines)[-MAX_QUOTED_CHARACTERS:]}")
+            raise CommandFailed(f"{program} exited with status {status}: {_quote_last_lines(lines)}")
+
+
+def _quote_last_lines(lines: Sequence[str]) -> str:
+    """Return as many whole lines from the end of some output as fit into a quotation."""
+    quoted = ""
+    for line in reversed(lines):
+        longer = f"{line.strip()} {quoted}".strip()
+        if quoted and len(longer) > MAX_QUOTED_CHARACTERS:
+            break
+        quoted = longer
+    return quoted[:MAX_QUOTED_CHARACTERS]
 
 
 def _file_for_output() -> BinaryIO:
