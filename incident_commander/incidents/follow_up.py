@@ -12,7 +12,7 @@ from incident_commander.core.base import IncidentId
 from incident_commander.core.event import Event, NewEvent
 from incident_commander.core.fixes.ballot import Round
 from incident_commander.core.incident import Incident, Stage
-from incident_commander.core.reason_codes import ReasonCode
+from incident_commander.core.reason_codes import ReasonCode, read_coded_reason
 from incident_commander.core.record import IncidentRecord, reopens_incident
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.repositories.backlog import Waiting
@@ -20,7 +20,9 @@ from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.wording import add_full_stop
 from incident_commander.telemetry.source import SourceGroup
 
+from .fixing.other_fixes import explain_wait_for_other_fix
 from .last_check import read_last_check, read_late_check_time
+from .stage_context import read_incident_record
 from .workflows.queue import InvestigationQueue, Rank
 
 AFTER = tuple(timedelta(minutes=minutes) for minutes in (1, 2, 5, 10))
@@ -43,6 +45,9 @@ LOOKS_APART_SECONDS = 0.05
 
 RETRY_AFTER = timedelta(seconds=5)
 """The delay before retrying an incident that could not be checked."""
+
+CHECK_OTHER_FIX_EVERY = timedelta(seconds=15)
+"""How often to check whether a fix must still wait for that of another incident. Fixes are judged at this interval."""
 
 ASK_SOURCES_EVERY = timedelta(seconds=30)
 """How often to retry an unresponsive telemetry source while an incident is waiting for its next investigation."""
@@ -368,6 +373,7 @@ async def _why_again(
     found = [_reason_in(event, since) for event in recent if event.recorded_at > since]
     reasons = [each for each in found if each] + await _scheduled_checks(unit, incident, since, now, longest)
     reasons += await _list_checks_after_fix(unit, incident, since)
+    reasons += await _list_checks_after_wait(unit, incident, since, now)
     # Of those that are due, one that always causes an investigation comes first.
     return min(reasons, key=lambda each: (max(each.at, now), each.scheduled, each.at), default=None)
 
@@ -401,6 +407,25 @@ async def _list_checks_after_fix(unit: Unit, incident: Incident, since: datetime
     if not failures or not await unit.ledger.newest_of(incident.id, ("model.finished",), 1):
         return []
     return [Due("The last fix did not end the incident.", max(failures) + AFTER[0])]
+
+
+async def _list_checks_after_wait(unit: Unit, incident: Incident, since: datetime, now: datetime) -> list[Due]:
+    """Return another look at an incident whose fix had to wait for that of another incident.
+
+    While the fix must still wait, the time moves ahead at each call, so that no investigation starts.
+    """
+    changes = await unit.ledger.newest_of(incident.id, ("incident.status_changed",), 1)
+    if not changes or read_coded_reason(changes[0].kind, changes[0].payload).code != "other_fix":
+        return []
+    record = await read_incident_record(unit, incident.id)
+    newest = record.newest_investigation
+    plan, decided = newest.voted_plan, newest.authorisation
+    if plan is None or decided is None or newest.latest("action.requested"):
+        return []
+    needs_approval = decided.decision != "allow"
+    must_wait = await explain_wait_for_other_fix(unit, record, plan, now, needs_approval=needs_approval)
+    at = max(now + CHECK_OTHER_FIX_EVERY if must_wait else now, since + APART)
+    return [Due("The fix no longer needs to wait for that of another incident.", at)]
 
 
 async def _opened_last(unit: Unit, incident: Incident) -> datetime:

@@ -10,15 +10,19 @@ from incident_commander.core.alert import SEVERITIES
 from incident_commander.core.base import IncidentId
 from incident_commander.core.diagnosis.findings import Diagnosis, Hypothesis
 from incident_commander.core.incident import Incident
+from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.texts.titles import format_diagnosis_title
+
+from .fixing.other_fixes import list_fixes_in_progress
+from .stage_context import read_incident_record
 
 Merge = Callable[[IncidentId, IncidentId, str], Awaitable[object]]
 """A function that merges the second incident into the first, with a reason."""
 
 
 class SameCause:
-    """Merges an incident into an older or more severe one when both have the same diagnosed cause."""
+    """Merges incidents that have the same diagnosed cause, whichever of them is diagnosed first."""
 
     def __init__(self, database: Database, merge: Merge) -> None:
         self._database = database
@@ -26,43 +30,78 @@ class SameCause:
         self._one_at_a_time = asyncio.Lock()  # or two incidents could each be merged into the other
 
     async def merge(self, incident: Incident, found: Diagnosis) -> bool:
-        """Merge a diagnosed incident into another one with the same cause, if there is one.
+        """Merge a diagnosed incident with the others that have the same cause.
 
         Returns:
-            Whether the incident was merged. Merging ends the incident and stops its response.
+            Whether the incident was merged into another one. That ends the incident and stops its response.
         """
         if found.cause is None or not incident.traits.followed_up or incident.ended_at is not None:
             return False
+        reason = f"both have the same cause: {format_diagnosis_title(found)}"
         async with self._one_at_a_time:
-            if (other := await self.other(incident, found)) is None:
-                return False
-            await self._merge(other, incident.id, f"both have the same cause: {format_diagnosis_title(found)}")
-        return True
+            merges = await self._list_merges(incident, found)
+            for into, merged in merges:
+                await self._merge(into, merged, reason)
+        return any(merged == incident.id for _, merged in merges)
 
     async def other(self, incident: Incident, found: Diagnosis) -> IncidentId | None:
-        """Return the oldest open incident in the same environment whose newest diagnosis has the same cause.
-
-        Both diagnoses need a known path from the cause to their alerts, because two problems may only be simultaneous.
-
-        An incident that is newer than this one qualifies only if it is more severe. A more severe incident is
-        investigated first, so it could not be compared with this incident's diagnosis at the time.
-        """
-        if (ours := _linked_cause(found)) is None:
-            return None
-        async with self._database.read() as unit:
-            unfinished = await unit.incidents.unfinished(practice=False)
-            for other in _ahead_of(incident, unfinished):
-                if other.verdict in (None, "inconclusive"):
-                    continue
-                if None not in (other.environment, incident.environment) and other.environment != incident.environment:
-                    continue
-                await asyncio.sleep(0)  # SQLite is read in the event loop
-                for event in await unit.ledger.newest_of(other.id, ("diagnosis.made",), 1):
-                    theirs = _linked_cause(Diagnosis.model_validate(event.payload))
-                    same = theirs is not None and (theirs.service, theirs.fault) == (ours.service, ours.fault)
-                    if same and not await _stays_apart(unit, incident) and not await _stays_apart(unit, other):
-                        return other.id
+        """Return an incident that `merge` would merge this one with, in either direction, or None if there is none."""
+        for into, merged in await self._list_merges(incident, found):
+            if incident.id in (into, merged):
+                return merged if into == incident.id else into
         return None
+
+    async def _list_merges(self, incident: Incident, found: Diagnosis) -> list[tuple[IncidentId, IncidentId]]:
+        """Return the pairs of the incident that stays open and an incident to merge into it.
+
+        An incident with a fix in progress is never closed, because its approval or its fix would be lost.
+        """
+        async with self._database.read() as unit:
+            group = await _find_same_cause(unit, incident, found)
+            if len(group) <= 1:
+                return []
+            records = [await read_incident_record(unit, member.id) for member in group]
+        now = self._database.now()
+        idle_ids = [record.incident.id for record in records if not any(list_fixes_in_progress(record, now))]
+        preferred = _list_preferred(incident, group)
+
+        def rank(record: IncidentRecord) -> tuple[bool, bool, bool]:
+            # Denials and failed fixes are remembered for each incident, and keep a fix from being proposed again.
+            has_history = record.latest("approval.answered", "action.requested") is not None
+            return record.incident.id not in idle_ids, has_history, record.incident.id in preferred
+
+        into = max(records, key=rank).incident.id
+        return [(into, merged) for merged in idle_ids if merged != into]
+
+
+async def _find_same_cause(unit: Unit, incident: Incident, found: Diagnosis) -> list[Incident]:
+    """Return an open incident and those in its environment whose newest diagnosis has its cause, oldest first.
+
+    Each diagnosis needs a known path from the cause to its alerts, because two problems may only be simultaneous.
+    """
+    if (ours := _linked_cause(found)) is None:
+        return []
+    unfinished = await unit.incidents.unfinished(practice=False)
+    if all(other.id != incident.id for other in unfinished) or await _stays_apart(unit, incident):
+        return []
+    group: list[Incident] = []
+    environment = incident.environment
+    for other in unfinished:
+        is_nearby = None in (other.environment, environment) or other.environment == environment
+        if other.id == incident.id or (is_nearby and await _has_cause(unit, other, ours)):
+            group.append(other)
+            environment = environment or other.environment  # an incident without one must not join two environments
+    return group
+
+
+async def _has_cause(unit: Unit, incident: Incident, cause: Hypothesis) -> bool:
+    if incident.verdict in (None, "inconclusive"):
+        return False
+    await asyncio.sleep(0)  # SQLite is read in the event loop
+    made = await unit.ledger.newest_of(incident.id, ("diagnosis.made",), 1)
+    theirs = _linked_cause(Diagnosis.model_validate(made[0].payload)) if made else None
+    is_same = theirs is not None and (theirs.service, theirs.fault) == (cause.service, cause.fault)
+    return is_same and not await _stays_apart(unit, incident)
 
 
 def _linked_cause(diagnosis: Diagnosis) -> Hypothesis | None:
@@ -76,10 +115,8 @@ async def _stays_apart(unit: Unit, incident: Incident) -> bool:
     return any(alert.name == UNREADABLE or is_trial(alert) for alert in await unit.alerts.of_incident(incident.id))
 
 
-def _ahead_of(incident: Incident, unfinished: Sequence[Incident]) -> list[Incident]:
-    """Return the older incidents, then the newer, more severe ones. The list is empty if `incident` has ended."""
-    place = next((place for place, each in enumerate(unfinished) if each.id == incident.id), None)
-    if place is None:
-        return []
+def _list_preferred(incident: Incident, group: Sequence[Incident]) -> list[IncidentId]:
+    """Return the incidents that are older or more severe than `incident`. Such an incident was investigated first."""
+    ids = [member.id for member in group]
     more_severe = SEVERITIES[: SEVERITIES.index(incident.severity)]
-    return [*unfinished[:place], *(each for each in unfinished[place + 1 :] if each.severity in more_severe)]
+    return [*ids[: ids.index(incident.id)], *(member.id for member in group if member.severity in more_severe)]

@@ -13,7 +13,7 @@ from incident_commander.core.diagnosis.memory import NOTHING_RECALLED, Recalled
 from incident_commander.core.fixes.approval_options import find_matching_proposal
 from incident_commander.core.fixes.ballot import Certificate, QuorumRule, Round, Tally
 from incident_commander.core.fixes.manual import Order
-from incident_commander.core.fixes.plan import ApprovalAnswer, ApprovalRequest, Plan
+from incident_commander.core.fixes.plan import ApprovalAnswer, ApprovalRequest, Authorisation, Plan
 from incident_commander.core.incident import TEST_SOURCE, IncidentStatus
 from incident_commander.core.llm.requests import NO_AI_ANSWERS, AiAnswers
 from incident_commander.core.ports import Environment, MemoryPort, Notifier
@@ -49,6 +49,7 @@ from .fixing.authorisation import (
     explain_unfixable_defect,
     find_plan_refusal,
 )
+from .fixing.other_fixes import explain_wait_for_other_fix
 from .fixing.trust import TrustStore
 from .fixing.verification import (
     explain_failed_checks,
@@ -179,12 +180,12 @@ class Stages:
             )
             await note_investigation(unit, context.incident.id, case.now, conditions)
             await store_suspect_keys(unit, context.incident.id, case.alerts, found)
-        if context.record.waiting_order(case.now):
-            return "go_on"
         if self.same_cause is not None and found.cause is not None:
             await context.flush()
             if await self.same_cause.merge(context.incident, found):
                 return "stop"
+        if context.record.waiting_order(case.now):
+            return "go_on"
         # AI services can still find a runbook or a similar incident, so with them only the vote is left out.
         if self.advisor is None and await self._skips_vote(context):
             return await self._without_vote(context, NO_TELEMETRY, "no_telemetry")
@@ -288,8 +289,23 @@ class Stages:
         refused = explain_policy_refusal(decided, plan)
         if refused:
             return await _escalate(context, refused)
-        if not explain_missing_approval(decided, find_earlier_approval(context.record, plan, now), plan, now):
-            return "go_on"
+        approval = find_earlier_approval(context.record, plan, now)
+        needs_approval = bool(explain_missing_approval(decided, approval, plan, now))
+        if reason := await self._explain_wait(context, plan, needs_approval=needs_approval):
+            return await _escalate(context, reason, "other_fix")
+        return await self._request_approval(context, plan, decided, now) if needs_approval else "go_on"
+
+    async def _explain_wait(self, context: StageContext, plan: Plan, *, needs_approval: bool) -> str:
+        """Return why a plan must wait for another incident's fix. One that a person was asked about never waits."""
+        if not context.incident.traits.followed_up or context.findings.request is not None:
+            return ""
+        await context.flush()  # so that an incident that is at the same point sees this decision
+        async with self.database.read() as unit:
+            return await explain_wait_for_other_fix(
+                unit, context.record, plan, context.began_at, needs_approval=needs_approval, is_voted=True
+            )
+
+    async def _request_approval(self, context: StageContext, plan: Plan, decided: Authorisation, now: datetime) -> Next:
         is_opt_in = any(self.catalogue[action.name].opt_in for action in plan.actions)
         if is_opt_in and (refused := await rehearse_plan(plan, context.environment.executor, context.incident.id)):
             return await _escalate(context, f"No approval was requested. {refused}")

@@ -9,9 +9,12 @@ import pytest
 from incident_commander.alerts.declared import build_declared_alert
 from incident_commander.core.base import IncidentId, ServiceName
 from incident_commander.core.diagnosis.findings import Diagnosis, FaultKind, Hypothesis
+from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.incidents.same_cause import SameCause
 
 from ..core.store.databases import NOON, alert, incident, new_event, opened
+from .fixing.test_other_fixes import order_of
+from .scripted import plan
 
 
 def diagnosis(service: str, fault: FaultKind = "memory_leak") -> Diagnosis:
@@ -52,9 +55,9 @@ async def test_an_incident_joins_an_older_one_that_has_its_cause(
     assert joined == ([("inc-1", "inc-2", "both have the same cause: orders is leaking memory")] if merged else [])
 
 
-@pytest.mark.parametrize(("severity", "into"), [("critical", "inc-1"), ("medium", None)])
+@pytest.mark.parametrize(("severity", "pair"), [("critical", ("inc-1", "inc-0")), ("medium", ("inc-0", "inc-1"))])
 async def test_an_incident_joins_a_newer_one_that_was_investigated_first_for_its_severity(
-    tmp_path: Path, severity: str, into: str | None
+    tmp_path: Path, severity: str, pair: tuple[str, str]
 ) -> None:
     older = incident("inc-0", severity="medium")
     async with opened(tmp_path) as database:
@@ -63,7 +66,9 @@ async def test_an_incident_joins_a_newer_one_that_was_investigated_first_for_its
             await unit.incidents.add(incident("inc-1", verdict="likely", severity=severity))
             made = new_event("inc-1/diagnosis", diagnosis("orders").model_dump(mode="json"))
             await unit.ledger.append(made.model_copy(update={"kind": "diagnosis.made"}))
-        assert await SameCause(database, AsyncMock()).other(older, diagnosis("orders")) == into
+        merge = AsyncMock()
+        await SameCause(database, merge).merge(older, diagnosis("orders"))
+    assert merge.call_args.args[:2] == pair
 
 
 async def test_an_incident_does_not_join_one_whose_alerts_have_no_path_to_the_cause(tmp_path: Path) -> None:
@@ -115,3 +120,22 @@ async def test_an_incident_that_a_limited_role_declared_is_never_merged(tmp_path
             made = new_event("inc-1/diagnosis", diagnosis("orders").model_dump(mode="json"))
             await unit.ledger.append(made.model_copy(update={"kind": "diagnosis.made"}))
         assert await SameCause(database, AsyncMock()).merge(newer, diagnosis("orders")) is not is_limited
+
+
+@pytest.mark.parametrize(("ordered", "merges"), [((), [(1, 2)]), ((1,), [(1, 2)]), ((2,), [(2, 1)]), ((1, 2), [])])
+@pytest.mark.parametrize("diagnosed_last", [1, 2])
+async def test_the_incident_with_a_fix_stays_open_whichever_is_diagnosed_last(
+    tmp_path, diagnosed_last, ordered, merges
+):
+    incidents, merge = {number: incident(f"inc-{number}", verdict="likely") for number in (1, 2)}, AsyncMock()
+    async with opened(tmp_path) as database:
+        for number, stored in incidents.items():
+            async with database.write() as unit:
+                await unit.incidents.add(stored)
+                made = diagnosis("orders").model_dump(mode="json")
+                await record_manual_change(unit, stored.id, "diagnosis.made", "diagnosis", made)
+                if number in ordered:
+                    await record_manual_change(unit, stored.id, "order.given", "Ada", order_of(stored.id, plan()))
+        has_ended = await SameCause(database, merge).merge(incidents[diagnosed_last], diagnosis("orders"))
+    assert [call.args[:2] for call in merge.call_args_list] == [(f"inc-{a}", f"inc-{b}") for a, b in merges]
+    assert has_ended is any(merged == diagnosed_last for _, merged in merges)

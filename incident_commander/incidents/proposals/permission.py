@@ -18,6 +18,7 @@ from incident_commander.fixes.rehearsal import rehearse_plan
 from incident_commander.oncall.silences import is_silenced
 
 from ..fixing.authorisation import explain_ruled_out_plan, list_new_actions
+from ..fixing.other_fixes import explain_wait_for_other_fix
 
 PROPOSAL_RULE = "proposal"
 """The rule name that is reported when the incident's state or history refuses a proposal."""
@@ -37,13 +38,15 @@ class ProposalPermission:
     async def decide_request(self, record: IncidentRecord, plan: Plan) -> Authorisation:
         """Decide like `decide`, but also deny a plan that was denied or tried, or would replace an open option.
 
-        A plan that is allowed is then rehearsed, and denied if its executor would refuse it.
+        It is also denied while it must wait for another incident's fix. A plan that is allowed is then rehearsed,
+        and denied if its executor would refuse it.
         """
         reason = (
             _waiting(record)
             or _explain_correction_refusal(record)
             or explain_ruled_out_plan(plan, record)
             or _already_ordered(plan, record)
+            or await self._explain_wait(record, plan)
         )
         if reason:
             return Authorisation(decision="deny", rule=PROPOSAL_RULE, reason=reason)
@@ -70,6 +73,10 @@ class ProposalPermission:
         if reason := await rehearse_plan(plan, executor, record.incident.id):
             self._refusals[plan.digest] = (self.database.now(), reason)
         return reason
+
+    async def _explain_wait(self, record: IncidentRecord, plan: Plan) -> str:
+        async with self.database.read() as unit:
+            return await explain_wait_for_other_fix(unit, record, plan, self.database.now())
 
     async def _silence(self, record: IncidentRecord) -> str:
         async with self.database.read() as unit:

@@ -18,6 +18,7 @@ from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.core.texts import wording as text
 
 from ..fixing.authorisation import explain_denial_or_expiry
+from ..fixing.other_fixes import explain_wait_for_other_fix
 from ..stage_context import load_record, read_incident_record
 from .permission import ProposalPermission
 
@@ -90,9 +91,8 @@ class ProposalRequests:
     async def _refuse(self, record: IncidentRecord, proposal: Proposal, reason: str) -> None:
         if explain_refused_proposal(record, proposal) == (reason := text.format_clause_as_sentence(reason)):
             return
-        refused: JsonObject = {"plan": proposal.plan.digest, "fix": text.describe_plan(proposal.plan), "reason": reason}
         async with self.database.write() as unit:
-            await record_manual_change(unit, record.incident.id, "proposal.refused", "policy", refused)
+            await _record_refusal(unit, record.incident.id, proposal, reason)
 
     async def _request(self, incident_id: IncidentId, proposal: Proposal, decided: Authorisation) -> IncidentRecord:
         """Add the proposal to the incident's request, unless the incident has moved on since it was checked."""
@@ -100,6 +100,9 @@ class ProposalRequests:
             record, now = await read_incident_record(unit, incident_id), self.database.now()
             is_ongoing = record.incident.held_open or await unit.alerts.any_firing(incident_id)
             if not is_ongoing or find_model_option(record) or _due(record, now) != proposal:
+                return record
+            if reason := await explain_wait_for_other_fix(unit, record, proposal.plan, now):
+                await _record_refusal(unit, incident_id, proposal, reason)  # this change causes the next check
                 return record
             request = ApprovalRequest(
                 plan=proposal.plan.digest,
@@ -121,6 +124,11 @@ async def change_status(unit: Unit, record: IncidentRecord, status: IncidentStat
     await unit.incidents.update(incident.updated({"status": status}))
     change: JsonObject = {"from": incident.status, "to": status, "reason": reason}
     await record_manual_change(unit, incident.id, "incident.status_changed", "response", change)
+
+
+async def _record_refusal(unit: Unit, incident_id: IncidentId, proposal: Proposal, reason: str) -> None:
+    refused: JsonObject = {"plan": proposal.plan.digest, "fix": text.describe_plan(proposal.plan), "reason": reason}
+    await record_manual_change(unit, incident_id, "proposal.refused", "policy", refused)
 
 
 def _due(record: IncidentRecord, now: datetime) -> Proposal | None:
