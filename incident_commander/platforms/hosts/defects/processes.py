@@ -13,6 +13,7 @@ from incident_commander.diagnosis.meaning.errors import extract_error_excerpt, p
 from incident_commander.diagnosis.observations.observation import Advice, Observation
 from incident_commander.diagnosis.words import quote_log_message
 
+from .failed_starts import describe_failed_start
 from .restart_commands import build_restart_command
 from .view import HostView, describe_event_time
 
@@ -46,12 +47,12 @@ def observe_stopped_services(view: HostView) -> Iterator[Observation]:
             outcome = "is not running" if until is None else "was started again later"
             what = f"{subject} stopped {describe_event_time(stop)}{_because(stop.reason)} and {outcome}"
             what += _last_error(stop, component, view)
-            advice = build_restart_advice(service, view, "start") if until is None else None
+            advice = _advise_start(service, view) if until is None else None
             down = view.observation("down", component, what, since, view.fit_of_state(since, until), advice)
             yield _mark_end(down, until)
         if service.state == "failed":
             what = f"{subject} has failed{_because(service.exit_reason)} and is not running"
-            advice = build_restart_advice(service, view, "start")
+            advice = _advise_start(service, view)
             yield view.observation("down", component, what, view.period.onset, _UNDATED_FACTOR, advice)
 
 
@@ -182,6 +183,13 @@ def _last_error(stop: ServiceEvent, component: ServiceName, view: HostView) -> s
                 else f"; its last error was {quote_log_message(extract_error_excerpt(line.message))}"
             )
     return ""
+
+
+def _advise_start(service: HostService, view: HostView) -> Advice:
+    if failure := describe_failed_start(service, view.state, view.telemetry):
+        fix = f"find out why {service.name} exits. A restart is not proposed, because {failure}."
+        return view.advice(f"service {service.name}", fix)
+    return build_restart_advice(service, view, "start")
 
 
 def build_restart_advice(service: HostService, view: HostView, verb: str) -> Advice:

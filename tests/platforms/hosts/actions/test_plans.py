@@ -9,6 +9,7 @@ import pytest
 from incident_commander.core.diagnosis.findings import Defect, Diagnosis, Evidence, Hypothesis
 from incident_commander.core.fixes.plan import Action, Plan
 from incident_commander.core.hosts import (
+    Disk,
     FileChange,
     HostConnection,
     HostReport,
@@ -32,6 +33,7 @@ from incident_commander.core.telemetry import (
     Window,
 )
 from incident_commander.core.texts.wording import describe_action, describe_check_condition
+from incident_commander.diagnosis.root_cause.incident_reading import build_incident_reading
 from incident_commander.fixes.actions.platform_action import FixContext
 from incident_commander.fixes.actions.platform_fixes import plan_order_on_platform
 from incident_commander.fixes.agents import diagnosis, panel
@@ -45,6 +47,7 @@ from incident_commander.fixes.from_model import list_possible_fixes
 from incident_commander.fixes.from_model.evidence import QUOTED_CHANGE_WARNING
 from incident_commander.fixes.policy.former_targets import retarget_plan_to_listing
 from incident_commander.platforms.aws.actions import ResourcesFile
+from incident_commander.platforms.hosts.actions.evidence import list_host_defects
 from incident_commander.telemetry.unconfigured import build_live_environment
 from tests.conclusions import cause
 from tests.fixes.agents.cases import case_of
@@ -387,3 +390,46 @@ def test_no_restart_is_proposed_for_an_outage_that_has_ended():
 def test_the_approver_learns_that_a_hosts_own_command_may_create_a_container_again(has_restart_command):
     (plan, *_) = proposed(case_of(observed(host(container_id="0123456789ab", has_restart_command=has_restart_command))))
     assert any("may create it again" in warning for warning in plan.warnings) == has_restart_command
+
+
+def exited(reason, seconds=0, what="stopped", subject="appd"):
+    return ServiceEvent(subject=subject, at=BEGAN + timedelta(seconds=seconds), what=what, reason=reason)
+
+
+def after(*events, logged="", used_bytes=(), **more):
+    """The telemetry of a host whose service is down after these events."""
+    down = host(**more)
+    samples = [(BEGAN.timestamp() + 60 * minute, used, 0) for minute, used in enumerate(used_bytes)]
+    disks = (Disk(mount="/", size_bytes=10**9, inodes=100, samples=samples),)
+    report = down.report.updated({"service_events": events, "disks": disks})
+    logs = (LogRecord(BEGAN, "app", "ERROR", logged),) if logged else ()
+    return replace(observed(down.updated({"report": report})), logs=logs)
+
+
+FAILED_START = (exited("", -2, "restarted"), exited("exit-code 1"))
+
+
+@pytest.mark.parametrize(
+    ("seen", "is_proposed"),
+    [
+        (after(*FAILED_START), False),
+        (after(exited("exit-code 1"), started_at=BEGAN - timedelta(seconds=1)), False),
+        (after(exited("exit-code 1", 0, "restarted"), exited("start-limit-hit", 60)), False),
+        (after(*(exited("exit-code 1", at, "restarted") for at in (0, 60)), exited("exit-code 1", 120)), False),
+        (after(*FAILED_START, logged="open /srv/data/index: no such file or directory"), False),
+        (after(exited("exit-code 1")), True),
+        (after(exited("", -2, "restarted"), exited("signal SIGKILL")), True),
+        (after(exited("", -2, "restarted"), exited("exit-code 143")), True),
+        (after(exited("signal SIGKILL", 0, "restarted"), exited("start-limit-hit", 5)), True),
+        (after(*FAILED_START, exited("", 60, "started", "postgresql")), True),
+        (after(*FAILED_START, logged="connect to db:5432: connection refused"), True),
+        (after(*FAILED_START, used_bytes=(10**9, 10**8)), True),
+    ],
+)
+def test_a_service_whose_start_has_failed_is_restarted_only_if_something_may_have_recovered(seen, is_proposed):
+    case = case_of(seen)
+    assert bool(texts(proposed(case, blaming("service_down")))) is is_proposed
+    (defect,) = {found.fix for found in list_host_defects(build_incident_reading(seen)) if found.check == "down"}
+    assert ("a start of appd has already failed" in defect) is not is_proposed
+    if not is_proposed:
+        assert texts(proposed(case)) == []

@@ -6,7 +6,7 @@ from incident_commander.core.base import JsonObject, ServiceName
 from incident_commander.core.diagnosis.findings import Defect, DefectFix, Hypothesis
 from incident_commander.core.fixes.plan import Action, HostStep
 from incident_commander.core.telemetry import Observations, ServiceKind, convert_epoch_to_utc
-from incident_commander.core.texts.wording import join_with_and
+from incident_commander.core.texts.wording import format_clause_as_sentence, join_with_and
 from incident_commander.fixes.actions.kinds import RestartKind
 from incident_commander.fixes.actions.platform_action import CandidatePlan, FixContext, PlanOrReason
 from incident_commander.fixes.agents.case import Case
@@ -63,6 +63,7 @@ class HostRestart(HostAction[HostFix], RestartKind):
             is_measured = any(evidence.signal == "metrics" for evidence in cause.evidence)
             for fix in self.list_service_fixes(cause.service, context.telemetry):
                 reason = _explain_ruled_out(fix, context.telemetry, is_measured=is_measured)
+                reason = reason or _explain_failed_starts(fix, context.telemetry)
                 yield f"A restart of {fix.service} was ruled out. {reason}" if reason else self.plan_fix(fix, context)
 
     def plan_for_model(self, service: ServiceName, context: FixContext) -> Iterator[CandidatePlan]:
@@ -141,6 +142,14 @@ def _explain_ruled_out(fix: HostFix, telemetry: Observations, *, is_measured: bo
         return "It stores data, and it is still running."
     hosts = {unit.host.name for unit in list_service_units(fix.service, telemetry)}
     return "It is unknown which of its hosts has the fault." if len(hosts) > 1 and not is_measured else ""
+
+
+def _explain_failed_starts(fix: HostFix, telemetry: Observations) -> str:
+    """Explain why no instance would start, or return an empty string if one may. A model can still judge otherwise."""
+    from ...defects.failed_starts import describe_failed_start
+
+    failures = [describe_failed_start(unit.reported, unit.host, telemetry) for unit in fix.units]
+    return format_clause_as_sentence(failures[0]) if all(failures) else ""
 
 
 def _stores_data(service: ServiceName, telemetry: Observations) -> bool:
