@@ -38,7 +38,7 @@ WORDS = {"title": TITLE, "summary": SUMMARY}
 QUOTED = f"In the model's unverified words (high confidence): {TITLE}. {SUMMARY}"
 
 
-def concluded(*found, confidence="high", number=1, at=None, title="", summary="", **fields):
+def concluded(*found, confidence="high", number=1, at=None, title="", summary="", ended="It answered.", **fields):
     """An investigation that found these causes, or that has this other outcome."""
     outcome, causes = (found[0], ()) if isinstance(found[0], str) else ("cause", found)
     conclusion = Conclusion(
@@ -55,7 +55,7 @@ def concluded(*found, confidence="high", number=1, at=None, title="", summary=""
         started_at=at or get_utc_now(),
         suggestions=causes,
         conclusion=conclusion,
-        ended="It answered.",
+        ended=ended,
         **fields,
     )
 

@@ -235,6 +235,7 @@ class IncidentRecord:
         if (standing := self.standing_investigation) is None:
             return None
         found = self.diagnosis
+        starts = (event for event in self.of_kind("model.started") if event.payload["number"] == standing.number)
         return build_model_opinion(
             standing,
             found.cause if found else None,
@@ -242,6 +243,7 @@ class IncidentRecord:
             confirmed_number=self.label.model_investigation if self.label else None,
             may_be_firing=not self.has_ended_by_itself,
             voted_plan=self.voted_plan,
+            is_outdated=bool(standing.declined_fixes) and any(map(self.has_changed_since, starts)),
         )
 
     @property
@@ -255,7 +257,7 @@ class IncidentRecord:
 
     @property
     def disagreement(self) -> ModelOpinion | None:
-        """The model's current conclusion, if it disagrees with the diagnosis."""
+        """The model's current conclusion, if it disagrees with the diagnosis or with the agents' fix."""
         opinion = self.model_opinion
         return opinion if opinion and opinion.disagrees else None
 

@@ -27,6 +27,7 @@ from incident_commander.core.texts.fault_texts import get_fault_text
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.texts.missing_data import describe_missing_data
 from incident_commander.core.texts.model_texts import (
+    FIX_DECLINED,
     describe_built_in_result,
     format_opinion_and_agreement,
     format_quoted_opinion,
@@ -228,7 +229,7 @@ def format_incident_body(
         *(cause + situation if cause_first else situation + cause),
         describe_action_taken(record),
         _ending(record),
-        *(() if for_responder else describe_possible_harm(list_shown_options(record))),
+        *(() if for_responder else _warn_approver(record)),
         _answer_line(record) if for_responder else needed_line(record),
         _approvers_line(approvers),
         *_fix_lines(record),
@@ -238,6 +239,14 @@ def format_incident_body(
         *(f"{name}: {link}" for name, link in list_alert_links(alerts, paged_for)),
     )
     return "\n".join(line for line in lines if line)
+
+
+def _warn_approver(record: IncidentRecord) -> Iterator[str]:
+    """Yield what an approver must know first: that the model declined the agents' fix, and what a fix can harm."""
+    options, opinion = list_shown_options(record), record.disagreement
+    if opinion is not None and opinion.declines_fix and any(option.proposal is None for option in options):
+        yield f"Warning: {FIX_DECLINED}"
+    yield from describe_possible_harm(options)
 
 
 def format_incident_line(

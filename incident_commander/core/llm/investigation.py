@@ -200,6 +200,11 @@ class ModelInvestigation(Value):
         return {self.suggestions.index(each): each for each in self.faults if each.confidence != "low"}
 
     @property
+    def declined_fixes(self) -> tuple[Action, ...]:
+        """The actions that were offered to the model, if it answered that it wants none of them."""
+        return self.possible_fixes if self.ended.endswith(ALL_FIXES_DECLINED) else ()
+
+    @property
     def has_answer(self) -> bool:
         """Whether the model suggested a cause or reached another conclusion, including that it cannot tell."""
         return bool(self.suggestions) or self.conclusion is not None
@@ -243,6 +248,8 @@ class ModelInvestigation(Value):
 
 TOOL_UNAVAILABLE = "A runbook or tool is not available"
 """The title of a `tool` step that is not a call by the model."""
+ALL_FIXES_DECLINED = "The model chose none of the possible actions."
+"""Ends `ModelInvestigation.ended` if the model wanted no fix. Workers of version 0.5 would reject a field for that."""
 INTERRUPTED = "The investigation was interrupted by a restart."
 
 

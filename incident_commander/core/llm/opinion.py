@@ -9,7 +9,7 @@ from typing import Literal
 
 from ..base import Value
 from ..diagnosis.findings import FaultKind, Hypothesis
-from ..fixes.plan import Plan
+from ..fixes.plan import Plan, is_same_fix_of_units
 from ..fixes.steps import is_same_plan
 from .investigation import Conclusion, Confidence, ModelInvestigation, Outcome, SuggestedCause
 
@@ -48,6 +48,7 @@ class ModelOpinion:
         is_replaced: Whether a person has stated the cause, other than by confirming this conclusion.
         may_be_firing: Whether an alert of the incident may be firing.
         shares_problem: Whether the first cause is the problem that the checks found, whichever component it names.
+        declines_fix: Whether the model was offered the fix that the agents voted for, and chose no fix at all.
     """
 
     conclusion: Conclusion
@@ -57,6 +58,7 @@ class ModelOpinion:
     is_replaced: bool = False
     may_be_firing: bool = True
     shares_problem: bool = False
+    declines_fix: bool = False
 
     @property
     def leads(self) -> bool:
@@ -83,7 +85,12 @@ class ModelOpinion:
 
     @property
     def disagrees(self) -> bool:
-        """Whether an action needs approval, because the model does not rank the agents' component first.
+        """Whether an action needs approval, because the model disputes the agents' cause or declines their fix."""
+        return self.disputes_cause or self.declines_fix
+
+    @property
+    def disputes_cause(self) -> bool:
+        """Whether the model does not rank the agents' component first.
 
         This is stricter than `agreement`. It holds at any confidence, and also if the agents' component is only the
         model's second fault or the other end of its link, unless both describe the same problem.
@@ -126,6 +133,7 @@ def build_model_opinion(
     confirmed_number: int | None = None,
     may_be_firing: bool = True,
     voted_plan: Plan | None = None,
+    is_outdated: bool = False,
 ) -> ModelOpinion | None:
     """Return the model's opinion, or None if it has none, cannot tell, or was replaced by a person's statement.
 
@@ -136,6 +144,7 @@ def build_model_opinion(
         confirmed_number: The number of the investigation whose conclusion that person confirmed. It is not replaced.
         may_be_firing: Whether an alert of the incident may be firing.
         voted_plan: The plan that the agents have voted for.
+        is_outdated: Whether the situation has changed since the model looked, so that a declined fix may help now.
     """
     if investigation is None or (conclusion := investigation.conclusion) is None:
         return None
@@ -143,8 +152,16 @@ def build_model_opinion(
         return None
     is_replaced = is_labelled and confirmed_number != investigation.number
     is_shared = cause is not None and _is_same_problem(investigation, cause, voted_plan)
+    declines = cause is not None and not is_outdated and _has_declined(investigation, voted_plan)
     opinion = ModelOpinion(
-        conclusion, investigation.faults, cause, investigation.continues, is_replaced, may_be_firing, is_shared
+        conclusion,
+        investigation.faults,
+        cause,
+        investigation.continues,
+        is_replaced,
+        may_be_firing,
+        is_shared,
+        declines,
     )
     return None if is_replaced and not opinion.disagrees else opinion
 
@@ -155,6 +172,14 @@ def select_reportable_opinion(opinion: ModelOpinion | None, *, may_quote: bool) 
     If messages may not quote the model, a conclusion that only repeats the agents' component has nothing new to say.
     """
     return opinion if opinion is not None and (may_quote or opinion.adds_to_diagnosis) else None
+
+
+def _has_declined(investigation: ModelInvestigation, plan: Plan | None) -> bool:
+    """Return whether a model declined every step of a plan. Only a confident model is offered any."""
+    if plan is None or plan.action is None:
+        return False
+    declined = investigation.declined_fixes
+    return all(any(is_same_fix_of_units(action, other) for other in declined) for action in plan.actions)
 
 
 def _is_same_problem(investigation: ModelInvestigation, cause: Hypothesis, voted_plan: Plan | None) -> bool:

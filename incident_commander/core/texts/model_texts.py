@@ -27,6 +27,7 @@ _OUTCOMES = {
     "nothing_wrong": "The model concludes that nothing is wrong",
     "faulty_alert": "The model concludes that the alert rule is faulty",
 }
+FIX_DECLINED = "The model advises against the agents' fix, which it was offered and declined."
 _AGREEMENTS: dict[Agreement, str] = {
     "agree": "The built-in checks agree.",
     "agree_in_part": "The built-in checks agree in part.",
@@ -168,6 +169,8 @@ def format_model_headline(opinion: ModelOpinion | None) -> str:
 def format_opinion_with_warning(opinion: ModelOpinion) -> str:
     """Return the fixed sentence, and say that the model disagrees with the checks if an action would need approval."""
     said = format_safe_opinion(opinion)
+    if opinion.declines_fix:
+        return f"{FIX_DECLINED} It {said.removeprefix('The model ')}"
     return (
         f"The model disagrees with the built-in checks. It {said.removeprefix('The model ')}"
         if opinion.disagrees
@@ -179,6 +182,8 @@ def describe_model_disagreement(opinion: ModelOpinion | None) -> str:
     """State the diagnosed cause and the model's conclusion, or return an empty string if they do not disagree."""
     if opinion is None or not opinion.disagrees:
         return ""
+    if opinion.declines_fix:
+        return f"{format_opinion_with_warning(opinion)} The built-in checks {_finding(opinion)}."
     return f"The built-in checks {_finding(opinion)}. {format_opinion_with_warning(opinion)}"
 
 

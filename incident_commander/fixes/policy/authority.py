@@ -192,7 +192,8 @@ def apply_model_disagreement(decided: Authorisation, opinion: ModelOpinion | Non
         return decided
     reason = f"{describe_model_disagreement(opinion)} A person must therefore approve the action."
     if decided.decision == "needs_approval":
-        return decided.updated({"reason": f"{decided.reason} {reason}", "disagreement": opinion.key})
+        reasons = (reason, decided.reason) if opinion.declines_fix else (decided.reason, reason)
+        return decided.updated({"reason": " ".join(reasons), "disagreement": opinion.key})
     return decided.updated(
         {"decision": "needs_approval", "rule": MODEL_RULE, "reason": reason, "disagreement": opinion.key}
     )

@@ -69,17 +69,14 @@ def build_approval_message(asked: PendingApproval, page: str, others: Sequence[P
         others: The request's other options, which have messages of their own.
     """
     facts = (
+        ("The built-in checks and the model disagree", asked.disagreement),
         ("Warnings", _list_harms(asked)),
         ("What", _list_steps(asked)),
         ("Source", describe_proposer(asked.proposed_by, has_alternative=bool(others))),
         ("Other option", "\n".join(each.text for each in others)),
         ("Root cause", asked.cause or asked.defect),
-        (
-            "The built-in checks and the model disagree",
-            "" if asked.disagreement in asked.reason else asked.disagreement,
-        ),
         ("Why", asked.rationale.removesuffix(" ".join(asked.warnings)).strip()),
-        ("Why approval is needed", asked.reason),
+        ("Why approval is needed", " ".join(asked.reason.replace(asked.disagreement, "").split())),
         ("The agents' opinions" if asked.proposed_by == "model" else "Votes", asked.votes),
         ("Objections", "\n".join(asked.objections)),
         ("Who may approve", ", ".join(asked.approvers)),

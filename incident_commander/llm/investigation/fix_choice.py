@@ -19,6 +19,7 @@ from incident_commander.core.fixes.possible_fixes import (
 )
 from incident_commander.core.fixes.steps import join_plans
 from incident_commander.core.llm.investigation import (
+    ALL_FIXES_DECLINED,
     NO_FIX_CHOSEN,
     Citation,
     ConversationStep,
@@ -122,6 +123,8 @@ async def add_fix_choice(
         return done
     if fix is None and not choice.is_answered and (limit := participants.allowance.spent):
         return done.model_copy(update={"ended": f"{done.ended} {NO_FIX_CHOSEN} {limit}"})
+    if fix is None and choice.is_answered and not choice.has_wanted_action:
+        return done.model_copy(update={"ended": f"{done.ended} {ALL_FIXES_DECLINED}"})
     return done.model_copy(update={"fix": fix})
 
 
@@ -166,6 +169,7 @@ class _Choice:
         self._refused: ModelFix | None = None
         self._lacked_evidence = False
         self.is_answered = False
+        self.has_wanted_action = False
 
     async def ask(self, participants: Participants) -> ModelFix | None:
         """Return the model's last choice. It is withheld if it lacks evidence, or if it would be refused."""
@@ -211,6 +215,7 @@ class _Choice:
     async def _accept(self, form: _Form, shown: Shown) -> str:
         """Keep the choice, and return the model's reason. A choice without evidence is returned to the model once."""
         reason = form.reason.strip()
+        self.has_wanted_action |= form.action != "NONE"
         if blocked := self._blocked.get(form.action):
             reject_invented_evidence(shown.check((), reason))
             self._fix = ModelFix(plan=blocked.plan, reason=reason, withheld=f"{BLOCKED} {blocked.blocked_by}")
@@ -281,7 +286,7 @@ class _Choice:
 
     def _describe_outcome(self) -> str:
         if self._fix is None:
-            return "The model chose none of the possible actions." if self.is_answered else NO_FIX_CHOSEN
+            return ALL_FIXES_DECLINED if self.is_answered else NO_FIX_CHOSEN
         return f"The model chose this fix: {add_full_stop(describe_plan(self._fix.plan))} {self._fix.withheld}".rstrip()
 
 

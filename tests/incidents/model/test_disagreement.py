@@ -7,7 +7,7 @@ import pytest
 
 from incident_commander.core.diagnosis.findings import Defect
 from incident_commander.core.fixes.plan import Authorisation, HostStep
-from incident_commander.core.llm.investigation import ModelFix
+from incident_commander.core.llm.investigation import ALL_FIXES_DECLINED, ModelFix
 from incident_commander.core.llm.opinion import build_model_opinion
 from incident_commander.fixes.policy.authority import MODEL_RULE, apply_model_disagreement
 from incident_commander.incidents.fixing.approvals import Approvals, NotAwaiting
@@ -180,3 +180,30 @@ async def test_a_model_that_chooses_the_agents_fix_does_not_disagree(tmp_path, a
         await trust_fully(world)
         await conclude(world.database, INCIDENT, cause(), fix=ModelFix(plan=plan(action)))
         assert bool((await world.run("execute")).actions_taken) is runs
+
+
+@pytest.mark.parametrize(
+    ("offered", "earlier_fault", "is_held"),
+    [(SCALED, None, True), (CATALOGUE.action("restart", SCALED.target), None, False), (SCALED, "disk_full", False)],
+    ids=["the agents' fix", "another fix", "before the cause changed"],
+)
+async def test_a_request_begins_with_the_model_having_declined_its_fix(
+    tmp_path, monkeypatch, offered, earlier_fault, is_held
+):
+    monkeypatch.setattr("incident_commander.incidents.stages.find_plan_refusal", lambda *_: "")
+    own = story.DIAGNOSIS.cause
+    earlier = story.DIAGNOSIS.updated({"hypotheses": (own.updated({"fault": earlier_fault or own.fault}),)})
+    async with scripted_incident(tmp_path, answered=approval(plan())) as world:
+        await diagnose(world.database, INCIDENT, earlier)
+        declined = {"possible_fixes": (offered,), "ended": ALL_FIXES_DECLINED}
+        await conclude(world.database, INCIDENT, cause(own.service, own.fault), **declined)
+        await trust_fully(world)
+        async with world.database.write() as unit:
+            await unit.incidents.update((await unit.incidents.get(INCIDENT)).updated({"held_open": True}))
+        record = await world.run("authorise")
+        pending = await Approvals(world.database, CATALOGUE, AsyncMock()).pending()
+    assert len(pending) == is_held
+    if is_held:
+        assert pending[0].disagreement.startswith("The model advises against the agents' fix")
+        assert record.request.reason.startswith(pending[0].disagreement)
+        assert not has_model_text(record.request.reason)

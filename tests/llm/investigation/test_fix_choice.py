@@ -7,6 +7,7 @@ import pytest
 from incident_commander.core.fixes.arguments import ChoiceArgument, NumberArgument
 from incident_commander.core.fixes.plan import Action, Plan
 from incident_commander.core.fixes.possible_fixes import FixRefused, MeasuredFact, PossibleFix, PossibleFixes
+from incident_commander.core.llm.investigation import ALL_FIXES_DECLINED
 from incident_commander.core.llm.proposals import find_proposal
 from incident_commander.core.llm.requests import Asked
 from incident_commander.llm.chat import ANSWER, ToolUse
@@ -130,7 +131,22 @@ def unlisted(sent):
 async def test_the_conclusion_stands_without_a_fix(script, listed):
     done, _ = await investigated(script, listed)
     assert (done.fix, done.suggestions[0].service) == (None, DATABASE)
-    assert done.ended == "The model reached a conclusion."
+    assert done.ended.removesuffix(f" {ALL_FIXES_DECLINED}") == "The model reached a conclusion."
+
+
+@pytest.mark.parametrize(
+    ("script", "is_declined"),
+    [
+        (answering(), True),
+        (answering({"action": "A1"}), False),
+        (answering({"action": "A2", "evidence": []}), False),
+        (unlisted, False),
+    ],
+    ids=["none", "another fix", "none after a rejected choice", "no valid answer"],
+)
+async def test_fixes_are_declined_only_if_the_model_wanted_none_of_them(script, is_declined):
+    done, _ = await investigated(script)
+    assert (RESTART.action in done.declined_fixes) is is_declined
 
 
 def doubting(sent):

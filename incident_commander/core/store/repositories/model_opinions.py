@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from incident_commander.core.base import IncidentId
 from incident_commander.core.event import Event, EventKind
 from incident_commander.core.incident import Incident
+from incident_commander.core.llm.investigation import ALL_FIXES_DECLINED
 from incident_commander.core.llm.opinion import ModelOpinion
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts.model_texts import replace_model_texts
@@ -13,7 +14,9 @@ from .. import Unit
 
 _KINDS: tuple[EventKind, ...] = ("model.finished", "incident.status_changed", "cause.labelled", "label.withdrawn")
 _VOTE_KINDS: tuple[EventKind, ...] = ("plans.proposed", "plan.edited", "quorum.reached", "quorum.failed")
-"""The events that show the agents' fix. They are large, and can only end a disagreement."""
+"""The events that show the agents' fix. They are large, so they are read only if they can matter."""
+_COURSE_KINDS: tuple[EventKind, ...] = ("model.started", "diagnosis.made", "action.received", "rollback.received")
+"""The events that show whether the situation has changed since a model declined a fix."""
 
 
 async def load_model_opinions(unit: Unit, incidents: Sequence[Incident]) -> dict[IncidentId, ModelOpinion]:
@@ -26,8 +29,15 @@ async def load_model_opinions(unit: Unit, incidents: Sequence[Incident]) -> dict
     if disputed := [each for each in incidents if each.id in opinions and opinions[each.id].disagrees]:
         votes = await unit.ledger.of_incidents({each.id for each in disputed}, _VOTE_KINDS)
         undisputed = {key: opinion for key, opinion in opinions.items() if not opinion.disagrees}
-        return undisputed | _build_opinions(disputed, (*events, *votes))
+        opinions = undisputed | _build_opinions(disputed, (*events, *votes))
+    if declining := {event.incident_id for event in events if _declines_fixes(event)}:
+        course = await unit.ledger.of_incidents(declining, (*_KINDS, *_VOTE_KINDS, *_COURSE_KINDS))
+        opinions |= _build_opinions([incident for incident in incidents if incident.id in declining], course)
     return opinions
+
+
+def _declines_fixes(event: Event) -> bool:
+    return event.kind == "model.finished" and str(event.payload.get("ended")).endswith(ALL_FIXES_DECLINED)
 
 
 def _build_opinions(incidents: Sequence[Incident], events: Sequence[Event]) -> dict[IncidentId, ModelOpinion]:

@@ -60,10 +60,10 @@ def _option(asked: ApprovalRow, button: str = "") -> str:
     return (
         f'<section class="step option"><h2>{escape(asked.source or "Proposed fix")}</h2>'
         f'<p class="cause">{escape(asked.heading)}</p>'
-        + _warnings(" ".join(asked.warnings))
+        + _warnings(asked.disagreement, " ".join(asked.warnings))
         + (steps and f"<ol>{steps}</ol>")
         + f"<p>{escape(asked.effect)} {undo} {escape(asked.agreement)}</p>"
-        + _warnings(asked.disagreement, " ".join(asked.objections), *denied)
+        + _warnings(" ".join(asked.objections), *denied)
         + f"<details><summary>Reasons and checks</summary><p>{_with_times(asked.rationale, get_utc_now())}</p>{cause}"
         f"<h2>Also affected</h2><p>{escape(asked.blast_radius)}</p>"
         f"<h2>Checks after the action</h2><ul>{checks}</ul></details>{button}</section>"

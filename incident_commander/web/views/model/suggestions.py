@@ -119,7 +119,7 @@ def is_cause_settled(record: IncidentRecord) -> bool:
     """Return whether a person stated the cause, or the agents confirmed one and the model has found nothing else."""
     is_confirmed = record.diagnosis is not None and record.diagnosis.verdict == "confirmed"
     opinion = record.model_opinion
-    differs = opinion is not None and (opinion.disagrees or (opinion.leads and opinion.agreement != "agree"))
+    differs = opinion is not None and (opinion.disputes_cause or (opinion.leads and opinion.agreement != "agree"))
     return record.label is not None or (is_confirmed and not differs)
 
 
@@ -178,7 +178,8 @@ def _row(record: IncidentRecord, cause: SuggestedCause, offers: tuple[OfferedAct
     is_same_cause = own is not None and (own.service, own.fault) == (cause.service, cause.fault)
     if not is_same_cause or cause.is_simultaneous or cause.link_to:
         return row.updated({"offers": offers})
-    verb = "also considers the agents' cause" if record.disagreement else "agrees with the agents"
+    is_disputed = (opinion := record.model_opinion) is not None and opinion.disputes_cause
+    verb = "also considers the agents' cause" if is_disputed else "agrees with the agents"
     return SuggestionRow(
         title=f"The model {verb}: {format_suggested_cause_phrase(cause)}.", confidence=row.confidence, offers=offers
     )

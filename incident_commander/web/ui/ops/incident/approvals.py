@@ -49,10 +49,10 @@ def _approval(row: ApprovalRow, position: int) -> rx.Component:
     return rx.el.section(
         rx.el.div(
             rx.el.h2(row.heading),
+            _disagreement(row),
             _warnings(row),
             _steps(row),
             _summary(row),
-            _disagreement(row),
             _objections(row),
             _refusal(row),
         ),
@@ -130,10 +130,10 @@ def _approve(row: ApprovalRow) -> rx.Component:
         "approve",
         "Approve this fix",
         rx.el.h3(row.heading, class_name="approval-what", tab_index=-1, data_first=""),
+        _disagreement(row),
         _warnings(row),
         _steps(row),
         _summary(row),
-        _disagreement(row),
         _objections(row),
         _refusal(row),
         render_plan_file_changes(row.plan),
