@@ -27,7 +27,6 @@ MAX_CLEARING_SECONDS = 300
 """How long after a verified action its alerts may still clear. Alert rules often average over five minutes."""
 MAX_DATA_CHECK_SECONDS = 20
 _ENDINGS = ("resolved", "escalated", "closed", "awaiting_approval")
-_EFFECTIVE = ("applied", "half_done", "unknown")
 
 
 @dataclass
@@ -37,7 +36,7 @@ class Attempt:
     Attributes:
         actions: The action of each step.
         proposed_by: `model`, `agents` for the built-in checks, or `both`.
-        has_run: Whether the fix was applied, at least in part.
+        has_run: Whether the fix reached its target, even if it failed there.
         verified_at: When the product called the incident resolved by it.
         have_alerts_cleared: Whether Prometheus's alerts cleared and stayed clear.
         new_alerts: The alerts that began after the approval, and lasted.
@@ -195,7 +194,7 @@ def follow_attempt(attempt: Attempt, events: list[Json], now: float) -> bool:
     for event in events:
         kind, payload = event["kind"], event["payload"]
         has_begun |= kind == "action.requested"
-        attempt.has_run |= kind == "action.unknown" or (kind == "action.received" and payload["ended"] in _EFFECTIVE)
+        attempt.has_run |= kind in ("action.unknown", "action.received")
         attempt.was_undone |= kind == "rollback.received"
         if kind == "incident.status_changed":
             attempt.status = payload["reason"]
