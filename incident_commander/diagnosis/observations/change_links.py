@@ -8,7 +8,8 @@ only if it has one of these links, and no other fault explains the symptom:
 - The service failed to start right after the change.
 - The firewall drops the packets of a service that has an alert, or that an alerting service depends on.
 
-Any other change becomes an `unlinked_change`, which is at most a lead. It is left out if any fault is clear.
+An error that stopped with the change is no link. Any other change becomes an `unlinked_change`, which is at most a
+lead. It is left out if any fault is clear.
 """
 
 import re
@@ -33,7 +34,7 @@ from ..meaning.observation_kinds import (
 from .change_mentions import ErrorLines
 from .components import Components
 from .observation import ChangeLink, ChangeTraits, Observation, follows_change
-from .period import IncidentPeriod
+from .period import TOLERANCE_SECONDS, IncidentPeriod
 from .strongest import MIN_SIZE, combine_alike_observations
 
 _MIN_SYMPTOM_SIZE = 0.4
@@ -42,6 +43,8 @@ _MIN_FAULT_STRENGTH = 0.54
 """The strength at which an observation shows a fault rather than a symptom. A repeated exception reaches it."""
 _MAX_SECONDS_TO_SAME_RESTART = 90.0
 """A restart in a log or a metric is the one that a probe recorded if the two are this close."""
+_MAX_SETTLING_SECONDS = 10.0
+"""How long after a change a service may still log errors with its earlier settings, or about its restart."""
 _MAX_NAMED_FILES = 3
 _NO_SYMPTOMS_FACTOR = 0.5
 """Scales an unlinked change in a component that shows no symptom, so that one that does is the better lead."""
@@ -91,6 +94,7 @@ class _Context:
     errors: ErrorLines
     components: Components
     alerting: frozenset[ServiceName]
+    period: IncidentPeriod
 
 
 def is_host_change(observation: Observation) -> bool:
@@ -113,7 +117,7 @@ def link_host_changes(
 ) -> list[Observation]:
     """Return the changes that have a link, each with its `link`, or else those that are still worth a lead."""
     alerting = frozenset(alert.service for alert in telemetry.alerts if alert.service)
-    context = _Context(symptoms, ErrorLines(telemetry.logs, symptoms, period), components, alerting)
+    context = _Context(symptoms, ErrorLines(telemetry.logs, symptoms, period), components, alerting, period)
     links = [(change, link) for change in changes if (link := _find_best_link(change, context))]
     links = _keep_first_bad_versions(links)
     links = [pair for pair in links if not any(_outranks(other, pair) for other in links)]
@@ -184,8 +188,10 @@ def _get_content(change: Observation) -> ChangeTraits:
 
 
 def _link_by_name(change: Observation, content: ChangeTraits, context: _Context) -> Iterator[_Link]:
-    has_failed = any(symptom.about == change.about and symptom.kind in _FAILURES for symptom in context.symptoms)
+    has_failed = bool(_list_failures(change, context))
     for mention in context.errors.find_mentions(content, _list_affected_services(change, context)):
+        if _has_ended_with_change(mention.until, change, context):
+            continue
         # A single error may come from a failed reload, after which the service runs on as before.
         is_specific = mention.is_repeated or has_failed
         basis = _Basis.FILE if content.path.endswith(mention.name) else _Basis.NAMED_CONTENT
@@ -195,6 +201,8 @@ def _link_by_name(change: Observation, content: ChangeTraits, context: _Context)
 def _link_by_signs(change: Observation, content: ChangeTraits, context: _Context) -> Iterator[_Link]:
     for symptom in context.symptoms:
         if symptom.size < _MIN_SYMPTOM_SIZE or not follows_change(symptom, change):
+            continue
+        if symptom.line_count and _has_ended_with_change(symptom.until, change, context):
             continue
         is_own_sign = symptom.kind in content.signs and _is_about(symptom, change, context)
         is_sign_in_calls = symptom.kind in content.signs_in_calls and _is_from_calls_of(symptom, change, context)
@@ -210,6 +218,23 @@ def _link_by_signs(change: Observation, content: ChangeTraits, context: _Context
                 is_specific,
                 basis,
             )
+
+
+def _list_failures(change: Observation, context: _Context) -> list[Observation]:
+    return [symptom for symptom in context.symptoms if symptom.about == change.about and symptom.kind in _FAILURES]
+
+
+def _has_ended_with_change(until: float | None, change: Observation, context: _Context) -> bool:
+    """Return whether an error stopped when a change took effect, although the problem went on.
+
+    The change has then cured the error, or caused it only during a restart. A service that has failed logs no more.
+    """
+    settled = change.since + _MAX_SETTLING_SECONDS
+    ongoing = (failure for failure in _list_failures(change, context) if failure.is_ongoing)
+    is_still_down = any(failure.until is None or failure.until > settled for failure in ongoing)
+    if until is None or is_still_down or _get_content(change).has_failed_start:
+        return False
+    return until <= settled < context.period.now - TOLERANCE_SECONDS
 
 
 def _blocks_alerting_service(change: Observation, context: _Context) -> bool:

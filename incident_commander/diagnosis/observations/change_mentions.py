@@ -30,6 +30,7 @@ class Mention(NamedTuple):
     kind: str
     is_repeated: bool
     name: str
+    until: float | None
 
 
 class _Line(NamedTuple):
@@ -71,11 +72,11 @@ class ErrorLines:
         for service, lines in group_by(later, lambda line: line.service).items():
             kind, is_repeated = _read_kind(lines[-1]), self._keeps_coming(lines)
             if kind != "changed" and (is_repeated or any(line.is_error for line in lines)):
-                yield Mention(service, kind, is_repeated, name)
+                yield Mention(service, kind, is_repeated, name, lines[-1].at)
         for symptom in self._symptoms:
             is_repeated = symptom.line_count >= _MIN_REPETITIONS and symptom.kind not in ("error", "exception")
             if is_repeated and symptom.since >= made_at and pattern.search(symptom.message):
-                yield Mention(symptom.source, symptom.kind, is_repeated=True, name=name)
+                yield Mention(symptom.source, symptom.kind, is_repeated=True, name=name, until=symptom.until)
 
     def _keeps_coming(self, lines: Sequence[_Line]) -> bool:
         occasions = [lines[0].at]

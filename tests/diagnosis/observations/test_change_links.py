@@ -165,3 +165,13 @@ def test_of_two_files_that_can_cause_a_symptom_the_one_that_it_followed_is_resto
     earlier = change("proxy", "", "deny 198.51.100.7;", name="bans.conf", seconds=-120)
     seen = host("proxy", file_changes=[earlier, change("proxy", "", "deny all;")])
     assert undoing(diagnose(seen, logs=errors("proxy", "access forbidden by rule"))) == {"/etc/proxy/app.conf"}
+
+
+@pytest.mark.parametrize(
+    ("seconds", "is_blamed"), [([-60], False), ([-60, -58, -56], False), (range(-60, 30, 5), True)]
+)
+def test_an_error_that_stopped_with_a_change_does_not_link_it(seconds, is_blamed):
+    renamed = change("worker", "database = shop", "database = shop_main")
+    logs = [LogRecord(at(second), "worker", "ERROR", 'cannot use the setting "database"') for second in seconds]
+    restarted = host("worker", file_changes=[renamed], service_events=[stop("worker", -59, what="restarted")])
+    assert bool(undoing(diagnose(restarted, logs=logs))) == is_blamed
