@@ -15,6 +15,7 @@ def join_plans(steps: Sequence[Plan]) -> Plan:
     # The steps that cannot be undone can lose the most, so their warnings come first.
     worst_first = sorted(steps, key=lambda step: step.undo is not None)
     warnings = (warning for step in worst_first for warning in step.warnings)
+    settled = set(_list_settled_warnings(steps))
     return steps[0].updated(
         {
             "steps": tuple(steps),
@@ -22,9 +23,14 @@ def join_plans(steps: Sequence[Plan]) -> Plan:
             "reversible": all(step.reversible for step in steps),
             "checks": _join_checks(steps),
             "rationale": " ".join(step.rationale for step in steps),
-            "warnings": tuple(dict.fromkeys(warnings)),
+            "warnings": tuple(warning for warning in dict.fromkeys(warnings) if warning not in settled),
         }
     )
+
+
+def format_partial_rollout_warning(path: str, host: str) -> str:
+    """Warn that a fix leaves one file of a rollout as it is. A fix that also restores that file has no such warning."""
+    return f"{path} on {host} was changed in the same rollout. Unless it is restored too, working services may fail."
 
 
 def is_same_plan(one: Plan | None, other: Plan | None) -> bool:
@@ -47,6 +53,12 @@ def build_step_key(first_key: str, position: int) -> str:
 def get_first_key(step_key: str) -> str:
     """Return the idempotency key of a plan's first step, given that of any of its steps."""
     return step_key.partition(_STEP_MARK)[0]
+
+
+def _list_settled_warnings(steps: Sequence[Plan]) -> Iterator[str]:
+    for step in steps:
+        for host, file in step.action.restored_files if step.action else ():
+            yield format_partial_rollout_warning(file.path, host)
 
 
 def _join_checks(steps: Sequence[Plan]) -> tuple[Check, ...]:

@@ -72,6 +72,7 @@ class CandidatePlan:
             from which the model can correct its choice.
         blocked_by: If the configuration keeps the action from running, a sentence that names the setting to change.
         same_as: The general action that makes the same change to the target. If that can run, a model sees only that.
+        together_with: The undos of the other changes of the same rollout. They are offered whenever this one is.
     """
 
     plan: Plan
@@ -81,6 +82,7 @@ class CandidatePlan:
     plan_with: Callable[[Mapping[str, Argument]], Plan] | None = None
     blocked_by: str = ""
     same_as: ActionName | None = None
+    together_with: tuple["CandidatePlan", ...] = ()
 
     @property
     def action(self) -> Action:

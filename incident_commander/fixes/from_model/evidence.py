@@ -63,6 +63,21 @@ def find_fix_evidence(candidate: CandidatePlan, facts: ComponentFacts, cited: Se
     return FixEvidence(tuple(fact for fact in problems if not facts.is_passed_on(fact)))
 
 
+def share_rollout_evidence(partner: CandidatePlan, evidence: FixEvidence, facts: ComponentFacts) -> FixEvidence:
+    """Return the evidence for undoing another change of a rollout, given the evidence for undoing one of them."""
+    recorded = _find_change_facts(partner.change, facts)
+    return FixEvidence((*recorded, *evidence.facts), evidence.warning) if recorded else FixEvidence()
+
+
+def is_change_quoted(change: Change, facts: ComponentFacts, cited: Sequence[Citation]) -> bool:
+    """Return whether a quoted line has the summary of a change, one of its files, or a changed line of its diff."""
+    diff = facts.find_host_diff(change)
+    changed = (" ".join(line[1:].split()) for line in diff.splitlines() if line.startswith(("+", "-")))
+    marks = (change.summary, *change.files, *(line for line in changed if len(line) >= _MIN_QUOTED_LINE_LENGTH))
+    quoted = "\n".join(" ".join(citation.line.split()) for citation in cited)
+    return any(mark in quoted for mark in marks)
+
+
 def _justify_mild_fix(target: str, own: list[ComponentFact], facts: ComponentFacts) -> FixEvidence:
     if own:
         return FixEvidence(tuple(own))
@@ -127,18 +142,10 @@ def _link_quoted_change(
     only if a measured problem of the changed service, or of one of its callers, followed the change.
     """
     recorded = _find_change_facts(change, facts)
-    if not recorded or not facts.is_on_host(change) or not _is_quoted(change, facts.find_host_diff(change), cited):
+    if not recorded or not facts.is_on_host(change) or not is_change_quoted(change, facts, cited):
         return FixEvidence()
     following = [fact for fact in facts.list_effects(candidate.action.target) if _follows_change(fact, change)]
     return FixEvidence((*recorded, *following), QUOTED_CHANGE_WARNING) if following else FixEvidence()
-
-
-def _is_quoted(change: Change, diff: str, cited: Sequence[Citation]) -> bool:
-    """Return whether a quoted line has the summary of a change, one of its files, or a changed line of its diff."""
-    changed = (" ".join(line[1:].split()) for line in diff.splitlines() if line.startswith(("+", "-")))
-    marks = (change.summary, *change.files, *(line for line in changed if len(line) >= _MIN_QUOTED_LINE_LENGTH))
-    quoted = "\n".join(" ".join(citation.line.split()) for citation in cited)
-    return any(mark in quoted for mark in marks)
 
 
 def _follows_change(fact: ComponentFact, change: Change) -> bool:

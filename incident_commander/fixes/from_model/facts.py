@@ -173,6 +173,10 @@ class ComponentFacts:
         nearby = (fact for name in (service, *callers) for fact in self.about(name))
         return [*self.list_problems(service), *(fact for fact in nearby if fact.is_problem or fact.sign == "alert")]
 
+    def list_direct_dependencies(self, service: ServiceName) -> frozenset[ServiceName]:
+        """Return the components that a service is known to call."""
+        return frozenset(self._graph.callees.get(service, ()))
+
     def list_symptoms(self) -> tuple[ComponentFact, ...]:
         """Return what shows that the incident is real: measured problems near the alerts, or authenticated alerts."""
         measured = (fact for fact in self._all if fact.is_problem and self.is_connected(fact.service))

@@ -7,7 +7,7 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Diagnosis, FaultKind
 from incident_commander.core.fixes.plan import is_same_fix
 from incident_commander.core.fixes.possible_fixes import ChosenValues, PossibleFix, PossibleFixes
-from incident_commander.core.llm.investigation import SuggestedCause
+from incident_commander.core.llm.investigation import Citation, SuggestedCause
 from incident_commander.core.telemetry import Observations
 from incident_commander.core.texts.fault_texts import format_fault_phrase
 from incident_commander.core.texts.wording import (
@@ -25,7 +25,7 @@ from ..agents.diagnosis import find_first_alert_times
 from ..agents.resolution.planning import PlanningContext
 from ..agents.supported import is_supported
 from ..catalogue import ActionSpec, Catalogue
-from .evidence import FixEvidence, find_fix_evidence
+from .evidence import FixEvidence, find_fix_evidence, is_change_quoted, share_rollout_evidence
 from .facts import ComponentFacts
 from .parameters import apply_chosen_values
 from .plans import build_candidate_plans
@@ -58,16 +58,20 @@ def list_possible_fixes(
     concerned: list[ServiceName] = []
     for position, service, fault in _list_blamed_components(faults, facts):
         relieved = _find_services_to_relieve(service, context, is_only_fault=len(faults) == 1)
-        for example in build_candidate_plans(service, fault, relieved, context):
-            candidate = apply_chosen_values(example, chosen or {}, catalogue)
+        cited = faults[position].citations
+        examples = build_candidate_plans(service, fault, relieved, context)
+        for owner, references in _find_related_changes(service, cited, facts).items():
+            of_owner = build_candidate_plans(owner, fault, relieved, context)
+            examples += (example for example in of_owner if _undoes_any(example, references))
+        for example, candidate, evidence in _attach_evidence(examples, chosen or {}, cited, facts, catalogue):
             spec = catalogue[candidate.action.name]
-            evidence = find_fix_evidence(candidate, facts, faults[position].citations)
             if not evidence.facts or _enlarges_idle_resource(candidate, spec, facts):
                 continue
             if _applies(candidate, spec, case.observations, has_executor=has_executor, evidence=evidence):
                 fix = _build_possible_fix(candidate, position, fault, spec, evidence, case.observations)
                 fixes.append(fix.updated({"key": example.action.content_digest()}))
                 concerned += (service, *_components_of(candidate))
+    fixes = [fix for index, fix in enumerate(fixes) if fix not in fixes[:index]]
     shown = [fact.shown for service in dict.fromkeys(concerned) for fact in facts.about(service)]
     shown += (fact for fix in fixes for fact in fix.support)
     allowed, blocked = [fix for fix in fixes if not fix.blocked_by], [fix for fix in fixes if fix.blocked_by]
@@ -85,6 +89,44 @@ def _list_blamed_components(
         if cause.link_to is not None:
             services += (cause.link_to, *_list_represented(cause.link_to, facts))
         yield from ((position, service, cause.fault) for service in dict.fromkeys(services))
+
+
+def _find_related_changes(
+    service: ServiceName, cited: Sequence[Citation], facts: ComponentFacts
+) -> dict[ServiceName, set[str]]:
+    """Return the references of the direct dependencies' changes and of the quoted ones, by the changed component.
+
+    A client that a change has left behind is easily blamed, although it has no change of its own to undo.
+    """
+    dependencies = facts.list_direct_dependencies(service)
+    related: dict[ServiceName, set[str]] = {}
+    for change in facts.reading.telemetry.changes:
+        if change.service is None or change.service == service:
+            continue
+        if change.service in dependencies or is_change_quoted(change, facts, cited):
+            related.setdefault(change.service, set()).add(change.reference)
+    return related
+
+
+def _undoes_any(candidate: CandidatePlan, references: set[str]) -> bool:
+    return candidate.undoes_change and candidate.change is not None and candidate.change.reference in references
+
+
+def _attach_evidence(
+    examples: Sequence[CandidatePlan],
+    chosen: ChosenValues,
+    cited: Sequence[Citation],
+    facts: ComponentFacts,
+    catalogue: Catalogue,
+) -> Iterator[tuple[CandidatePlan, CandidatePlan, FixEvidence]]:
+    """Yield each example, its final plan and its evidence. One with evidence is followed by the rest of its rollout."""
+    for example in examples:
+        candidate = apply_chosen_values(example, chosen, catalogue)
+        evidence = find_fix_evidence(candidate, facts, cited)
+        yield example, candidate, evidence
+        for partner in candidate.together_with if evidence.facts else ():
+            if partner.plan.checks:
+                yield partner, partner, share_rollout_evidence(partner, evidence, facts)
 
 
 def _list_represented(name: ServiceName, facts: ComponentFacts) -> list[ServiceName]:

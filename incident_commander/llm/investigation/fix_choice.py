@@ -175,7 +175,9 @@ class _Choice:
         """Return the model's last choice. It is withheld if it lacks evidence, or if it would be refused."""
         shared = self._find_shared_warnings()
         lines = [line for label in self._actions for line in self._describe_action(label, shared)]
-        lines += (f"{label} (not allowed here) {fix.description}" for label, fix in self._blocked.items())
+        lines += (
+            f"{label} (not allowed here) {fix.description} {fix.blocked_by}" for label, fix in self._blocked.items()
+        )
         actions = _continue_long_lines([line.replace("\n", " ") for line in lines])
         facts = [_format_fact(label, fact) for label, fact in self._facts.items()]
         sections = (Section("possible actions", actions, is_evidence=False), Section(_FACTS, facts))

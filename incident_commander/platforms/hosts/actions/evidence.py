@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Defect, FaultKind
+from incident_commander.core.hosts import FileChange
 from incident_commander.core.telemetry import Observations
 from incident_commander.diagnosis.meaning.observation_kinds import HOST_CHANGES, get_observation_kind
 from incident_commander.diagnosis.observations.observation import MIN_SIGNIFICANT_STRENGTH, Observation
@@ -14,6 +15,9 @@ from incident_commander.diagnosis.root_cause.host_defects import build_host_defe
 from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading, build_incident_reading
 
 from .units import HostFileEdit, HostUnit, list_undoable_edits
+
+_MAX_BLOCKED_EDITS = 20
+"""A package upgrade can change hundreds of files, and a plan is built for each one that is listed."""
 
 
 def find_own_fault(service: ServiceName, faults: tuple[FaultKind, ...], telemetry: Observations) -> Observation | None:
@@ -42,6 +46,27 @@ def list_edits_before_problem(units: Iterable[HostUnit], telemetry: Observations
     earlier = sorted((each for each in own if not _is_response(each, telemetry)), key=lambda each: each.change.at)
     last_of_file = {each.change.subject: each for each in earlier}
     return sorted(last_of_file.values(), key=lambda each: each.change.at, reverse=True)
+
+
+def list_blocked_edits(units: Iterable[HostUnit], telemetry: Observations) -> list[HostFileEdit]:
+    """Return the last changes before the symptoms that only a host's policy file keeps from being undone.
+
+    A file that belongs to no service may be read by any service on its host.
+    """
+    edits: list[HostFileEdit] = []
+    for unit in units:
+        edits += (HostFileEdit(unit, change) for change in unit.report.file_changes if _is_blocked(change, unit))
+    earlier = sorted((edit for edit in edits if not _is_response(edit, telemetry)), key=lambda edit: edit.change.at)
+    last_of_file = {edit.change.subject: edit for edit in earlier}
+    return sorted(last_of_file.values(), key=lambda edit: edit.change.at, reverse=True)[:_MAX_BLOCKED_EDITS]
+
+
+def _is_blocked(change: FileChange, unit: HostUnit) -> bool:
+    if change.is_restorable or change.is_by_probe or change.is_folder or change.what == "created":
+        return False
+    if change.services and unit.reported.name not in change.services:
+        return False
+    return not change.version or (bool(change.previous_version) and not unit.reported.is_allowed("restore_file"))
 
 
 def _is_response(edit: HostFileEdit, telemetry: Observations) -> bool:

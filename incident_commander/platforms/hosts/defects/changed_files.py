@@ -14,6 +14,7 @@ from incident_commander.diagnosis.observations.observation import Advice, Observ
 
 from .diffs import is_only_comments, list_changed_settings, reverses_diff
 from .file_content import is_malformed_edit, read_change_traits
+from .rollouts import list_rollout_partners
 from .view import HostView, describe_event_time
 
 _SAME_EDIT_SECONDS = 300.0
@@ -196,6 +197,10 @@ def _advice(edit: Sequence[FileChange], name_on_host: str, view: HostView, *, is
     if first.what == "created":
         fix = f"check whether the new file {path} is needed. If it is not, delete it and reload {name_on_host}."
         return view.advice(path, fix, f"sudo rm -- {quoted_path}")
+    if partners := list_rollout_partners(view.name, first, view.telemetry):
+        others = join_with_and([f"{other.subject} on {host}" for host, other in partners])
+        fix = f"{path} was changed together with {others}. Complete that rollout, or restore all of its files."
+        return view.advice(path, fix)
     cures = []
     if all(each.is_restorable for each in edit):
         versions = {"previous": first.previous_version, "current": last.version}

@@ -19,6 +19,7 @@ _SETTING = re.compile(
 )
 _TRAILING_COMMENT = re.compile(r"\s+(?:#|//)\s.*")
 _TOKEN = re.compile(r"""[^\s=,;"'{}()<>]+""")
+_WORD = re.compile(r"\w(?:[\w.-]*\w)?")
 _ASSIGNMENT = re.compile(r"""\W*(?:export )?[\w.-]+['"]?\s*(?:=|:\s)""")
 
 
@@ -59,6 +60,12 @@ def count_added(diff: str, character: str) -> int:
     """Return how many more of a character a file has after a change, outside its comments."""
     added, removed = ("".join(_list_effective_lines(diff, mark)) for mark in "+-")
     return added.count(character) - removed.count(character)
+
+
+def list_new_words(diff: str) -> set[str]:
+    """Return the words that only the added lines of a change have. An address counts as its parts."""
+    added, removed = (set(_WORD.findall(" ".join(_list_effective_lines(diff, mark)))) for mark in "+-")
+    return added - removed - set(_WORD.findall(HIDDEN))
 
 
 def _list_effective_lines(diff: str, mark: str) -> list[str]:

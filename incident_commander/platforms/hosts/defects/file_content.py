@@ -66,6 +66,11 @@ def is_malformed_edit(diff: str) -> bool:
     )
 
 
+def is_distinctive_text(text: str) -> bool:
+    """Return whether a text is unlikely to appear in two places by chance."""
+    return _DISTINCTIVE.fullmatch(text) is not None
+
+
 def _restricts_access(change: FileChange) -> bool:
     before, now = change.before, change.now
     if before is None or now is None:
@@ -102,10 +107,10 @@ def _list_searched_texts(values: Sequence[str], line: ChangedLine) -> Iterator[s
         return
     for value in (value.removesuffix(".") for value in values if HIDDEN not in value):
         yield from _HOST_AND_PORT.findall(value)
-        if len(values) == 1 or _DISTINCTIVE.fullmatch(value):
+        if len(values) == 1 or is_distinctive_text(value):
             yield from _list_spellings(value)
 
 
 def _list_spellings(text: str) -> tuple[str, ...]:
     """Return how an error would name a text. A common word or a small number counts only in quotes."""
-    return (text,) if _DISTINCTIVE.fullmatch(text) else (f"'{text}'", f'"{text}"')
+    return (text,) if is_distinctive_text(text) else (f"'{text}'", f'"{text}"')

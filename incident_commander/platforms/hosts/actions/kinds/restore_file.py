@@ -8,6 +8,8 @@ from incident_commander.core.base import JsonObject, ServiceName
 from incident_commander.core.diagnosis.findings import Defect, DefectFix, Hypothesis
 from incident_commander.core.fixes.plan import Action, HostStep, Plan
 from incident_commander.core.fixes.restore_diffs import Omission, find_omissions
+from incident_commander.core.fixes.steps import format_partial_rollout_warning
+from incident_commander.core.hosts import PROBE_POLICY_FILE, FileChange
 from incident_commander.core.telemetry import Observations
 from incident_commander.core.texts.host_texts import (
     FILE_CHANGED_AGAIN,
@@ -56,14 +58,46 @@ class HostRestoreFile(HostAction[FileFix], RestoreFileKind):
 
     def plan_for_cause(self, cause: Hypothesis, context: FixContext) -> Iterator[Plan]:
         blamed = [edit for edit in self._list_edits(context.telemetry) if edit.reference == cause.change]
-        if undone := _prefer_own_edit(cause.service, blamed):
+        undone = _prefer_own_edit(cause.service, blamed)
+        if undone and not _list_partners(undone, context.telemetry):
             yield self.plan_fix(_build_fix(undone), context)
 
     def plan_for_model(self, service: ServiceName, context: FixContext) -> Iterator[CandidatePlan]:
         changes = {change.reference: change for change in context.telemetry.changes}
         for fix in self.list_service_fixes(service, context.telemetry)[:MAX_ROLLBACKS]:
             if change := changes.get(fix.edit.reference):
-                yield CandidatePlan(self.plan_fix(fix, context), change)
+                others = [
+                    CandidatePlan(self.plan_fix(_build_fix(edit), context), changes[edit.reference])
+                    for edit in self._list_rollout_edits(fix.edit, context.telemetry)
+                    if edit.reference in changes
+                ]
+                yield CandidatePlan(self.plan_fix(fix, context), change, together_with=tuple(others))
+
+    def plan_with_blocked(self, service: ServiceName, context: FixContext) -> Iterator[CandidatePlan]:
+        """Also yield a restore of each changed file that the host's policy file keeps the probe from restoring."""
+        from ..checks import build_host_action_checks
+        from ..evidence import list_blocked_edits
+
+        yield from super().plan_with_blocked(service, context)
+        telemetry = context.telemetry
+        changes = {change.reference: change for change in telemetry.changes}
+        for edit in list_blocked_edits(list_service_units(service, telemetry), telemetry):
+            if edit.reference not in changes:
+                continue
+            action = context.catalogue.action(self.name, service, {"path": edit.change.subject})
+            action = action.updated({"hosts": (edit.unit.step,)})
+            spec, is_down = context.catalogue[self.name], not edit.unit.is_running
+            checks = build_host_action_checks(action, spec, telemetry, context.relieved, is_down=is_down)
+            plan = Plan(
+                action=action,
+                addresses=context.fault,
+                undo=None,
+                reversible=True,
+                checks=checks,
+                rationale=spec.summary,
+            )
+            setting = self.explain_not_allowed(action) if edit.change.version else _explain_unlisted_file(edit)
+            yield CandidatePlan(plan, changes[edit.reference], blocked_by=setting)
 
     def build_steps(self, fix: FileFix, telemetry: Observations) -> tuple[HostStep, ...]:
         return tuple(edit.step for edit in self._find_same_edits(fix.edit, telemetry))
@@ -80,7 +114,8 @@ class HostRestoreFile(HostAction[FileFix], RestoreFileKind):
 
     def describe_step(self, action: Action, step: HostStep) -> str:
         if step.file is None:
-            return f"{self.spec.verb} {action.target}"
+            path = action.arguments.get("path")
+            return f"Restore {path}" if path else f"{self.spec.verb} {action.target}"
         return f"{'Put back the newer version of' if step.file.is_undo else 'Restore'} {step.file.path}"
 
     def describe_details(self, action: Action, plan: Plan) -> str:
@@ -109,6 +144,8 @@ class HostRestoreFile(HostAction[FileFix], RestoreFileKind):
     def list_harms(self, action: Action, fix: FileFix, telemetry: Observations) -> Iterator[str]:
         edits = self._find_same_edits(fix.edit, telemetry)
         yield from _unseen_warnings(edits)
+        for host, other in _list_partners(fix.edit, telemetry):
+            yield format_partial_rollout_warning(other.subject, host)
         for edit in edits:
             path, host = edit.change.subject, edit.unit.host.name
             if later := [change for change in edit.undone[1:] if not change.is_by_probe]:
@@ -147,6 +184,16 @@ class HostRestoreFile(HostAction[FileFix], RestoreFileKind):
     def _list_edits(self, telemetry: Observations) -> Iterator[HostFileEdit]:
         return list_undoable_edits(self.select_allowing(list_host_units(telemetry)))
 
+    def _list_rollout_edits(self, edit: HostFileEdit, telemetry: Observations) -> list[HostFileEdit]:
+        """Return the other changes of an edit's rollout that can be undone, each once for all its hosts."""
+        references = {other.reference_on(host) for host, other in _list_partners(edit, telemetry)}
+        distinct: list[HostFileEdit] = []
+        for other in self._list_edits(telemetry):
+            is_covered = any(known.reference == other.reference or _is_same_change(other, known) for known in distinct)
+            if other.reference in references and not is_covered:
+                distinct.append(other)
+        return distinct
+
     def _find_same_edits(self, edit: HostFileEdit, telemetry: Observations) -> list[HostFileEdit]:
         """Return a change, followed by the same change of the same service on each other host."""
         by_host = {other.unit.host.name: other for other in self._list_edits(telemetry) if _is_same_change(other, edit)}
@@ -162,6 +209,21 @@ def _build_fix(edit: HostFileEdit) -> FileFix:
         arguments={"path": change.subject},
         restores=(host, change.subject, change.previous_version),
         edit=edit,
+    )
+
+
+def _list_partners(edit: HostFileEdit, telemetry: Observations) -> list[tuple[str, FileChange]]:
+    from ...defects.rollouts import list_rollout_partners
+
+    return list_rollout_partners(edit.unit.host.name, edit.change, telemetry)
+
+
+def _explain_unlisted_file(edit: HostFileEdit) -> str:
+    unit = edit.unit
+    permission = "" if unit.reported.is_allowed("restore_file") else ", and restore_file to `allow`,"
+    return (
+        f"Add {edit.change.subject} to `files`{permission} under [service {unit.reported.name}] in {PROBE_POLICY_FILE} "
+        f"on {unit.host.name}. That helps only the next time, because the probe has no earlier version of this file."
     )
 
 
