@@ -200,9 +200,7 @@ def _link_by_name(change: Observation, content: ChangeTraits, context: _Context)
 
 def _link_by_signs(change: Observation, content: ChangeTraits, context: _Context) -> Iterator[_Link]:
     for symptom in context.symptoms:
-        if symptom.size < _MIN_SYMPTOM_SIZE or not follows_change(symptom, change):
-            continue
-        if symptom.line_count and _has_ended_with_change(symptom.until, change, context):
+        if not _may_result_from(symptom, change, context):
             continue
         is_own_sign = symptom.kind in content.signs and _is_about(symptom, change, context)
         is_sign_in_calls = symptom.kind in content.signs_in_calls and _is_from_calls_of(symptom, change, context)
@@ -218,6 +216,12 @@ def _link_by_signs(change: Observation, content: ChangeTraits, context: _Context
                 is_specific,
                 basis,
             )
+
+
+def _may_result_from(symptom: Observation, change: Observation, context: _Context) -> bool:
+    if symptom.size < _MIN_SYMPTOM_SIZE or not follows_change(symptom, change):
+        return False
+    return not (symptom.line_count and _has_ended_with_change(symptom.until, change, context))
 
 
 def _list_failures(change: Observation, context: _Context) -> list[Observation]:
