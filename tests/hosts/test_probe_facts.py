@@ -154,7 +154,7 @@ def test_a_firewall_rule_has_the_handle_that_deletes_it_now(host):
     host.sample()
     host.run("nft -f -", table % "tcp dport 22 accept; tcp dport 8080 drop;")
     host.sample()
-    host.run("nft -f -", table % "tcp dport 8080 drop; tcp dport 22 accept;")
+    host.run("nft -f -", table % "tcp dport 22 accept; tcp dport 8080 drop; }; chain unused {")
 
     (added,) = report_of(host).firewall_changes
     host.run(f"nft delete rule {added.table} {added.chain} handle {added.handle}")

@@ -19,7 +19,7 @@ from .description import Program
 from .machines.known_programs import check_command, reload_method
 from .machines.machine import Machine
 from .machines.placement import own_machines, place
-from .machines.view import has_rule
+from .machines.view import has_rule, list_own_rules
 from .recording import Json, Recording
 from .replay import exported, replay
 from .toy import ALERTED, LOG, OFF, ON, START, toy_recording, toy_system
@@ -132,3 +132,11 @@ def test_a_well_known_program_gets_its_usual_check_and_reload(program: Program, 
 def test_a_firewall_rule_belongs_to_the_machine_that_it_names(rule: str, owners: list[str]) -> None:
     machines = [Machine("web", "10.0.0.1", [], [80], [], []), Machine("db", "10.0.0.12", [], [5432], [], [])]
     assert [each.name for each in machines if has_rule(each, rule, machines)] == owners
+
+
+def test_a_chain_belongs_to_the_machine_that_jumps_to_it_whichever_clients_it_names() -> None:
+    web, db = Machine("web", "10.0.0.1", [], [80], [], []), Machine("db", "10.0.0.12", [], [5432], [], [])
+    clients = ["chain clients { # handle 1", "ip saddr 10.0.0.1 accept # handle 3", "reject # handle 4", "}"]
+    lines = [*clients, "chain input { # handle 2", "ip daddr 10.0.0.12 jump clients # handle 5", "}"]
+    assert list_own_rules(db, lines, [web, db]) == lines
+    assert list_own_rules(web, lines, [web, db]) == [lines[0], "}", lines[4], "}"]

@@ -85,6 +85,7 @@ class FirewallEdit(Value):
     Attributes:
         change: The host probe's name for the change.
         rule: The quoted rule that was added or removed, for people to read. Empty for the `elements` of a set.
+        chain, chain_part: The chain whose `order` or `policy` was changed. Empty for a rule or a set.
         is_undo: Whether this reverses an earlier fix, so that the change is in effect again.
     """
 
@@ -93,6 +94,8 @@ class FirewallEdit(Value):
     rule: str = ""
     set_name: str = ""
     elements: tuple[str, ...] = ()
+    chain: str = Field(default="", exclude_if=lambda chain: not chain)
+    chain_part: Literal["", "order", "policy"] = Field(default="", exclude_if=lambda part: not part)
     is_undo: bool = False
 
 

@@ -49,7 +49,7 @@ class FirewallUndo(Reported):
 
 
 class FirewallChange(FirewallRule, ProbeEvent):
-    """A firewall rule that was added or removed, or else some elements of the set `set_name`, such as banned addresses.
+    """A firewall rule that was added or removed, some elements of the set `set_name`, or a chain's new `order`.
 
     Attributes:
         position: The number of rules before the rule in its chain.
@@ -57,6 +57,7 @@ class FirewallChange(FirewallRule, ProbeEvent):
             rule, how many it had matched before. None if they are not counted.
         elements: The most telling of the `element_count` elements, such as private addresses.
         used_by: The first rules that use the set. `chain` is that of the first one.
+        order, earlier_order: The texts of the rules that have changed places, and of those between them.
         undo: None unless the host allows `restore_firewall` for some service.
     """
 
@@ -67,6 +68,8 @@ class FirewallChange(FirewallRule, ProbeEvent):
     elements: tuple[Name, ...] = Field(default=(), max_length=MAX_ITEMS, exclude_if=lambda elements: not elements)
     element_count: Count = Field(default=0, exclude_if=lambda count: not count)
     used_by: tuple[Name, ...] = Field(default=(), max_length=MAX_ITEMS, exclude_if=lambda rules: not rules)
+    order: tuple[Name, ...] = Field(default=(), max_length=MAX_ITEMS, exclude_if=lambda rules: not rules)
+    earlier_order: tuple[Name, ...] = Field(default=(), max_length=MAX_ITEMS, exclude_if=lambda rules: not rules)
     undo: FirewallUndo | None = Field(default=None, exclude_if=lambda undo: undo is None)
 
     def reference_on(self, host: str) -> str:

@@ -1,5 +1,7 @@
 """Describes the files and releases on hosts without quoting their content, so that the texts can be sent to anyone."""
 
+from itertools import takewhile
+
 from ..hosts import BlockingSession, FileWriter, FirewallChange, HostCertificate, HostRelease, LimitChange, Permissions
 from .wording import format_count, format_quantity, join_with_and
 
@@ -51,6 +53,14 @@ def describe_set_change(change: FirewallChange) -> str:
     elements = f"{', '.join(named)} and {count - len(named):,} more" if count > len(named) else join_with_and(named)
     verb = "added to" if change.what == "added" else "removed from"
     return f"{elements} {'was' if count == 1 else 'were'} {verb} the firewall set {change.set_name}"
+
+
+def describe_order_change(change: FirewallChange) -> str:
+    """Say which rule of a firewall's chain now comes first of those that were reordered, as a clause."""
+    overtaken = list(takewhile(lambda text: text != change.order[0], change.earlier_order))
+    named = [f'"{text}"' for text in overtaken[:_MAX_NAMED_ELEMENTS]]
+    rules = join_with_and([*named, f"{len(overtaken) - len(named):,} more"] if overtaken[len(named) :] else named)
+    return f'the firewall rule "{change.order[0]}" was moved ahead of {rules} in the chain {change.chain}'
 
 
 def describe_file_writer(writer: FileWriter) -> str:

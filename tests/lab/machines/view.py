@@ -80,7 +80,7 @@ def refresh(machines: Sequence[Machine]) -> None:
             for name, rows in tables.items():
                 lines = ["sl local_address rem_address st", *map(" ".join, _sockets_of(machine, rows, owners))]
                 _replace(machine.folder / "proc/net" / name, lines)
-            _replace(machine.folder / "firewall.txt", [each for each in rules if has_rule(machine, each, machines)])
+            _replace(machine.folder / "firewall.txt", list_own_rules(machine, rules, machines))
 
 
 def enter(machine: Machine) -> None:
@@ -94,6 +94,26 @@ def enter(machine: Machine) -> None:
     _hide_foreign_logs(machine)
     _mount(machine.folder / "bin", "/usr/local/sbin")
     _mount(machine.folder / "proc", "/proc")
+
+
+def list_own_rules(machine: Machine, lines: Sequence[str], machines: Sequence[Machine]) -> list[str]:
+    """Return a machine's lines of the shared firewall. A chain that only some machines jump to is theirs as a whole."""
+    table, chain, chains = "", "", []
+    jumping: dict[tuple[str, str], set[str]] = {}
+    for line in lines:
+        if header := re.match(r"\s*(table|chain) (.+?) \{", line):
+            table, chain = (header[2], "") if header[1] == "table" else (table, header[2])
+        is_rule = " # handle " in line and "{ # handle " not in line
+        chains.append((table, chain) if is_rule else ("", ""))
+        for target in re.findall(r"\b(?:jump|goto) ([\w.-]+)", line):
+            owners = (other.name for other in machines if has_rule(other, line, machines))
+            jumping.setdefault((table, target), set()).update(owners)
+    private = {key: names for key, names in jumping.items() if len(names) < len(machines)}
+    return [
+        line
+        for line, key in zip(lines, chains, strict=True)
+        if (machine.name in private[key] if key in private else has_rule(machine, line, machines))
+    ]
 
 
 def has_rule(machine: Machine, line: str, machines: Sequence[Machine]) -> bool:

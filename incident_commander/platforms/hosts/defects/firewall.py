@@ -10,13 +10,13 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from incident_commander.core.hosts import FirewallChange, FirewallRule
-from incident_commander.core.texts.host_texts import describe_set_change
+from incident_commander.core.texts.host_texts import describe_order_change, describe_set_change
 from incident_commander.diagnosis.observations.observation import Advice, Observation
 from incident_commander.diagnosis.observations.strongest import MIN_SIZE
 from incident_commander.diagnosis.words import quote_log_message
 
 from .firewall_remedies import RESTORE_FIREWALL, FirewallRemedy, build_firewall_remedy
-from .firewall_rules import Packet, covers_address, covers_port, list_condition_values, match_clause
+from .firewall_rules import Packet, covers_address, covers_port, is_policy, list_condition_values, match_clause
 from .firewall_ruleset import Decision, FirewallRuleset, FirewallStep, list_clauses, list_firewall_steps, name_set
 from .firewall_traffic import Peer, ServicePacket, is_stranger, list_flows, list_known_addresses
 from .firewall_undo import build_undo_advice
@@ -162,22 +162,31 @@ def _may_concern(change: FirewallChange, packet: Packet, step: FirewallStep) -> 
     """Return whether a change can match a packet at all. That rules out most changes without following the packet."""
     if change.set_name:
         return bool(_select_elements(change, packet))
-    return any(match_clause(clause, packet, step.after.sets) is not False for clause in list_clauses(change))
+    return bool(change.order) or any(
+        match_clause(clause, packet, step.after.sets) is not False for clause in list_clauses(change)
+    )
 
 
 def _find_culprit(
     step: FirewallStep, packet: Packet, dropping: Sequence[FirewallRule], accepting: Sequence[FirewallRule]
 ) -> tuple[FirewallChange, FirewallRule] | None:
-    """Return the change that leads a packet to a drop, or away from its acceptance. A set is the smallest to undo."""
-    for change in sorted(step.changes, key=lambda change: (not change.set_name, change.what == "added")):
-        for rule in (*reversed(dropping), *reversed(accepting)):
-            if not _affects_rule(change, rule, packet):
-                continue
-            # The counter of an accepting rule says nothing about an element that left its set.
-            if change.packets == 0 and (rule in dropping or not change.set_name):
-                continue
-            return change.updated({"elements": _select_elements(change, packet)}), rule
-    return None
+    """Return the change that leads a packet to a drop, or away from its acceptance, with the rule that it affects.
+
+    A change is preferred if undoing it alone lets the packet pass, whatever its kind, and then if that opens little.
+    """
+    culprits = []
+    for change in (change for change in step.changes if _may_concern(change, packet, step)):
+        affected = [rule for rule in (*dropping[::-1], *accepting[::-1]) if _affects_rule(change, rule, packet)]
+        # The counter of an accepting rule says nothing about an element that left its set.
+        rules = [rule for rule in affected if change.packets != 0 or (change.set_name and rule not in dropping)]
+        is_enough = not _may_drop(step.after.apply_changes([change], is_undo=True), packet)
+        if rules or (is_enough and not affected and not change.set_name):
+            rank = (not is_enough, is_policy(change.text), not change.set_name, change.what == "added")
+            culprits.append((rank, change, rules[0] if rules else change))
+    if not culprits:
+        return None
+    _, change, rule = min(culprits, key=lambda culprit: culprit[0])
+    return change.updated({"elements": _select_elements(change, packet)}), rule
 
 
 def _affects_rule(change: FirewallChange, rule: FirewallRule, packet: Packet) -> bool:
@@ -219,7 +228,8 @@ def _find_end(block: _Block, later: Sequence[FirewallStep], view: HostView) -> f
 
 def _skip_reverted_fixes(change: FirewallChange, later: Sequence[FirewallStep]) -> Sequence[FirewallStep]:
     """Return the steps after the last one in which the probe reverted its own fix, and so put a change back."""
-    opposite = change.updated({"what": "removed" if change.what == "added" else "added"})
+    what = "removed" if change.what == "added" else "added"
+    opposite = change.updated({"what": what, "order": change.earlier_order, "earlier_order": change.order})
     for position in reversed(range(len(later))):
         if any(edit.is_by_probe and _reverses(edit, opposite) for edit in later[position].changes):
             return later[position + 1 :]
@@ -227,6 +237,8 @@ def _skip_reverted_fixes(change: FirewallChange, later: Sequence[FirewallStep]) 
 
 
 def _reverses(change: FirewallChange, earlier: FirewallChange) -> bool:
+    if change.order or earlier.order:
+        return _identify(change) == _identify(earlier) and change.order == earlier.earlier_order
     if change.what == earlier.what or change.set_name != earlier.set_name:
         return False
     if change.set_name:
@@ -245,6 +257,8 @@ def _identify_trail(decision: Decision) -> tuple[tuple[str, ...], ...]:
 def _describe_block(block: _Block, view: HostView) -> str:
     change, rule = block.change, quote_log_message(block.rule.as_iptables or block.rule.text, _MAX_RULE_CHARACTERS)
     when = f"on {view.name} {describe_event_time(change)}"
+    if change.order:
+        return f"{describe_order_change(change)} {when}"
     if change.set_name:
         elements = describe_set_change(change.updated({"element_count": len(change.elements)}))
         return f"{elements} {when}, and the rule {rule} uses that set"

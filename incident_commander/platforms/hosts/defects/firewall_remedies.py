@@ -3,6 +3,9 @@
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from datetime import timedelta
+from itertools import combinations
+from typing import Literal
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import DefectFix
@@ -12,13 +15,16 @@ from incident_commander.core.texts.wording import join_with_and
 from incident_commander.diagnosis.words import quote_log_message
 
 from .firewall_evidence import describe_measured_traffic
-from .firewall_rules import PacketCondition, parse_address_range
+from .firewall_rules import PacketCondition, is_policy, parse_address_range
 from .firewall_ruleset import FirewallRuleset, list_clauses, name_set
 from .firewall_traffic import ServicePacket, find_peer_hosts
 from .view import HostView
 
 RESTORE_FIREWALL = "restore_firewall"
 _MAX_DESCRIBED_FLOWS = 3
+_FIREWALL_FILE = re.compile(r"nftables|\.nft$|ip6?tables|ipset|/ufw/|firewall|/ferm|/shorewall")
+_MAX_TIME_UNTIL_LOAD = timedelta(hours=1)
+"""A file that was edited longer before a change of the firewall is not named as its source."""
 
 Conditions = tuple[PacketCondition, ...]
 
@@ -43,13 +49,15 @@ class FirewallRemedy:
 
     @property
     def edit(self) -> FirewallEdit:
-        change = self.change
+        change, part = self.change, _name_chain_part(self.change)
         return FirewallEdit(
             change=change.undo.change if change.undo else "",
             was_added=change.what == "added",
-            rule="" if change.set_name else quote_log_message(change.as_iptables or change.text),
+            rule="" if change.set_name or part else quote_log_message(change.as_iptables or change.text),
             set_name=change.set_name,
             elements=change.elements,
+            chain=change.chain if part else "",
+            chain_part=part,
         )
 
     @property
@@ -106,27 +114,62 @@ def _list_warnings(
     paths = _list_conditions(change, ruleset)
     opened = ", and to ".join(dict.fromkeys(map(_describe_conditions, paths)))
     yield f"This opens the firewall of {view.name} to {opened}."
-    if any(_is_wider_than(path, flows) for path in paths):
+    if is_policy(change.text):
+        yield f"The chain {change.chain} will accept every packet that none of its rules blocks. {evidence}"
+    elif any(_is_wider_than(path, flows) for path in paths):
         yield f"The rule covers more addresses or ports than the traffic that was measured. {evidence}"
     else:
         yield f"The rule covers only the traffic that was measured. {evidence}"
     if change.undo and change.undo.replaced:
         yield f"The rule that it replaced is put back: {quote_log_message(change.undo.replaced)}."
-    if change.what == "added" and any(_list_named_values(path, "source") for path in paths):
+    if change.order:
+        yield f"The rules return to this order: {', '.join(map(quote_log_message, change.earlier_order))}."
+    elif change.what == "added" and any(_list_named_values(path, "source") for path in paths):
         yield "If fail2ban made this ban, its jail also ignores the address until fail2ban is reloaded."
-    yield "Only the running firewall is changed. If the block is saved in a file, loading that file brings it back."
+    yield f"Only the running firewall is changed. {_describe_saved_rules(change, view)}"
+
+
+def _name_chain_part(change: FirewallChange) -> Literal["", "order", "policy"]:
+    if change.order:
+        return "order"
+    return "policy" if is_policy(change.text) else ""
+
+
+def _describe_saved_rules(change: FirewallChange, view: HostView) -> str:
+    """Name the firewall's files that were edited shortly before a change, or that it may have been saved to since."""
+    recent = (file for file in view.report.file_changes if file.at >= change.earliest - _MAX_TIME_UNTIL_LOAD)
+    written = (file.subject for file in recent if file.what in ("content", "created") and not file.is_folder)
+    if paths := list(dict.fromkeys(filter(_FIREWALL_FILE.search, written))):
+        return f"Also correct the recent edit of {join_with_and(paths)}, or the next load can bring the block back."
+    return "If the block is saved in a file, loading that file brings it back."
 
 
 def _list_conditions(change: FirewallChange, ruleset: FirewallRuleset) -> list[Conditions]:
     """Return the conditions of each way in which a change applies to a packet, including those of a jump."""
     rules = [rule for chain in ruleset.chains.values() for rule in chain]
     paths = []
-    for rule in rules if change.set_name else [change]:
+    for rule in rules if change.set_name else _list_changed_rules(change, ruleset):
         for clause in list_clauses(rule):
             own = _select_changed_elements(clause.conditions, change) if change.set_name else clause.conditions
             if own is not None:
                 paths += [(*of_jump, *own) for of_jump in _list_jump_conditions(rule, rules)]
     return list(dict.fromkeys(paths))
+
+
+def _list_changed_rules(change: FirewallChange, ruleset: FirewallRuleset) -> list[FirewallRule]:
+    """Return the rule of a change or, for a new order, each rule that lets packets pass and has been overtaken."""
+    if not change.order:
+        return [change]
+    places = {text: place for place, text in enumerate(change.earlier_order)}
+    pairs = combinations((rule for rule in ruleset.list_chain(change) if rule.text in places), 2)
+    swapped = ((first, second) for first, second in pairs if places[first.text] > places[second.text])
+    return [
+        second for first, second in swapped if _list_verdicts(first) - {"accept"} and _list_verdicts(second) - {"drop"}
+    ]
+
+
+def _list_verdicts(rule: FirewallRule) -> set[str]:
+    return {clause.verdict for clause in list_clauses(rule)}
 
 
 def _select_changed_elements(conditions: Conditions, change: FirewallChange) -> Conditions | None:

@@ -47,11 +47,22 @@ class FirewallRuleset:
             if packet.version in versions and any(rule.hook in packet.hooks for rule in rules):
                 yield list(self._follow_base_chain(chain, packet))
 
+    def list_chain(self, place: FirewallRule) -> Sequence[FirewallRule]:
+        return self.chains.get(_chain_of(place), ())
+
+    def list_table(self, place: FirewallRule) -> list[FirewallRule]:
+        chains = (rules for chain, rules in self.chains.items() if chain[:2] == (place.tool, place.table))
+        return [rule for rules in chains for rule in rules]
+
     def apply_changes(self, changes: Sequence[FirewallChange], *, is_undo: bool = False) -> "FirewallRuleset":
         """Return the ruleset with the changes of one sample, or without them. It may have some of them already."""
         chains, sets = dict(self.chains), dict(self.sets)
         adding = "removed" if is_undo else "added"
-        for change in sorted(changes, key=lambda change: (change.what == adding, change.position or 0)):
+        for change in sorted(changes, key=lambda change: _rank_change(change, adding)):
+            if change.order:
+                order = change.earlier_order if is_undo else change.order
+                chains[_chain_of(change)] = _arrange_rules(chains.get(_chain_of(change), ()), order)
+                continue
             if change.set_name:
                 elements = sets.get(name_set(change.table, change.set_name), frozenset())
                 change_elements = elements.union if change.what == adding else elements.difference
@@ -126,6 +137,19 @@ def list_clauses(rule: FirewallRule) -> tuple[Clause, ...]:
 def name_set(table: str, name: str) -> str:
     """Return the key of a set in `FirewallRuleset.sets`. A set of ipset has no table."""
     return f"{table} {name}".strip()
+
+
+def _rank_change(change: FirewallChange, adding: str) -> tuple[int, int]:
+    """Rules are removed, then reordered and then added, because a position counts the rules in their final order."""
+    if change.order:
+        return 1, 0
+    return 2 if change.what == adding else 0, change.position or 0
+
+
+def _arrange_rules(rules: Sequence[FirewallRule], order: Sequence[str]) -> list[FirewallRule]:
+    """Return a chain in which some rules have exchanged their places, so that they are in an order."""
+    moved = iter(sorted((rule for rule in rules if rule.text in order), key=lambda rule: order.index(rule.text)))
+    return [next(moved) if rule.text in order else rule for rule in rules]
 
 
 def _chain_of(rule: FirewallRule) -> Chain:

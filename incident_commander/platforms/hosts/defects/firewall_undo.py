@@ -19,6 +19,9 @@ def build_undo_advice(change: FirewallChange, view: HostView) -> Advice:
     """Return how to undo a change. It has no command if the report's text is not safe to put into one."""
     if change.set_name:
         return view.advice(f"firewall set {change.set_name}", _describe_set_undo(change), _build_set_command(change))
+    if change.order:
+        fix = "put the rules of the chain back into their earlier order, unless the effect is intended."
+        return view.advice(f"firewall chain {change.chain}", fix, "")
     verb = "delete the new firewall rule" if change.what == "added" else "put the firewall rule back"
     return view.advice(
         f"firewall chain {change.chain}", f"{verb}, unless its effect is intended.", _build_rule_command(change)

@@ -18,7 +18,7 @@ from incident_commander.core.hosts import (
     ProbeEvent,
 )
 from incident_commander.core.telemetry import Change, Window
-from incident_commander.core.texts.host_texts import describe_release, describe_set_change
+from incident_commander.core.texts.host_texts import describe_order_change, describe_release, describe_set_change
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.texts.wording import capitalise_first_letter
 
@@ -136,9 +136,14 @@ def _packages_summary(host: HostState, packages: Sequence[PackageChange]) -> str
     )
 
 
+def _describe_firewall_change(change: FirewallChange) -> str:
+    if change.set_name:
+        return describe_set_change(change)
+    if change.order:
+        return describe_order_change(change)
+    return f'"{change.text}" was {change.what} in the chain {change.chain}'
+
+
 def _firewall_summary(host: HostState, rules: Sequence[FirewallChange]) -> str:
-    described = [
-        describe_set_change(rule) if rule.set_name else f'"{rule.text}" was {rule.what} in the chain {rule.chain}'
-        for rule in rules
-    ]
+    described = list(map(_describe_firewall_change, rules))
     return f"The firewall of {host.name} was changed: {format_shortened_list(described, MAX_NAMED_ITEMS)}"

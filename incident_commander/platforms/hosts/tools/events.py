@@ -7,6 +7,7 @@ from dataclasses import replace
 from incident_commander.core.hosts import FileChange, FirewallChange, ProbeEvent, ServiceEvent
 from incident_commander.core.texts.host_texts import (
     describe_limit_change,
+    describe_order_change,
     describe_release,
     describe_set_change,
     format_file_permissions,
@@ -14,6 +15,8 @@ from incident_commander.core.texts.host_texts import (
 from incident_commander.core.texts.wording import append_time_range
 from incident_commander.llm.investigation.briefing.platform_states import HostFact
 
+from ..defects.firewall_excerpts import describe_changed_chains
+from ..defects.firewall_ruleset import list_firewall_steps
 from .facts import InspectedHost
 
 _MAX_SEPARATE_EVENTS = 2
@@ -43,8 +46,10 @@ def describe_host_events(host: InspectedHost) -> Iterator[HostFact]:
         yield _fact(host, "release", release, describe_release(release, host.name), release.subject)
     for limit in report.limit_changes:
         yield _fact(host, "service", limit, describe_limit_change(limit, host.name), limit.subject)
-    for rule in report.firewall_changes:
-        yield _fact(host, "firewall", rule, _describe_firewall_change(rule, host.name))
+    for step in list_firewall_steps(report):
+        excerpts = describe_changed_chains(step) if report.firewall else {}
+        for rule in step.changes:
+            yield _fact(host, "firewall", rule, _describe_firewall_change(rule, host.name) + excerpts.get(rule, ""))
     for event in report.host_events:
         yield _fact(host, "host", event, _HOST_EVENTS[event.what].format(host=host.name, subject=event.subject))
 
@@ -84,6 +89,8 @@ def _file_facts(change: FileChange, host: InspectedHost) -> Iterator[HostFact]:
 def _describe_firewall_change(change: FirewallChange, host: str) -> str:
     place = f"{change.tool} table {change.table}, chain {change.chain}"
     text = f"a firewall rule on {host} was {change.what} ({place}): {change.text}"
+    if change.order:
+        text = f"on {host}, {describe_order_change(change)} ({change.tool} table {change.table})"
     if change.set_name:
         text = f"{describe_set_change(change)} on {host}, which these rules use: {'; '.join(change.used_by)}"
     return text if change.packets is None else f"{text} (matched packets: {change.packets})"

@@ -107,6 +107,11 @@ def edit_rules(old, new):
     return f"echo 'flush ruleset; {RULES.replace(old, new)}' | nft -f -"
 
 
+def load_chain(rules, others=""):
+    chain = f"chain input {{ type filter hook input priority 0; {rules}; }}"
+    return f"echo 'flush ruleset; table inet host {{ {others}\n{chain}; }}' | nft -f -"
+
+
 def case(*values, name):
     return pytest.param(*values, id=name)
 
@@ -132,6 +137,76 @@ async def test_a_change_is_undone_and_can_be_put_back_in_its_place(host, tmp_pat
     async with cured_and_put_back(host, tmp_path):
         assert "dport 25" in rules_of(host)
         assert (STRANGER in rules_of(host)) == (STRANGER in fault)
+
+
+ALLOW = f"ip saddr {BALANCER} tcp dport 443 accept"
+SSH, REJECT = "tcp dport 22 accept", "tcp flags syn counter reject"
+FRIENDS = f"set friends {{ type ipv4_addr; elements = {{ {BALANCER}, 10.0.0.9 }}; }}"
+LOSE_FRIEND = f"nft delete element inet host friends '{{ {BALANCER} }}'"
+TARGETS = f"chain open {{ {ALLOW}; }}; chain closed {{ {REJECT}; }}"
+
+
+def reload_case(before, after, others="", *, name):
+    return case(load_chain(f"{SSH}; {before}", others), load_chain(f"{SSH}; {after}", others), name=name)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize(
+    ("rules", "fault"),
+    [
+        reload_case(f"{ALLOW}; udp dport 53 accept; {REJECT}", f"{REJECT}; {ALLOW}; udp dport 53 accept", name="order"),
+        reload_case(f"{ALLOW}; {REJECT}", f"{REJECT}; {ALLOW}; {REJECT}", name="a copy further up"),
+        reload_case(f"{ALLOW}; {REJECT}", f"tcp dport 443 reject; {REJECT}", name="another verdict"),
+        reload_case("tcp dport 25 drop", "tcp dport 25 drop; policy drop", name="policy"),
+        reload_case(f"jump open; {REJECT}", f"jump closed; {REJECT}", TARGETS, name="another target"),
+        reload_case(f"jump open; {REJECT}", REJECT, TARGETS, name="a deleted jump"),
+        reload_case(f"{ALLOW}; policy drop", f"tcp dport 443 return; {ALLOW}; policy drop", name="an early return"),
+        case(load_chain(f"{SSH}; ip saddr @friends accept; {REJECT}", FRIENDS), LOSE_FRIEND, name="a lost element"),
+        case(load_chain(f"{SSH}; ip saddr != @friends {REJECT}", FRIENDS), LOSE_FRIEND, name="a lost exception"),
+        *(
+            case(rules.format(program), fault.format(program), name=f"{program} {name}")
+            for program in ("iptables-nft", "iptables-legacy")
+            for name, rules, fault in (
+                ("order", IPTABLES, "{0} -D INPUT 3; {0} -I INPUT -p tcp --syn -j REJECT"),
+                ("policy", "{0} -A INPUT -i lo -j ACCEPT", "{0} -P INPUT DROP"),
+            )
+        ),
+    ],
+)
+async def test_each_kind_of_change_is_undone_and_can_be_put_back(host, tmp_path, rules, fault):
+    prepare(host, rules)
+    host.run(fault)
+    async with cured_and_put_back(host, tmp_path):
+        host.sample()
+    assert (await asyncio.to_thread(plan_on, host)).warnings[0].startswith("This opens the firewall of web-1 to ")
+
+
+@pytest.mark.full
+def test_a_file_with_a_new_order_is_named_and_an_unconfirmed_fix_is_reverted(host):
+    def load(*rules):
+        return f"{load_chain('; '.join(rules)).replace('| nft -f -', '>/etc/nftables.conf')}; nft -f /etc/nftables.conf"
+
+    prepare(host, load(SSH, ALLOW, REJECT), seconds_to_confirm=2)
+    host.run("nft -f /etc/nftables.conf")
+    assert report_of(host).firewall_changes == ()
+
+    host.run(load(SSH, REJECT, ALLOW))
+    plan, broken = plan_on(host), rules_of(host)
+    assert plan.warnings[0].endswith(f"to TCP traffic from {BALANCER} to any address on port 443.")
+    assert any("Also correct the recent edit of /etc/nftables.conf" in warning for warning in plan.warnings)
+    (change,) = report_of(host).firewall_changes
+    with pytest.raises(ProbeFailed, match="does not concern"):
+        start(host, request_for(change, service="other"))
+    start(host, request := request_for(change))
+    assert_reverted(host, request, broken)
+
+
+@pytest.mark.full
+def test_an_element_that_may_have_expired_is_not_put_back(host):
+    prepare(host, load_chain(f"ip saddr @friends accept; {REJECT}", FRIENDS.replace("addr;", "addr; timeout 1h;")))
+    host.run(LOSE_FRIEND)
+    with pytest.raises(ProbeFailed, match="can expire"):
+        start(host, request_for(report_of(host).firewall_changes[-1]))
 
 
 @pytest.mark.full
@@ -162,7 +237,7 @@ async def test_fail2ban_lifts_its_own_ban_and_does_not_ban_the_address_again(hos
 
 
 def test_the_probe_refuses_what_its_policy_file_or_its_record_does_not_cover(host):
-    prepare(host)
+    prepare(host, edit_rules("priority 0", "priority 0; policy drop;"))
     host.run("nft flush ruleset")
     host.sample()
     host.run(edit_rules("priority 0", "priority 0; policy drop;"))

@@ -41,7 +41,7 @@ class HostRestoreFirewall(HostAction[FirewallFix]):
         word="restore the firewall",
         verb="Undo a firewall change for",
         noun="Undoing the firewall change",
-        description="Removes a new firewall rule, lifts a ban, or puts back a deleted rule that accepted traffic.",
+        description="Undoes a recorded change of a firewall rule, of a set, or of a chain's order or policy.",
         summary="undo the firewall change that blocks measured traffic",
         addresses=(),
         cures="A change of a host's firewall that blocks traffic within the system, or from a service's usual clients.",
@@ -133,9 +133,14 @@ class HostRestoreFirewall(HostAction[FirewallFix]):
         edit = step.firewall
         if edit is None:
             return f"{self.spec.verb} {action.target}"
+        if edit.chain_part == "order":
+            order = "Return to the changed order" if edit.is_undo else "Restore the earlier order"
+            return f"{order} of the rules in the firewall chain {edit.chain}"
+        if edit.chain_part == "policy":
+            return f"Set the policy of the firewall chain {edit.chain} to {'drop' if edit.is_undo else 'accept'}"
         if not edit.set_name:
             return f"{'Remove' if edit.was_added != edit.is_undo else 'Put back'} the firewall rule {edit.rule}"
-        if edit.is_undo:
+        if edit.was_added == edit.is_undo:
             return f"Put {join_with_and(edit.elements)} back into the firewall set {edit.set_name}"
         return f"Remove {join_with_and(edit.elements)} from the firewall set {edit.set_name}"
 
@@ -163,7 +168,7 @@ class HostRestoreFirewall(HostAction[FirewallFix]):
 
 def _name_change(remedy: "FirewallRemedy") -> str:
     edit = remedy.edit
-    name = f"{edit.set_name or remedy.change.chain} {edit.rule or ', '.join(edit.elements)}"
+    name = f"{edit.set_name or remedy.change.chain} {edit.rule or edit.chain_part or ', '.join(edit.elements)}"
     return shorten_text(name, MAX_ARGUMENT_CHARACTERS)
 
 

@@ -6,12 +6,20 @@ import hashlib
 import re
 import time
 from collections.abc import Sequence
+from itertools import combinations
 
-from ..collectors.firewall import SINGLE_BAN, hash_rule_key, is_chain_policy, is_usual_client
+from ..collectors.firewall import (
+    MAX_REORDERED_RULES,
+    SINGLE_BAN,
+    build_rule_key,
+    hash_rule_key,
+    is_chain_policy,
+    is_usual_client,
+)
 from ..collectors.firewall_sets import find_set_users
 from ..limits import HOUR, MAX_QUOTED_CHARACTERS, Json
 from ..policy import Policy
-from .firewall_scope import FirewallScope, get_rule_text, read_verdict
+from .firewall_scope import FirewallScope, get_rule_text, is_lookup_negated, read_verdict
 
 FIREWALL_ACTION = "restore_firewall"
 MAX_FIREWALL_CHANGE_HOURS = 24
@@ -75,23 +83,38 @@ def find_firewall_obstacle(state: Json, event: Json) -> str:
     """Return why a change cannot be undone for any service, as a sentence, or an empty string if it can."""
     if event["at"] < time.time() - MAX_FIREWALL_CHANGE_HOURS * HOUR:
         return f"The change is more than {MAX_FIREWALL_CHANGE_HOURS} hours old."
+    if "order" in event:
+        return _find_order_obstacle(state, event)
     if "set_name" not in event:
-        return _find_rule_obstacle(state, event)
-    if event["what"] == "removed":
-        return "The probe does not record the options of a set's elements, so it cannot put one back exactly."
+        return _find_policy_obstacle(state, event) if is_chain_policy(event) else _find_rule_obstacle(state, event)
     is_plain = _PLAIN_FIREWALL_NAME.fullmatch(event["set_name"]) and re.fullmatch(r"[\w ./-]*", event["table"])
     return "" if is_plain else "The name of the set cannot be passed to a command safely."
 
 
+def _find_order_obstacle(state: Json, event: Json) -> str:
+    if len(event["order"]) >= MAX_REORDERED_RULES:
+        return f"The probe restores the order of fewer than {MAX_REORDERED_RULES} rules."
+    if not all(map(_is_rule_exact, _list_reordered_rules(state, event))):
+        return "The probe does not have the exact text of each rule, so it would be unable to move them."
+    return ""
+
+
+def _find_policy_obstacle(state: Json, event: Json) -> str:
+    if event["what"] == "removed":
+        return "The probe does not make a chain drop packets."
+    was_replaced = any(map(is_chain_policy, list_rules_changed_with(state, event, "removed")))
+    if was_replaced or hash_rule_key(event["subject"]) in state.get("firewall_origin", ()):
+        return "The policy is not new. The chain dropped packets before, and has only been reloaded."
+    return "" if _has_plain_names(event) else "The name of the chain cannot be passed to a command safely."
+
+
 def _find_rule_obstacle(state: Json, event: Json) -> str:
-    if is_chain_policy(event):
-        return "The probe never changes the policy of a chain."
     replaced = list_replaced_rules(state, event)
     if not all(map(_can_be_put_back, (event, *replaced))):
         return "The probe does not have the exact text of the rule, so it would be unable to put the rule back."
     if event["what"] == "removed":
-        return "" if read_verdict(event) == "accept" else "The probe puts back only rules that accept packets."
-    if read_verdict(event) in ("accept", "RETURN", ""):
+        return "The probe puts back only rules that let packets pass." if read_verdict(event) in ("drop", "") else ""
+    if read_verdict(event) in ("accept", ""):
         return "The probe removes only rules that block packets."
     if hash_rule_key(event["subject"]) in state.get("firewall_origin", ()):
         return "The rule is not new. It existed when the probe began recording, and has only been reloaded."
@@ -109,35 +132,74 @@ def _leads_to_later_bans(state: Json, rule: Json) -> bool:
 
 
 def _can_be_put_back(rule: Json) -> bool:
+    return "follows" in rule and _is_rule_exact(rule)  # An older probe did not record its place.
+
+
+def _has_plain_names(rule: Json) -> bool:
+    return all(map(_PLAIN_FIREWALL_NAME.fullmatch, (rule["table"], rule["chain"])))
+
+
+def _is_rule_exact(rule: Json) -> bool:
     text = get_rule_text(rule)
-    has_plain_names = all(map(_PLAIN_FIREWALL_NAME.fullmatch, (rule["table"], rule["chain"])))
-    is_whole = len(text) < MAX_QUOTED_CHARACTERS and "follows" in rule  # An older probe did not record its place.
+    is_whole = len(text) < MAX_QUOTED_CHARACTERS
     has_second_command = re.search(r'[;#"]', re.sub(r'"[^"]*"', "", text))
-    return is_whole and has_plain_names and not has_second_command and not _INEXACT_RULE.search(text)
+    return is_whole and _has_plain_names(rule) and not has_second_command and not _INEXACT_RULE.search(text)
 
 
 def list_replaced_rules(state: Json, event: Json) -> list[Json]:
     """Return the blocking rules that left the chain when a rule was added. A ban that has expired is not one."""
-    if event["what"] != "added" or "set_name" in event:
+    if event["what"] != "added" or "set_name" in event or "order" in event or is_chain_policy(event):
         return []
-    place = ("at", "tool", "table", "chain")
-    together = (other for other in state["events"]["firewall"] if all(other[key] == event[key] for key in place))
-    removed = (other for other in together if other["what"] == "removed" and not is_chain_policy(other))
+    removed = (other for other in list_rules_changed_with(state, event, "removed") if not is_chain_policy(other))
     blocking = (other for other in removed if read_verdict(other) not in ("accept", "RETURN", ""))
     return [other for other in blocking if not SINGLE_BAN.match(other["text"]) or not SINGLE_BAN.match(event["text"])]
 
 
+def list_rules_changed_with(state: Json, event: Json, what: str) -> list[Json]:
+    """Return the rules that were `added` to the chain of a change, or `removed` from it, in the same sample."""
+    place = ("at", "tool", "table", "chain")
+    together = (other for other in state["events"]["firewall"] if all(other[key] == event[key] for key in place))
+    return [other for other in together if other["what"] == what and "order" not in other]
+
+
 def list_undoable_parts(state: Json, event: Json, service: str) -> list[str]:
-    """Return the elements of a changed set that concern a service, or the key of a changed rule if that does."""
-    scope, rules = FirewallScope(state, service, event["at"]), state.get("firewall", {})
+    """Return the elements of a changed set that concern a service, or the key of another change if that does."""
+    is_removed_rule = event["what"] == "removed" and "set_name" not in event
+    scope = FirewallScope(state, service, event["at"], [event] if is_removed_rule else [])
     if "set_name" in event:
-        users = find_set_users(rules).get((event["table"], event["set_name"]), [])
-        blocking = [rule for rule in users if read_verdict(rule) == "drop"]
+        users = find_set_users(state.get("firewall", {})).get((event["table"], event["set_name"]), [])
+        blocking = [rule for rule in users if _blocks_changed_elements(scope, rule, event)]
         plain = filter(re.compile(r"\w[\w.:/-]*", re.ASCII).fullmatch, event["elements"])
         return [item for item in plain if any(scope.covers_rule(rule, event["set_name"], item) for rule in blocking)]
-    verdict = read_verdict(event)
-    if verdict not in ("accept", "drop"):  # A jump counts by the rules that it leads to.
-        targets = (rule for rule in rules.values() if (rule["table"], rule["chain"]) == (event["table"], verdict))
-        if not any(read_verdict(rule) == "drop" and scope.covers_rule(rule) for rule in targets):
-            return []
-    return [event["subject"]] if scope.covers_rule(event) else []
+    can_block = _can_order_block(scope, state, event) if "order" in event else _can_rule_block(scope, event)
+    return [event["subject"]] if can_block else []
+
+
+def _blocks_changed_elements(scope: FirewallScope, rule: Json, event: Json) -> bool:
+    """Return whether a rule now drops the changed elements of its set, or no longer lets them pass."""
+    applies_now = (event["what"] == "added") != is_lookup_negated(rule, event["set_name"])
+    return not scope.list_outcomes(rule).isdisjoint(("drop",) if applies_now else ("accept", "RETURN"))
+
+
+def _can_rule_block(scope: FirewallScope, event: Json) -> bool:
+    if not scope.covers_rule(event):
+        return False
+    is_added = event["what"] == "added"
+    if read_verdict(event) == "RETURN":  # It counts by the rules that it skips.
+        return ("accept" if is_added else "drop") in scope.list_chain_outcomes(event)
+    return ("drop" if is_added else "accept") in scope.list_outcomes(event)
+
+
+def _can_order_block(scope: FirewallScope, state: Json, event: Json) -> bool:
+    """Return whether a rule that can stop a service's traffic has overtaken one that can let it pass."""
+    rules = filter(scope.covers_rule, _list_reordered_rules(state, event))
+    outcomes = [(event["earlier_order"].index(rule["text"]), scope.list_outcomes(rule)) for rule in rules]
+    return any(
+        place > other_place and first - {"accept"} and second - {"drop"}
+        for (place, first), (other_place, second) in combinations(outcomes, 2)
+    )
+
+
+def _list_reordered_rules(state: Json, event: Json) -> list[Json]:
+    keys = (build_rule_key({**event, "text": text}) for text in event["order"])
+    return [state["firewall"][key] for key in keys if key in state["firewall"]]

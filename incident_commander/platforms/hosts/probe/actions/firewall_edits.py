@@ -1,6 +1,7 @@
 """Plans and makes single edits of the firewall. Each edit can be repeated and reversed.
 
-An edit is about a `rule`, an `element` of a set or a `jail` of fail2ban. `is_wanted` says whether it is to be present.
+An edit is about a `rule`, the `order` or the `policy` of a chain, an `element` of a set or a `jail` of fail2ban.
+`is_wanted` says whether it is to be in effect.
 """
 
 from __future__ import annotations
@@ -16,7 +17,8 @@ from ..collectors.firewall_sets import MAX_SET_BYTES
 from ..errors import CommandFailed, Refused
 from ..limits import Json
 from ..system import has_program, run_query
-from .firewall_changes import list_replaced_rules
+from .firewall_changes import list_replaced_rules, list_rules_changed_with
+from .firewall_order import apply_order_edit, build_iptables_command, list_chain_rules, plan_order_edits
 from .firewall_scope import get_rule_text, read_verdict
 
 
@@ -24,14 +26,18 @@ def plan_firewall_edits(state: Json, event: Json, elements: Sequence[str]) -> li
     """Return the edits that undo a change, which are none if it is no longer in effect. Changes nothing."""
     if "set_name" in event:
         edits = list(_plan_element_edits(event, elements))
-        banned = [edit["element"] for edit in edits]
+        banned = [edit["element"] for edit in edits if not edit["is_wanted"]]
+    elif "order" in event:
+        edits, banned = plan_order_edits(event), []
+    elif is_chain_policy(event):
+        edits, banned = _plan_policy_edits(event), []
     elif event["what"] == "added":
         edits = _plan_rule_removal(event)
         for rule in list_replaced_rules(state, event) if edits else ():
             edits += _plan_rule_insertion(rule)
         banned = event["text"].replace("saddr ", "").split()[1:2] if edits and SINGLE_BAN.match(event["text"]) else []
     else:
-        edits, banned = _plan_rule_insertion(event), []
+        edits, banned = _plan_rule_insertion(_place_ahead_of_replacement(state, event)), []
     return [*_plan_jail_edits(state, event, banned), *edits]
 
 
@@ -46,18 +52,37 @@ def apply_firewall_edits(edits: Sequence[Json]) -> None:
             _edit_jail(edit)
         elif "element" in edit:
             _edit_element(edit)
+        elif "order" in edit:
+            apply_order_edit(edit)
+        elif "policy" in edit:
+            _edit_policy(edit)
         else:
             _edit_rule(edit)
 
 
-def _list_chain(rule: Json) -> list[Json]:
-    get_chain = itemgetter("tool", "table", "chain")
-    same = (other for other in list_firewall_rules() if get_chain(other) == get_chain(rule))
-    return [other for other in same if not is_chain_policy(other)]
+def _plan_policy_edits(event: Json) -> list[Json]:
+    policies = (rule for rule in list_firewall_rules() if build_rule_key(rule) == event["subject"])
+    return [{"policy": policy, "key": event["subject"], "is_wanted": False} for policy in policies]
+
+
+def _edit_policy(edit: Json) -> None:
+    policy, verdict = edit["policy"], "drop" if edit["is_wanted"] else "accept"
+    if "program" in policy:
+        run_query(*build_iptables_command(policy, "-P"), verdict.upper())
+    else:
+        run_query("nft", "add", "chain", *policy["table"].split(), policy["chain"], f"{{ policy {verdict}; }}")
+
+
+def _place_ahead_of_replacement(state: Json, event: Json) -> Json:
+    """Return a removed rule with a place ahead of the rule that took its place, which may block the same packets."""
+    get_gap, present = itemgetter("follows", "precedes"), state.get("firewall", {})
+    added = (rule for rule in list_rules_changed_with(state, event, "added") if rule["subject"] in present)
+    in_gap = [rule for rule in added if get_gap(rule) == get_gap(event) and not is_chain_policy(rule)]
+    return {**event, "precedes": in_gap[-1]["text"]} if in_gap else event
 
 
 def _plan_rule_removal(event: Json) -> list[Json]:
-    chain = _list_chain(event)
+    chain = list_chain_rules(event)
     copies = [index for index, rule in enumerate(chain) if rule["text"] == event["text"]]
     if not copies:
         return []
@@ -72,7 +97,7 @@ def _plan_rule_removal(event: Json) -> list[Json]:
 
 
 def _plan_rule_insertion(event: Json) -> list[Json]:
-    texts = [rule["text"] for rule in _list_chain(event)]
+    texts = [rule["text"] for rule in list_chain_rules(event)]
     if event["text"] in texts:
         return []
     if event["precedes"] and texts.count(event["precedes"]) != 1:
@@ -83,14 +108,14 @@ def _plan_rule_insertion(event: Json) -> list[Json]:
 
 def _rehearse_insertion(rule: Json) -> None:
     if "program" in rule:
-        run_query(*_build_iptables_command(rule, "-S"))
+        run_query(*build_iptables_command(rule, "-S"))
     else:
         run_query("nft", "--check", "add", "rule", *rule["table"].split(), rule["chain"], rule["text"])
 
 
 def _edit_rule(edit: Json) -> None:
     rule = edit["rule"]
-    chain = _list_chain(rule)
+    chain = list_chain_rules(rule)
     present = [other for other in chain if other["text"] == rule["text"]]
     if bool(present) == edit["is_wanted"]:
         return
@@ -99,12 +124,12 @@ def _edit_rule(edit: Json) -> None:
         return
     index = _find_rule_place(rule, [other["text"] for other in chain])
     if "program" in rule:
-        run_query(*_build_iptables_command(rule, "-I"), str(index + 1), *shlex.split(get_rule_text(rule)))
+        run_query(*build_iptables_command(rule, "-I"), str(index + 1), *shlex.split(get_rule_text(rule)))
     else:
         verb, place = ("insert", ["position", str(chain[index]["handle"])]) if index < len(chain) else ("add", [])
         run_query("nft", verb, "rule", *rule["table"].split(), rule["chain"], *place, rule["text"])
     earlier_texts = {other["text"] for other in chain}
-    added = [other for other in _list_chain(rule) if other["text"] not in earlier_texts]
+    added = [other for other in list_chain_rules(rule) if other["text"] not in earlier_texts]
     if all(other["text"] != rule["text"] for other in added):
         if len(added) == 1:  # Any further one is somebody else's.
             _delete_rule(added[0])
@@ -124,22 +149,30 @@ def _find_rule_place(rule: Json, texts: Sequence[str]) -> int:
 
 def _delete_rule(rule: Json) -> None:
     if "program" in rule:
-        run_query(*_build_iptables_command(rule, "-D"), *shlex.split(get_rule_text(rule)))
+        run_query(*build_iptables_command(rule, "-D"), *shlex.split(get_rule_text(rule)))
     else:
         run_query("nft", "delete", "rule", *rule["table"].split(), rule["chain"], "handle", str(rule["handle"]))
-
-
-def _build_iptables_command(rule: Json, verb: str) -> list[str]:
-    return [rule["program"], "-w", "-t", rule["table"].split()[-1], verb, rule["chain"]]
 
 
 def _plan_element_edits(event: Json, elements: Sequence[str]) -> Iterator[Json]:
     for element in elements:
         edit = {"table": event["table"], "set_name": event["set_name"], "element": element, "is_wanted": False}
-        if (options := _read_element_options(edit)) is not None:
+        options = _read_element_options(edit)
+        if event["what"] == "removed" and options is None:
+            _require_lasting_elements(event)
+            yield {**edit, "options": "", "is_wanted": True}
+        elif event["what"] == "added" and options is not None:
             if re.search(r"[$\\;#]", options):
                 raise Refused(f"The probe could not put {element} back into the set with the same options.")
             yield {**edit, "options": options}
+
+
+def _require_lasting_elements(event: Json) -> None:
+    """Refuse a set with timeouts, because putting an element back could make a temporary permission permanent."""
+    table, name = event["table"].split(), event["set_name"]
+    command = ("nft", "--stateless", "--terse", "list", "set", *table, name) if table else ("ipset", "list", "-t", name)
+    if re.search(r"\btimeout\b", run_query(*command)):
+        raise Refused(f"The elements of the set {name} can expire, so the probe does not put one back.")
 
 
 def _read_element_options(edit: Json) -> str | None:

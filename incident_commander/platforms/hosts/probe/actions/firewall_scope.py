@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from functools import lru_cache
 from typing import NamedTuple
 
-from ..collectors.firewall import is_usual_client
+from ..collectors.firewall import is_chain_policy, is_usual_client
 from ..collectors.firewall_sets import PRIVATE_ADDRESS
 from ..limits import Json
 
@@ -19,7 +19,7 @@ _NFT_MATCH = re.compile(r"\b([sd]addr|[sd]port) (!= )?(\{[^}]*\}|\S+)")
 _IPTABLES_MATCH = re.compile(r"(?<!\S)(! )?(-[sd]|--[sd]ports?|--src-range|--dst-range) (\S+)")
 _IPSET_MATCH = re.compile(r"(! )?--match-set (\S+) (src|dst)")
 _PROTOCOL_MATCH = re.compile(r"\b(tcp|udp) [sd]port|(?<!! )-p (\w+)|\b(icmp)(?:v6)? type|(?:l4proto|protocol) (\w+)")
-_RULE_VERDICT = re.compile(r"(?:^| )(?:(accept|drop|reject)|(?:jump|goto|-j|-g) (\S+))(?!\S)")
+_RULE_VERDICT = re.compile(r"(?:^| )(?:(accept|drop|reject|return)|(?:jump|goto|-j|-g) (\S+))(?!\S)")
 
 
 class _Match(NamedTuple):
@@ -45,17 +45,22 @@ def get_rule_text(rule: Json) -> str:
 
 
 def read_verdict(rule: Json) -> str:
-    """Return `accept`, `drop`, the target of a jump, or an empty string. A rejection counts as a drop."""
+    """Return `accept`, `drop`, `RETURN`, the target of a jump, or an empty string. A rejection counts as a drop."""
     verdict = _RULE_VERDICT.search(_QUOTED_TEXT.sub("", get_rule_text(rule)))
     word = verdict[1] or verdict[2] if verdict else ""
-    return {"ACCEPT": "accept", "DROP": "drop", "REJECT": "drop", "reject": "drop"}.get(word, word)
+    return {"ACCEPT": "accept", "DROP": "drop", "REJECT": "drop", "reject": "drop", "return": "RETURN"}.get(word, word)
+
+
+def is_lookup_negated(rule: Json, set_name: str) -> bool:
+    """Return whether a rule applies to what is not in a set."""
+    return any(match.is_negated and match.values == [f"@{set_name}"] for match in _list_matches(rule))
 
 
 class FirewallScope:
     """The traffic that a service had until a time."""
 
-    def __init__(self, state: Json, service: str, until: float) -> None:
-        self._rules = state.get("firewall", {}).values()
+    def __init__(self, state: Json, service: str, until: float, removed_rules: Sequence[Json] = ()) -> None:
+        self._rules = [*state.get("firewall", {}).values(), *removed_rules]
         self._sets = state.get("firewall_sets", {}).get("sets", {})
         self._endpoints = list(_list_endpoints(state, service, until))
         self._own = ["127.0.0.1", "::1", *state.get("host", {}).get("addresses", [])]
@@ -76,6 +81,18 @@ class FirewallScope:
                 return True
         return False
 
+    def list_outcomes(self, rule: Json, depth: int = MAX_FOLLOWED_JUMPS) -> set[str]:
+        """Return the verdicts that a rule can give this traffic. A jump counts by the rules that it leads to."""
+        verdict = "drop" if is_chain_policy(rule) else read_verdict(rule)
+        if verdict in ("accept", "drop", "RETURN"):
+            return {verdict}
+        return self.list_chain_outcomes({**rule, "chain": verdict}, depth - 1) if depth else set()
+
+    def list_chain_outcomes(self, place: Json, depth: int = MAX_FOLLOWED_JUMPS) -> set[str]:
+        """Return the verdicts that the rules of a chain can give this traffic."""
+        rules = [rule for rule in self._rules if (rule["table"], rule["chain"]) == (place["table"], place["chain"])]
+        return {outcome for rule in filter(self.covers_rule, rules) for outcome in self.list_outcomes(rule, depth)}
+
     def _list_paths(self, rule: Json, depth: int) -> Iterator[tuple[str, list[Json]]]:
         """Yield each hook from which a packet reaches a rule, with the jumps on the way."""
         if rule.get("hook"):
@@ -91,7 +108,9 @@ class FirewallScope:
             return match
         name = match.values[0][1:]
         known = self._sets.get(f"{rule['table']} {name}") or self._sets.get(f" {name}", {"elements": ""})
-        return match._replace(values=[element] if name == set_name else known["elements"].splitlines())
+        if name == set_name:
+            return _Match(match.field, False, [element])
+        return match._replace(values=known["elements"].splitlines())
 
     def _matches_endpoint(self, matches: Sequence[_Match], endpoint: _Endpoint, hook: str) -> bool:
         directions = {"input": [True], "prerouting": [True], "ingress": [True], "output": [False]}

@@ -18,6 +18,8 @@ from ..system import has_program, read_kernel_text, run_query
 from .firewall_sets import compare_firewall_sets, count_set_packets, list_set_members
 
 MAX_REPORTED_RULES = 400
+MAX_REORDERED_RULES = 100
+"""How many rules a change of order lists, from the first that has another place to the last."""
 MAX_ROUTES = 50
 MAX_REMEMBERED_CLIENTS = 200
 MIN_USUAL_CLIENT_SECONDS = 600
@@ -48,6 +50,7 @@ def collect_firewall(sample: Sample) -> None:
     before = sample.state.get("firewall", now)
     _note_rule_changes(sample, "removed", before, now)
     _note_rule_changes(sample, "added", now, before)
+    _note_order_changes(sample, before, now)
     sample.state["firewall"] = now
     if "firewall_origin" not in sample.state:
         sample.state["firewall_origin"] = list(map(hash_rule_key, before))
@@ -92,12 +95,30 @@ def _note_rule_changes(sample: Sample, what: str, rules: Json, others: Json) -> 
                 passed += 1
 
 
+def _note_order_changes(sample: Sample, before: Json, now: Json) -> None:
+    """Record one change for each chain in which the rules that both samples have are in another order."""
+    for chain in _group_rules_by_chain(now):
+        kept = [key for key in chain if key in before]
+        earlier = sorted(kept, key=lambda key: before[key].get("position", 0))
+        moved = [index for index, key in enumerate(kept) if key != earlier[index]]
+        if not moved:
+            continue
+        span = slice(moved[0], min(moved[-1] + 1, moved[0] + MAX_REORDERED_RULES))
+        place = {fact: now[chain[0]][fact] for fact in ("tool", "table", "chain", "hook")}
+        change = {**place, "text": "(the order of the rules)", "what": "added"}  # Older servers know no other word.
+        change["order"] = [now[key]["text"] for key in kept[span]]
+        change["earlier_order"] = [now[key]["text"] for key in earlier[span]]
+        sample.add_event("firewall", build_rule_key(change), None, **change)
+
+
 def build_firewall_report(state: Json, events: Sequence[Json], max_rules: int) -> Json:
     """Return the report's changes of the firewall and, if there are any, its present state."""
     rules = state.get("firewall", {})
     changes = [_reported_firewall_change(rules, event) for event in sorted(events, key=lambda event: event["at"])]
     if len(rules) > max_rules:  # An old ban of one address hardly affects what another rule does.
         changed = {event["subject"] for event in events}
+        for event in events:
+            changed.update(build_rule_key({**event, "text": text}) for text in event.get("order", ()))
         rules = {key: rule for key, rule in rules.items() if key in changed or not SINGLE_BAN.match(rule["text"])}
     if not changes or len(rules) > max_rules:
         return {"firewall_changes": changes}
