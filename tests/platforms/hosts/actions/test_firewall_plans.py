@@ -60,6 +60,7 @@ def offered_to_model(case, service):
     return [fix for fix in fixes if fix.action.name == "restore_firewall" and fix.support]
 
 
+ORDER = ("reject", f"ip saddr {EDGE} tcp dport 8080 accept")
 OPENS = "This opens the firewall of app-1 to "
 CURES = {
     "a rule": (
@@ -81,6 +82,14 @@ CURES = {
         case_with(change("ip saddr 10.0.0.0/24 counter drop", packets=5), is_called=False),
         'Remove the firewall rule "ip saddr 10.0.0.0/24 counter drop" on app-1',
         ("traffic from 10.0.0.0/24 to any address on any port.", "more"),
+    ),
+    "a new order": (
+        case_with(
+            change("(the order of the rules)", order=ORDER, earlier_order=ORDER[::-1]),
+            rules=[PLACE | {"text": text} for text in ORDER],
+        ),
+        "Restore the earlier order of the rules in the firewall chain input on app-1",
+        (f"TCP traffic from {EDGE} to any address on port 8080.", "only"),
     ),
     "a deleted rule": (
         case_with(change("tcp dport != 22 accept", what="removed"), rules=[PLACE | {"text": "drop"}]),

@@ -182,12 +182,10 @@ def _blocks_changed_elements(scope: FirewallScope, rule: Json, event: Json) -> b
 
 
 def _can_rule_block(scope: FirewallScope, event: Json) -> bool:
-    if not scope.covers_rule(event):
-        return False
     is_added = event["what"] == "added"
     if read_verdict(event) == "RETURN":  # It counts by the rules that it skips.
-        return ("accept" if is_added else "drop") in scope.list_chain_outcomes(event)
-    return ("drop" if is_added else "accept") in scope.list_outcomes(event)
+        return ("accept" if is_added else "drop") in scope.list_chain_outcomes(event) and scope.covers_rule(event)
+    return ("drop" if is_added else "accept") in scope.list_outcomes(event) and scope.covers_rule(event)
 
 
 def _can_order_block(scope: FirewallScope, state: Json, event: Json) -> bool:

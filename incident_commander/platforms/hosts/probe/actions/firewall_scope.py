@@ -61,6 +61,9 @@ class FirewallScope:
 
     def __init__(self, state: Json, service: str, until: float, removed_rules: Sequence[Json] = ()) -> None:
         self._rules = [*state.get("firewall", {}).values(), *removed_rules]
+        self._chains: dict[tuple[str, str], list[Json]] = {}
+        for rule in self._rules:
+            self._chains.setdefault((rule["table"], rule["chain"]), []).append(rule)
         self._sets = state.get("firewall_sets", {}).get("sets", {})
         self._endpoints = list(_list_endpoints(state, service, until))
         self._own = ["127.0.0.1", "::1", *state.get("host", {}).get("addresses", [])]
@@ -90,8 +93,12 @@ class FirewallScope:
 
     def list_chain_outcomes(self, place: Json, depth: int = MAX_FOLLOWED_JUMPS) -> set[str]:
         """Return the verdicts that the rules of a chain can give this traffic."""
-        rules = [rule for rule in self._rules if (rule["table"], rule["chain"]) == (place["table"], place["chain"])]
-        return {outcome for rule in filter(self.covers_rule, rules) for outcome in self.list_outcomes(rule, depth)}
+        outcomes: set[str] = set()
+        for rule in self._chains.get((place["table"], place["chain"]), ()):
+            further = self.list_outcomes(rule, depth) - outcomes
+            if further and self.covers_rule(rule):  # The second test is slow in a large ruleset.
+                outcomes |= further
+        return outcomes
 
     def _list_paths(self, rule: Json, depth: int) -> Iterator[tuple[str, list[Json]]]:
         """Yield each hook from which a packet reaches a rule, with the jumps on the way."""
