@@ -63,7 +63,7 @@ def find_fix_evidence(candidate: CandidatePlan, facts: ComponentFacts, cited: Se
     return FixEvidence(tuple(fact for fact in problems if not facts.is_passed_on(fact)))
 
 
-def share_rollout_evidence(partner: CandidatePlan, evidence: FixEvidence, facts: ComponentFacts) -> FixEvidence:
+def build_rollout_evidence(partner: CandidatePlan, evidence: FixEvidence, facts: ComponentFacts) -> FixEvidence:
     """Return the evidence for undoing another change of a rollout, given the evidence for undoing one of them."""
     recorded = _find_change_facts(partner.change, facts)
     return FixEvidence((*recorded, *evidence.facts), evidence.warning) if recorded else FixEvidence()

@@ -25,7 +25,7 @@ from ..agents.diagnosis import find_first_alert_times
 from ..agents.resolution.planning import PlanningContext
 from ..agents.supported import is_supported
 from ..catalogue import ActionSpec, Catalogue
-from .evidence import FixEvidence, find_fix_evidence, is_change_quoted, share_rollout_evidence
+from .evidence import FixEvidence, build_rollout_evidence, find_fix_evidence, is_change_quoted
 from .facts import ComponentFacts
 from .parameters import apply_chosen_values
 from .plans import build_candidate_plans
@@ -126,7 +126,7 @@ def _attach_evidence(
         yield example, candidate, evidence
         for partner in candidate.together_with if evidence.facts else ():
             if partner.plan.checks:
-                yield partner, partner, share_rollout_evidence(partner, evidence, facts)
+                yield partner, partner, build_rollout_evidence(partner, evidence, facts)
 
 
 def _list_represented(name: ServiceName, facts: ComponentFacts) -> list[ServiceName]:
