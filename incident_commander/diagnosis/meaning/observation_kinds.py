@@ -77,6 +77,7 @@ class ObservationKind(Value):
     statement: TitleTemplate
     if_over: TitleTemplate = ""
     if_running: TitleTemplate = ""
+    if_between: TitleTemplate = ""
     weight: float = Field(gt=0)
     topic: TopicName | None = None
     about: Literal["self", "peer", "database", "cache", "dns"] = "self"

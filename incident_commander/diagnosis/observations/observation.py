@@ -85,6 +85,7 @@ class Observation:
         is_ongoing: False if it is known to be over, for example because its series has returned to normal.
         until: When it was last seen, in seconds since the epoch. None if that is unknown or it is a present state.
         still_runs: Whether the component is running despite an outage, for example on its other instances.
+        between: For failed calls from one machine to another, the two machines, beginning with the caller's.
         advice: What to do about it, if a host's probe shows that.
         message: One of the log lines or error messages that show it, in full. It is untrusted, and may hold secrets.
         content, link: For a change on a host, how it could show and how it does. See `change_links.py`.
@@ -109,6 +110,7 @@ class Observation:
     victims: tuple[ServiceName, ...] = ()
     until: float | None = None
     still_runs: bool = False
+    between: tuple[ServiceName, ...] = ()
 
     @property
     def claim(self) -> str:
@@ -119,6 +121,8 @@ class Observation:
             statement = kind.if_over or statement
         elif self.still_runs:
             statement = kind.if_running or statement
+        elif self.between and kind.if_between:
+            statement = kind.if_between.replace("ORIGIN", self.between[0]).replace("DESTINATION", self.between[1])
         return statement.replace("VICTIM", "".join(self.victims[:1])).replace("SERVICE", self.about)
 
     @property

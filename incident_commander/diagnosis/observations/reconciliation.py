@@ -397,17 +397,32 @@ def _blocked_network_path(observation: Observation, context: ReconciliationConte
     """If callers cannot connect to a component that runs and shows no fault, the path to it is blocked.
 
     For example, a firewall rule drops the packets to a healthy database. A refusal only hints at that, because the
-    caller may use the wrong port. So do timeouts, if the component has no metrics that could show a fault.
+    caller may use the wrong port. So do timeouts, if the component has no metrics that could show a fault, and
+    timeouts between two machines that only log lines show, because a caller that is short of time logs the same.
     """
     is_failed_connection = observation.kind in ("refused", "timed_out") and observation.is_placed
     if not is_failed_connection or not _is_call_to_running_component(observation, context):
         return observation
     # A surge of traffic could make it time out by itself.
-    harmless = SIDE_EFFECTS - {"demand"}
-    if context.observations.kinds_from(observation.about) <= harmless:
-        is_doubtful = observation.kind == "refused" or observation.about not in context.with_metrics
-        return replace(observation, kind="unreachable", is_vague=observation.is_vague or is_doubtful)
-    return observation
+    harmless = (SIDE_EFFECTS - {"demand"}) | {"packet_loss"}
+    if not context.observations.kinds_from(observation.about) <= harmless:
+        return observation
+    is_doubtful = observation.kind == "refused" or observation.about not in context.with_metrics
+    between = _find_machines_of_calls(observation.about, context) if observation.kind == "timed_out" else ()
+    blocked = replace(observation, kind="unreachable", between=between)
+    losses = (other for other in context.observations.of_kind("packet_loss") if other.about in between)
+    if loss := next(losses, None):
+        return replace(blocked, what=f"{observation.what}, and {loss.what}")
+    is_only_text = bool(between) and observation.signal == "logs"
+    return replace(blocked, is_vague=observation.is_vague or is_doubtful or is_only_text)
+
+
+def _find_machines_of_calls(name: ServiceName, context: ReconciliationContext) -> tuple[ServiceName, ...]:
+    """Return the only machine from which calls to a component time out, and the component's own, if they differ."""
+    sources = {other.source for other in context.observations.about(name) if other.kind == "timed_out"} - {name}
+    callers = frozenset[ServiceName]().union(*map(context.components.machines_of, sources))
+    called = context.components.machines_of(name)
+    return (*callers, *called) if len(callers) == len(called) == 1 and callers != called else ()
 
 
 def _refused_while_running(observation: Observation, context: ReconciliationContext) -> Observation:

@@ -228,3 +228,21 @@ def test_a_status_that_a_caller_logs_links_its_alert_to_a_service_that_it_was_no
     logs = (*calls, *logged("db", READ_ONLY))
     diagnosis = found(replace(FAILING, metrics=(), logs=logs, topology=topology), "web")
     assert (diagnosis.hypotheses[0].service == "db" and diagnosis.has_path) == is_linked
+
+
+def test_timeouts_between_two_machines_are_a_lead_until_lost_packets_are_measured():
+    places = {"proxy": "app1", "web": "app1", "mysql": "db1"}
+    services = tuple(service.updated({"runs_on": (places[service.name],)}) for service in STATED.services)
+    seen = replace(
+        FAILING,
+        metrics=(*FAILING.metrics, moved("mysql", "instances", "count", 1, 1)),
+        logs=logged("web", "connection to mysql failed: timeout expired"),
+        topology=STATED.updated({"services": services, "machines": (Machine(name="app1"), Machine(name="db1"))}),
+    )
+    from_text = found(seen)
+    assert is_only_a_lead(from_text)
+    assert "network path from app1 to mysql on db1" in from_text.headline
+    measured = found(replace(seen, discovered=(moved("db1", "node_netstat_Tcp_RetransSegs", "per_second", 0, 40),)))
+    assert not is_only_a_lead(measured)
+    assert "network path from app1 to mysql on db1" in measured.headline
+    assert "RetransSegs" in measured.headline

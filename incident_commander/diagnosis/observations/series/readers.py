@@ -17,7 +17,7 @@ from .conditions import read_conditions
 from .limits import read_limits
 from .magnitudes import SymptomSize, is_too_small
 from .metric import Metric
-from .rules import match_series_rules
+from .rules import LOST_PACKETS, match_series_rules
 from .scrapes import read_slow_scrapes, refine_kind_for_timeouts
 
 _USEFUL_NODE_METRICS = re.compile(r"node_(?:filesystem|disk_util|filefd|nf_conntrack|timex_offset)")
@@ -53,7 +53,8 @@ def _metrics_with_baseline(
     begins = min((float(series.timestamps[0]) for series in all_series if series.timestamps.size), default=0.0)
     metrics = []
     for series in all_series:
-        if series.metric.startswith("node_") and not _USEFUL_NODE_METRICS.match(series.metric):
+        is_useful = _USEFUL_NODE_METRICS.match(series.metric) or LOST_PACKETS.match(series.metric)
+        if series.metric.startswith("node_") and not is_useful:
             continue
         if samples := SplitSeries.of(series, period, begins):
             metrics.append(Metric.of(series, samples, is_standard=series in standard))

@@ -70,7 +70,10 @@ MIN_BACKLOG_RISE = MinRise(factor=4.0, amount=10.0)
 """For the length or age of a queue. A healthy queue holds a few items."""
 MIN_IN_PROGRESS_RISE = MinRise(factor=3.0, amount=4.0)
 """For operations in progress. A few of them can overlap by chance."""
+MIN_PACKET_LOSS_RISE = MinRise(factor=5.0, amount=1.0)
+"""For packets that are dropped or sent again per second. A healthy network loses a few."""
 
+LOST_PACKETS = re.compile(r"(?i)node_(?:netstat_tcp\w*retrans\w*|network_(?:receive|transmit)_drop\w*|qdisc_drops\w*)")
 _PROCESS_EXISTS = re.compile(r"(?:[a-z0-9]+_)?up|instances|\w+_num_procs|resident_memory_bytes")
 _REPLICATION = re.compile(r"replica|slave|behind_master|master_link|replay")
 _IN_PROGRESS = re.compile(r"\b(?:busy|active|running|working|in ?flight|in progress)\b(?! users)")
@@ -134,6 +137,13 @@ def _clock_wrong(metric: Metric) -> SeriesMatch | None:
     samples = metric.samples
     is_wrong = np.abs(samples.values) >= MIN_CLOCK_OFFSET_SECONDS + 2 * abs(samples.usual)
     return SeriesMatch("clock", samples.shift_where(is_wrong))
+
+
+def _packets_lost(metric: Metric) -> SeriesMatch | None:
+    """A machine loses packets. For example, `node_netstat_Tcp_RetransSegs` rises."""
+    if not LOST_PACKETS.fullmatch(metric.name):
+        return None
+    return SeriesMatch("packet_loss", metric.samples.rise(MIN_PACKET_LOSS_RISE) if metric.is_rate else None)
 
 
 def _named_error(metric: Metric) -> SeriesMatch | None:
@@ -282,6 +292,7 @@ RULES: tuple[Rule, ...] = (
     _consumers_gone,
     _match_restart,
     _clock_wrong,
+    _packets_lost,
     _named_error,
     _replica_behind,
     _more_failures,
