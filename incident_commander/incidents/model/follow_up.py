@@ -82,12 +82,13 @@ def list_conversation_so_far(record: IncidentRecord) -> tuple[ModelInvestigation
 
 
 def list_explained_services(done: ModelInvestigation, seen: Observations) -> tuple[ServiceName, ...]:
-    """Return the services whose alerts fit a conclusion: the faulty ones and those that depend on them.
+    """Return the services whose alerts fit a conclusion: the faulty ones, those on them, and their dependents.
 
     The result has all names of each service, in lower case.
     """
     graph = build_call_graph(seen)
     faulty = {name for fault in done.faults for name in (fault.service, fault.link_to) if name}
+    faulty |= {service.name for service in seen.topology.services if not faulty.isdisjoint(service.runs_on)}
     affected = faulty.union(*map(graph.dependents, faulty))
     aliases = {alias for alias, name in seen.topology.main_names().items() if name in affected}
     return tuple(sorted(ServiceName(name.lower()) for name in {*affected, *aliases}))

@@ -1,5 +1,7 @@
 """A model's conversation goes on after a failed fix, or when a new alert does not fit its conclusion."""
 
+from dataclasses import replace
+
 import pytest
 
 from incident_commander.core.fixes.plan import Receipt
@@ -104,6 +106,15 @@ def test_a_fault_explains_the_alerts_of_its_callers_but_not_those_of_its_depende
     assert {CHECKOUT, GATEWAY} <= set(explained)
     assert DATABASE not in explained
     assert list_explained_services(concluded("nothing_wrong"), seen) == ()
+
+
+def test_a_fault_of_a_machine_explains_the_alerts_of_its_services_and_their_callers():
+    seen = Shop().case().observations
+    services = [one.updated({"runs_on": ("app1",)}) if one.name == CHECKOUT else one for one in seen.topology.services]
+    seen = replace(seen, topology=seen.topology.updated({"services": tuple(services)}))
+    explained = list_explained_services(concluded(cause("app1")), seen)
+    assert {CHECKOUT, GATEWAY} <= set(explained)
+    assert DATABASE not in explained
 
 
 def test_a_persons_request_waits_for_the_diagnosis_that_it_causes_so_that_the_model_runs_once():
