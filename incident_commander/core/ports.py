@@ -33,6 +33,7 @@ from .telemetry import (
     AlertSignal,
     Change,
     Details,
+    Firing,
     Gap,
     LogRecord,
     MetricSeries,
@@ -121,6 +122,12 @@ class AlertRulesPort(Protocol):
         Args:
             metrics: The series that were already read for this window.
         """
+
+
+@runtime_checkable
+class FiringsPort(Protocol):
+    async def firings(self, window: Window) -> tuple[Firing, ...]:
+        """Return the periods in which alerts fired, according to the monitoring system's own history."""
 
 
 @runtime_checkable

@@ -3,6 +3,7 @@ ledger.
 """
 
 import time
+from collections.abc import Collection
 from datetime import datetime, timedelta
 from typing import Literal
 
@@ -10,7 +11,7 @@ from pydantic import TypeAdapter
 
 from incident_commander.alerts.heartbeats import is_trial
 from incident_commander.core.alert import Alert
-from incident_commander.core.base import IncidentId, JsonObject, Value
+from incident_commander.core.base import IncidentId, JsonObject, ServiceName, Value
 from incident_commander.core.diagnosis.findings import Verdict
 from incident_commander.core.event import Event, EventKind, NewEvent
 from incident_commander.core.fixes.approval_options import find_model_option
@@ -165,6 +166,16 @@ class StageContext:
         async with self._database.read() as unit:
             successor = (await read_incident_record(unit, self.incident.id)).coded_status_reason.successor
             return tuple(await unit.alerts.of_incident(IncidentId(successor))) if successor else ()
+
+    async def list_alerts_begun(self, services: Collection[ServiceName], start: datetime, end: datetime) -> list[Alert]:
+        """Return the firing alerts of some services that began in a period, from all open incidents."""
+        alerts: list[Alert] = []
+        async with self._database.read() as unit:
+            members = await unit.alerts.of_services(self.incident.practice_run, services, start, end)
+            for incident_id in dict.fromkeys(member.incident_id for member in members if member.status == "firing"):
+                alerts += await unit.alerts.of_incident(incident_id)
+        firing = (alert for alert in alerts if alert.status == "firing" and alert.service in services)
+        return [alert for alert in firing if start < alert.starts_at <= end]
 
     async def is_test(self) -> bool:
         """Return whether the incident has only test alerts, such as those of a monitoring tool's test button."""

@@ -7,6 +7,7 @@ from typing import Literal
 
 from incident_commander.alerts.grouping.upkeep import store_suspect_keys
 from incident_commander.alerts.naming.aws_resources import rename_incident_services
+from incident_commander.core.alert import Alert
 from incident_commander.core.base import Digest
 from incident_commander.core.diagnosis.findings import Diagnosis, Hypothesis
 from incident_commander.core.diagnosis.memory import NOTHING_RECALLED, Recalled
@@ -49,6 +50,7 @@ from .fixing.authorisation import (
     explain_unfixable_defect,
     find_plan_refusal,
 )
+from .fixing.new_alerts import NewAlertWatch
 from .fixing.other_fixes import explain_wait_for_other_fix
 from .fixing.trust import TrustStore
 from .fixing.verification import (
@@ -96,6 +98,7 @@ class Stages:
         learning: Provides the weights for diagnosing real incidents. If None, the default weights are used.
         read_elsewhere: Has another worker read and diagnose an incident, if the incident holds a slot of that worker.
         summarise: Requests the summary of a case for the Investigate tab, without waiting for it.
+        is_sender_authenticated: Returns whether an alert can be believed without asking the monitoring system.
     """
 
     database: Database
@@ -118,6 +121,7 @@ class Stages:
     learning: Learning | None = None
     read_elsewhere: Read = skip_remote_reading
     summarise: Callable[[Case, Diagnosis | None], None] = lambda case, diagnosis: None
+    is_sender_authenticated: Callable[[Alert], bool] = lambda _: False
 
     @property
     def advisor(self) -> AiAdvisor | None:
@@ -384,9 +388,13 @@ class Stages:
         receipt = context.findings.receipt
         if receipt is None:
             raise LookupError(f"incident {context.incident.id!r} has no receipt to verify")
-        unproven = explain_failed_checks(await watch_checks(context, receipt))
+        (plan, certificate), key = _get_decided_plan(context), receipt.idempotency_key
+        new_alerts = NewAlertWatch(context, plan, receipt, self.is_sender_authenticated)
+        unproven, is_clear = explain_failed_checks(await watch_checks(context, receipt, new_alerts)), False
+        if not unproven and context.incident.risk is None:
+            waited = await wait_for_alerts_to_clear(context, self.expire, new_alerts)
+            unproven, is_clear = ("", waited) if isinstance(waited, bool) else (explain_failed_checks([waited]), False)
         if unproven:
-            (plan, certificate), key = _get_decided_plan(context), receipt.idempotency_key
             # Before the rollback, which may take long: no other action of this class may run meanwhile.
             lost = ""
             if not isinstance(certificate, Order) and context.incident.risk is None:
@@ -398,7 +406,7 @@ class Stages:
             await context.set_status("escalated", told)
         elif context.incident.risk is not None:
             await context.set_status("resolved", "The fix worked. The risk is gone, and no safety check failed.")
-        elif await wait_for_alerts_to_clear(context, self.expire):
+        elif is_clear:
             reason = "The fix worked. Its checks passed, and all alerts have cleared."
             await context.set_status("resolved", reason, when_clear=True)
         else:

@@ -23,7 +23,14 @@ from incident_commander.core.fixes.plan import (
     TrustLevel,
 )
 from incident_commander.core.incident import ClockKind, Incident, Stage
-from incident_commander.core.ports import Environment, Executor, Notifier, SourceUnavailable
+from incident_commander.core.ports import (
+    AlertRulesPort,
+    Environment,
+    Executor,
+    Notifier,
+    SourceUnavailable,
+    TopologyPort,
+)
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
@@ -196,6 +203,8 @@ class ScriptedIncident:
     hands: Hands
     executor: Executor | None = None
     handless: bool = False
+    rules: tuple[AlertRulesPort, ...] = ()
+    topology: TopologyPort | None = None
     advisor: AiAdvisor | None = None
     notifier: Notifier = field(default_factory=lambda: AppriseNotifier([]))
     analysts: Workers = field(default_factory=lambda: Workers(1))
@@ -203,6 +212,7 @@ class ScriptedIncident:
     async def environment(self, run: RunId | None) -> Environment:
         """See the Environments port."""
         world = build_live_environment(says("allow"))
+        world = replace(world, rules=self.rules or world.rules, topology=self.topology or world.topology)
         hands = None if self.handless else self.executor or self.hands
         return replace(world, clock=self.clock, metrics=self.gauges, executor=hands, traits=get_environment_traits(run))
 
@@ -259,6 +269,7 @@ class ScriptedIncident:
             expire=nothing,
             approval_wait=timedelta(minutes=30),
             models=ModelsInUse(self.advisor),
+            is_sender_authenticated=lambda alert: alert.source == "alertmanager",
         )
 
 

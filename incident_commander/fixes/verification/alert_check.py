@@ -1,14 +1,18 @@
-"""Defines the first check of a fix. The check passes when the alert's metric is back within its threshold."""
+"""Defines the checks of alerts: a fix must end the alert that it responds to, and must not cause another one."""
+
+from datetime import datetime, timedelta
 
 import numpy as np
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.fixes.plan import Check
+from incident_commander.core.fixes.plan import Check, CheckOutcome, Receipt, Registered
 from incident_commander.core.telemetry import AlertSignal, MetricSeries, Observations
 from incident_commander.diagnosis.call_graph import build_call_graph
 
 from ..catalogue import ActionSpec
-from .timing import HOLD_SECONDS, RECOVERY_SECONDS
+from .metric_watch import MetricWatch, satisfies_check
+from .samples import MetricSample, select_samples_between
+from .timing import DISRUPTION_SECONDS, GUARD_SECONDS, HOLD_SECONDS, RECOVERY_SECONDS
 
 MAX_LOOKBACK_SECONDS = 900.0
 """The maximum lookback window that an alert rule can have and still be used to verify a fix.
@@ -17,6 +21,8 @@ With a longer window, an ineffective action would stay in place for too long.
 """
 _MAX_SAMPLE_AGE_SECONDS = 120.0
 """A series whose newest sample is older than this stopped reporting before the action, so it cannot verify the fix."""
+_MAX_EARLIER_DRIFT_SHARE = 0.25
+"""A signal that had moved more of the way from its usual value to its threshold was failing before the action."""
 
 
 def build_alert_check(services: tuple[ServiceName, ...], spec: ActionSpec, telemetry: Observations) -> Check | None:
@@ -43,6 +49,57 @@ def build_alert_check(services: tuple[ServiceName, ...], spec: ActionSpec, telem
                 unit=series.unit,
             )
     return None
+
+
+def build_new_alert_guard(signal: AlertSignal, receipt: Receipt) -> Registered | None:
+    """Return a safety check for an alert whose signal was healthy before an action and is unhealthy now, or None."""
+    series = signal.series
+    if not signal.is_trusted or signal.threshold is None or series is None or not series.values.size:
+        return None
+    threshold = _threshold(signal, series)
+    check = Check(
+        service=series.service,
+        metric=series.metric,
+        direction="below" if signal.direction == "above" else "above",
+        threshold=signal.threshold if threshold is None else threshold,
+        deadline_seconds=GUARD_SECONDS,
+        hold_seconds=HOLD_SECONDS,
+        guard=True,
+        alert=signal.key,
+        unit=series.unit,
+    )
+    began = receipt.received_at.timestamp()
+    earlier, later = select_samples_between(series, -np.inf, began), select_samples_between(series, began, np.inf)
+    if not later or satisfies_check(check, later[-1].value) or not _was_healthy(check, earlier, began):
+        return None
+    return Registered(check=check, before=earlier[-1].value if earlier else None)
+
+
+def judge_new_alert_guard(
+    guard: Registered, signal: AlertSignal, receipt: Receipt, now: datetime
+) -> CheckOutcome | None:
+    """Return the guard's failure if its signal stays unhealthy after the action's own disruption, or else None.
+
+    A signal that is improving, such as a backlog that drains, is given more time.
+    """
+    recent = select_samples_between(signal.series, now.timestamp() - _MAX_SAMPLE_AGE_SECONDS, now.timestamp())
+    distances = [abs(sample.value - guard.check.threshold) for sample in recent]
+    if not distances or distances[-1] < np.median(distances):
+        return None
+    settled_at = receipt.completed_at + timedelta(seconds=DISRUPTION_SECONDS)
+    watch = MetricWatch(guard, signal.series, completed_at=settled_at, now=now, read_error="")
+    return watch.judge_guard(is_recovery_pending=True)
+
+
+def _was_healthy(check: Check, earlier: list[MetricSample], began: float) -> bool:
+    """Return whether a signal was healthy and steady until the action began."""
+    if not earlier:
+        return True  # A series of errors often does not exist until the first error.
+    recent = [sample.value for sample in earlier if began - sample.at <= _MAX_SAMPLE_AGE_SECONDS]
+    if not recent or not all(satisfies_check(check, value) for value in recent):
+        return False
+    usual_margin = abs(check.threshold - float(np.median([sample.value for sample in earlier])))
+    return abs(check.threshold - recent[-1]) >= (1 - _MAX_EARLIER_DRIFT_SHARE) * usual_margin
 
 
 def _related_alerts(services: tuple[ServiceName, ...], spec: ActionSpec, telemetry: Observations) -> list[AlertSignal]:

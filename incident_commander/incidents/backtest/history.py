@@ -14,7 +14,7 @@ from incident_commander.alerts.heartbeats import classify_control_alert
 from incident_commander.alerts.sources.cloudwatch import Origin, read_alarm_messages
 from incident_commander.core.alert import Alert
 from incident_commander.core.base import Fingerprint, JsonObject, Value
-from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.ports import FiringsPort, SourceUnavailable
 from incident_commander.core.telemetry import Firing, Window
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.texts.wording import format_count
@@ -46,11 +46,6 @@ class History(Value):
 
 
 @runtime_checkable
-class _HasFirings(Protocol):
-    async def firings(self, window: Window) -> tuple[Firing, ...]: ...
-
-
-@runtime_checkable
 class _HasAlarms(Protocol):
     async def alarm_messages(self, window: Window) -> tuple[JsonObject, ...]: ...
 
@@ -63,7 +58,7 @@ async def read_connected(
     Raises:
         Stopped: Neither source is configured, or a source is unavailable.
     """
-    known = [each for each in sources if isinstance(each, _HasFirings | _HasAlarms)]
+    known = [each for each in sources if isinstance(each, FiringsPort | _HasAlarms)]
     if not known:
         raise BacktestStopped(
             "there is no history of alerts: set IC_PROMETHEUS_URL or IC_AWS_REGIONS, or give an export with --alerts"
@@ -74,7 +69,7 @@ async def read_connected(
         progress(number / len(days))
         for source in known:
             try:
-                if isinstance(source, _HasFirings):
+                if isinstance(source, FiringsPort):
                     for each in await patience.read(partial(source.firings, day)):
                         firings += convert_firing_to_alerts(each)
                 else:

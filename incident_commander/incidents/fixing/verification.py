@@ -19,6 +19,7 @@ from ..collecting.alert_signals import reread_alert_signal
 from ..collecting.observe import LOOKBACK
 from ..risks.checks import judge_risk
 from ..stage_context import StageContext
+from .new_alerts import NewAlertWatch, note_registered_checks
 
 POLL = timedelta(seconds=15)
 """How often metrics and clusters are read, on the incident's clock. This matches the usual scrape interval."""
@@ -58,15 +59,7 @@ async def register_checks(context: StageContext, plan: Plan) -> str:
     if not is_risk and await asyncio.to_thread(verification.has_already_recovered, plan.checks, series, now, clusters):
         promised = next(each.check for each in registered if not each.check.guard)
         return f"{check_subject(promised)} has already recovered."
-    await context.note(
-        "checks.registered",
-        "verification",
-        {
-            "plan": plan.digest,
-            "checks": [each.check for each in registered],
-            "before": [each.before for each in registered],
-        },
-    )
+    await note_registered_checks(context, plan, registered)
     return ""
 
 
@@ -82,7 +75,7 @@ def explain_failed_checks(outcomes: Sequence[CheckOutcome]) -> str:
     return f"The fix could not be verified. {unmet[0].reason}" if unmet else ""
 
 
-async def watch_checks(context: StageContext, receipt: Receipt) -> tuple[CheckOutcome, ...]:
+async def watch_checks(context: StageContext, receipt: Receipt, new_alerts: NewAlertWatch) -> tuple[CheckOutcome, ...]:
     """Evaluate the registered checks and record each result immediately. Stop at the first failure.
 
     The confidence of the verification run is the share of checks whose metric could be read.
@@ -126,21 +119,32 @@ async def watch_checks(context: StageContext, receipt: Receipt) -> tuple[CheckOu
             await context.note("agent.ran", "verification", run)
             return tuple(decided.values())
         await context.flush()
+        if harm := await new_alerts.find_harm(now):
+            return (*decided.values(), harm)
         # A forecast may need an hour of data, and its source may charge for each query.
         await clock.advance_to(now + (max(POLL, (now - receipt.completed_at) / 10) if checks[0].risk else POLL))
 
 
-async def wait_for_alerts_to_clear(context: StageContext, expire: Callable[[], Awaitable[None]]) -> bool:
-    """Wait for all the incident's alerts to clear. Return False if any is still firing after `ALERTS_CLEAR_WITHIN`."""
+async def wait_for_alerts_to_clear(
+    context: StageContext, expire: Callable[[], Awaitable[None]], new_alerts: NewAlertWatch
+) -> bool | CheckOutcome:
+    """Wait for all the incident's alerts to clear, and for the verdict on any alert that the fix may have caused.
+
+    Returns:
+        The failed safety check if the fix has caused an alert. Otherwise, whether the incident's alerts have cleared
+            within `ALERTS_CLEAR_WITHIN`.
+    """
     clock = context.environment.clock
     latest = await clock.now() + ALERTS_CLEAR_WITHIN
     while True:
         await expire()
-        if not await context.firing():
-            return True
         now = await clock.now()
-        if not latest - ALERTS_CLEAR_WITHIN - CLOCK_TOLERANCE <= now < latest:
-            return False
+        if harm := await new_alerts.find_harm(now):
+            return harm
+        is_clear = not await context.firing()
+        is_in_time = latest - ALERTS_CLEAR_WITHIN - CLOCK_TOLERANCE <= now < latest
+        if (is_clear and not new_alerts.has_suspect) or not is_in_time:
+            return is_clear
         await clock.advance_to(now + POLL)
 
 

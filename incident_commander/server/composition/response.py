@@ -7,6 +7,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from incident_commander.alerts import Intake, merge_into_incident
+from incident_commander.core.access.senders import is_sender_authenticated
 from incident_commander.core.base import IncidentId
 from incident_commander.core.diagnosis.memory import MemoryMode
 from incident_commander.core.health import HealthRow
@@ -127,6 +128,7 @@ def _stages(
         assess=assessor.assess,
         configuration=_configuration(settings, with_ai=settings.ai == "aws"),
         learning=learning,
+        is_sender_authenticated=partial(is_sender_authenticated, settings),
     )
 
 
