@@ -18,7 +18,7 @@ from .runaway_host import FILE, POLICY, file_request, fill_disk, release_shop, r
 pytestmark = pytest.mark.usefixtures("fuzz_run", "external_programs")
 
 ALLOWING_POLICY = POLICY.replace(
-    "allow = restart,", "files = /etc/shop/*\nallow = restart, restore_file, restore_firewall,"
+    "allow = restart,", "files = /etc/shop/*\nallow = restart, restore_file, restore_firewall, raise_limit,"
 )
 ALLOWING_POLICY += """
 [runbook retry]
@@ -35,7 +35,7 @@ for line in sys.stdin:
     print(answer("act", line, "{POLICY_FILE}"))
 """
 SNAPSHOT = f"""
-cat /run/shop.pid /etc/shop/shop.conf; readlink /srv/shop/current; stat -c '%i %s' {FILE}; nft list ruleset
+cat /run/shop.pid /etc/shop/*; readlink /srv/shop/current; stat -c '%i %s' {FILE}; nft list ruleset
 ls /spare /var/lib/*-probe/actions /run
 """
 MALFORMED_VALUES = (None, True, 1, -1.5, 10**400, float("nan"), [], [[]], {}, {"a": None}, "", "x" * 2000, "\ud800")
@@ -47,6 +47,7 @@ FREE_FIELDS = ("token", "expires_at", "dry_run", "service")
 def list_valid_requests(host):
     """Give a host every fault that an action cures, and return a request for each operation."""
     host.write("/etc/shop/shop.conf", "workers = 1\n")
+    host.write("/etc/shop/pool.conf", "pool_size = 5\n")
     host.run("nft 'add table inet host; add chain inet host input { type filter hook input priority 0; }'")
     release_shop(host)
     host.sample()
@@ -55,11 +56,13 @@ def list_valid_requests(host):
     report = report_of(host)
     (runbook,) = service_in(report, "shop").described_runbooks
     values = {"file": "/run/runs", "job": "/run/job", "count": "3"}
+    limit = {"path": "/etc/shop/pool.conf", "setting": "pool_size"}
     return [
         action("restart", "shop"),
         restoring(last_change(report, "/etc/shop/shop.conf"), service="shop"),
         action("restore_release", "shop", release=report.releases[0].id, is_undo=False),
         action("restore_firewall", "shop", change=report.firewall_changes[-1].undo.change, elements=[], is_undo=False),
+        action("raise_limit", "shop", **limit, present=5, wanted=10, is_undo=False),
         action("stop_process", "web-1", process=report.runaway_processes[0].id),
         file_request(host, "truncate_file"),
         file_request(host, "move_file"),

@@ -80,7 +80,8 @@ class DefectFix(Value):
         setting: For a setting in AWS, its name in AWS's API. A setting of a part of the resource, such
             as an index, is written as `part.Name`. For `restore_file`, it is the file's path, and `previous` and
             `current` are the host probe's names for its versions. For `runbook` on a host, it is the runbook's name,
-            `previous` is the service's name on the host, and `current` has the values of the parameters.
+            `previous` is the service's name on the host, and `current` has the values of the parameters. For
+            `raise_limit`, `previous` is the path of the file.
         previous: The value to restore. It comes from AWS's API or from an earlier reading, never from a received event.
             For `change_resource`, it is the new value.
         current: The value that the setting has now.

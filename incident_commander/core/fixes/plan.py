@@ -99,12 +99,29 @@ class FirewallEdit(Value):
     is_undo: bool = False
 
 
+class LimitEdit(Value):
+    """The number in a configuration file that a step changes. `ConfiguredLimit` describes the fields."""
+
+    path: str
+    setting: str
+    resource: str
+    present: int
+    wanted: int
+    unit: str = ""
+    needs_restart: bool = False
+    is_undo: bool = False
+
+    def reverse(self) -> "LimitEdit":
+        """Return the edit that undoes this one."""
+        return self.updated({"present": self.wanted, "wanted": self.present, "is_undo": not self.is_undo})
+
+
 class HostStep(Value):
     """The part of an action that runs on one host.
 
     Attributes:
         unit: The name of the service in the host's policy file, or the host's name if the target is the machine.
-        firewall: What `restore_firewall` applies to.
+        firewall, limit: What `restore_firewall` and `raise_limit` apply to.
         file, runbook: What `restore_file` and `runbook` apply to.
     """
 
@@ -112,6 +129,7 @@ class HostStep(Value):
     unit: str
     subject: StepSubject | None = Field(default=None, exclude_if=lambda subject: subject is None)
     firewall: FirewallEdit | None = Field(default=None, exclude_if=lambda edit: edit is None)
+    limit: LimitEdit | None = Field(default=None, exclude_if=lambda edit: edit is None)
     file: FileVersions | None = Field(default=None, exclude_if=lambda file: file is None)
     runbook: str = Field(default="", exclude_if=lambda name: not name)
 

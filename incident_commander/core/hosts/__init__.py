@@ -35,6 +35,7 @@ from .permits import PROBE_POLICY_FILE, HostSection, Permit
 from .runaways import RunawayFile, RunawayProcess
 from .services import (
     BlockingSession,
+    ConfiguredLimit,
     HostCertificate,
     HostConnection,
     HostService,
@@ -56,6 +57,7 @@ __all__ = [
     "ActionStatus",
     "Amount",
     "BlockingSession",
+    "ConfiguredLimit",
     "Count",
     "Disk",
     "DiskSample",

@@ -45,6 +45,27 @@ class BlockingSession(Reported):
         return self.id.partition("@")[0]
 
 
+class ConfiguredLimit(Reported):
+    """A setting in a service's files that limits its capacity.
+
+    Attributes:
+        name: The setting with the sections around it, such as `events/worker_connections`.
+        resource: What it limits, such as `connections`, `pool`, `workers` or `memory`.
+        value, maximum: Its number, and how far the host would raise that.
+        unit, unit_bytes: The suffix of the number and, for memory, the size of that unit.
+        needs_restart: Whether a reload is impossible, or would not apply a new value.
+    """
+
+    path: Name
+    name: Name
+    resource: Name
+    value: int = Field(gt=0, lt=10**13)
+    maximum: int = Field(ge=0, lt=10**14)
+    unit: Name = ""
+    unit_bytes: Count = 0
+    needs_restart: bool = False
+
+
 class HostService(Reported):
     """A service, or a group of other processes with one name.
 
@@ -93,6 +114,7 @@ class HostService(Reported):
     blocking_sessions: tuple[BlockingSession, ...] = Field(
         default=(), max_length=MAX_ITEMS, exclude_if=lambda sessions: not sessions
     )
+    limits: tuple[ConfiguredLimit, ...] = Field(default=(), max_length=MAX_ITEMS, exclude_if=lambda limits: not limits)
     samples: tuple[ServiceSample, ...] = Field(default=(), max_length=MAX_ITEMS)
     manager: OptionalName = ""
     user: OptionalName = ""

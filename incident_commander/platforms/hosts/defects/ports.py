@@ -7,6 +7,7 @@ from incident_commander.core.hosts import HostService, Listener
 from incident_commander.core.telemetry import convert_epoch_to_utc
 from incident_commander.diagnosis.observations.observation import Observation
 
+from ..limits import SERVED_CONNECTIONS, LimitUse, list_limit_uses
 from .holders import is_connection_to
 from .view import HostView
 
@@ -17,6 +18,8 @@ _MIN_WAITING_CONNECTIONS = 5
 _MIN_CROWD = 20
 _MIN_TIMES_USUAL = 4
 """A service is crowded if it has at least `_MIN_CROWD` connections, and this many times its usual number."""
+_MAX_FORWARDED_SHARE = 0.5
+"""A server with more connections of its own for each client's may be full only because a dependency is slow."""
 
 
 def observe_closed_ports(view: HostView) -> Iterator[Observation]:
@@ -56,6 +59,26 @@ def observe_crowded_ports(view: HostView) -> Iterator[Observation]:
             rise = f"have risen from {usual:,.0f} to {now:,} since {convert_epoch_to_utc(since):%H:%M} UTC"
             what = f"the open connections to {service.name} on {view.name} {rise}{_main_client(service, now, view)}"
             yield view.observation("crowded", component, what, since, view.fit_of_state(since))
+
+
+def observe_outgrown_limits(view: HostView) -> Iterator[Observation]:
+    """Yield the services whose clients together have reached a limit on connections that the host would raise."""
+    for service, component in view.services():
+        uses = list_limit_uses(service, view.name, view.report) if service.is_allowed("raise_limit") else []
+        full = [use for use in uses if use.limit.resource in SERVED_CONNECTIONS and use.is_full_now]
+        if len(full) == 1 and (since := full[0].reached_at) is not None and _is_outgrown(full[0], view):
+            limit = full[0].limit
+            advice = view.advice(f"setting {limit.name}", f"raise {limit.name} in {limit.path}.", "", full[0].cure)
+            yield view.observation("connections_full", component, full[0].what, since, view.fit_of_state(since), advice)
+
+
+def _is_outgrown(use: LimitUse, view: HostView) -> bool:
+    """Return whether a limit was not just changed, and neither one client nor a wait for a dependency fills it."""
+    now, name = use.service.samples[-1], use.limit.name.rpartition("/")[2]
+    diffs = "\n".join(change.diff for change in view.report.file_changes if change.subject == use.limit.path)
+    was_changed = any(line.startswith("+") and name in line for line in diffs.split("\n"))
+    may_wait = now.outgoing_connections > _MAX_FORWARDED_SHARE * now.incoming_connections
+    return not (was_changed or may_wait or _main_client(use.service, now.incoming_connections, view))
 
 
 def _main_client(service: HostService, total: int, view: HostView) -> str:

@@ -15,7 +15,7 @@ from .firewall import list_firewall_remedies, observe_blocking_rules
 from .firewall_remedies import FirewallRemedy
 from .holders import observe_connection_holders, observe_lost_connections
 from .machine import observe_busy_processes, observe_expired_certificates, observe_host_events
-from .ports import observe_closed_ports, observe_crowded_ports, observe_unaccepted_connections
+from .ports import observe_closed_ports, observe_crowded_ports, observe_outgrown_limits, observe_unaccepted_connections
 from .processes import (
     observe_reached_limits,
     observe_service_restarts,
@@ -40,6 +40,7 @@ READERS: tuple[Callable[[HostView], Iterable[Observation]], ...] = (
     observe_closed_ports,
     observe_unaccepted_connections,
     observe_crowded_ports,
+    observe_outgrown_limits,
     observe_connection_holders,
     observe_lost_connections,
     observe_full_disks,

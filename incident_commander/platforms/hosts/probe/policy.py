@@ -85,8 +85,12 @@ POLICY_KEYS = {
 }
 HOST_SECTION_ACTIONS = ("stop_process", "move_file", "truncate_file")
 """The actions that the `allow` key of `[host]` can list."""
-_STARTING_ACTIONS = ("restart", "restore_file", "restore_release")
-ACTIONS_OF_COMMAND = {"check": _STARTING_ACTIONS, "reload": ("restore_file",), "restart": _STARTING_ACTIONS}
+_STARTING_ACTIONS = ("restart", "restore_file", "restore_release", "raise_limit")
+ACTIONS_OF_COMMAND = {
+    "check": _STARTING_ACTIONS,
+    "reload": ("restore_file", "raise_limit"),
+    "restart": _STARTING_ACTIONS,
+}
 """The actions that may run each command. A restore restarts a service that is stopped."""
 
 

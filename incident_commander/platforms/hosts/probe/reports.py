@@ -14,6 +14,7 @@ from .action_records import list_recent_actions
 from .actions.firewall_changes import add_firewall_undo
 from .actions.restore import find_restore_obstacle
 from .actions.restore_release import identify_release, require_switchable
+from .capacity.listing import MAX_LIMITS_PER_SERVICE, list_reported_limits
 from .collectors.disks import MAX_DISKS
 from .collectors.files import find_file_services
 from .collectors.firewall import MAX_REPORTED_RULES, build_firewall_report
@@ -102,7 +103,10 @@ def build_report(policy: Policy, state: Json, since: float, share: float = 1.0) 
         "cpus": os.cpu_count() or 1,
         "memory_bytes": host.get("memory_bytes", 0),
         "samples": samples(host),
-        "services": [_reported_service(policy, state, name, service, samples(service)) for name, service in services],
+        "services": [
+            _reported_service(policy, state, name, samples(service), limit(MAX_LIMITS_PER_SERVICE))
+            for name, service in services
+        ],
         "listeners": first(listeners, MAX_LISTENERS),
         "connections": first(connections, MAX_CONNECTIONS),
         "logs": first(logs, MAX_LOGS + MAX_SERVICES),
@@ -141,8 +145,9 @@ def _services_by_importance(policy: Policy, state: Json) -> list[tuple[str, Json
     return sorted((entry for entry in state.get("services", {}).items() if is_notable(entry[1])), key=rank)
 
 
-def _reported_service(policy: Policy, state: Json, name: str, service: Json, samples: list[list[Any]]) -> Json:
-    listed = policy.services.get(name)
+def _reported_service(policy: Policy, state: Json, name: str, samples: list[list[Any]], max_limits: int) -> Json:
+    service, listed = state["services"][name], policy.services.get(name)
+    limits = list_reported_limits(policy, state, name, max_limits)
     allowed = listed.allow if listed else []
     return {
         "name": name,
@@ -154,6 +159,7 @@ def _reported_service(policy: Policy, state: Json, name: str, service: Json, sam
         "has_check": bool(listed and listed.check),
         **({"has_restart_command": True} if listed and listed.restart and "container_id" in service else {}),
         **state.get("runbook_offers", {}).get(name, {}),
+        **({"limits": limits} if limits else {}),
         "samples": samples,
     }
 

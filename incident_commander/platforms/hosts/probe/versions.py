@@ -52,9 +52,13 @@ def get_ownership(status: os.stat_result) -> Json:
     return {"owner": [status.st_uid, status.st_gid], "mode": stat.S_IMODE(status.st_mode)}
 
 
+def compute_digest(content: bytes) -> str:
+    return hashlib.sha256(content).hexdigest()[:32]
+
+
 def _digest_of(path: str, status: os.stat_result, content: bytes | None) -> str:
     if content is not None:
-        return hashlib.sha256(content).hexdigest()[:32]
+        return compute_digest(content)
     if stat.S_ISLNK(status.st_mode):
         with contextlib.suppress(OSError):  # The link has just been replaced.
             return LINK + os.readlink(path)

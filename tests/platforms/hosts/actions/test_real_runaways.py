@@ -161,6 +161,8 @@ async def test_the_checks_stop_a_process_that_holds_the_port_of_a_service(host, 
         ("stop_process", "web-1", "kill"),
         ("move_file", "web-1", "kill"),
         ("truncate_file", "web-1", "kill"),
+        ("raise_limit", "shop", "kill"),
+        ("raise_limit", "shop", "cut"),
         ("restore_release", "shop", "cut"),
         ("stop_process", "web-1", "cut"),
         ("move_file", "web-1", "cut"),
@@ -169,10 +171,13 @@ async def test_the_checks_stop_a_process_that_holds_the_port_of_a_service(host, 
 )
 async def test_an_order_runs_once_although_the_server_is_killed_or_cut_off(host, tmp_path, name, target, interruption):
     began = get_utc_now() - timedelta(minutes=1)
+    host.write("/etc/shop/shop.conf", "workers = 2\n")
+    host.install_probe(POLICY.replace("allow = restart,", "files = /etc/shop/*\nallow = raise_limit, restart,"))
     release_shop(host)
     pid = fill_disk(host, f"exec 3>>{FILE}; yes >&3; exec sleep 600")
     context = FixContext((await observe(host, began)).observations, CATALOGUE, ())
-    action = plan_order_on_platform(Action(name=name, target=target), context).action
+    arguments = {"value": 4} if name == "raise_limit" else {}
+    action = plan_order_on_platform(Action(name=name, target=target, arguments=arguments), context).action
 
     def has_begun():
         return host.run("ls /run/held", check=False)
@@ -193,6 +198,7 @@ async def test_an_order_runs_once_although_the_server_is_killed_or_cut_off(host,
                 receipt = await running
 
     assert (receipt.ended, host.run("ls /var/lib/*probe/actions | wc -l")) == ("applied", "1\n")
-    assert host.run("cat /run/runs", check=False) == ("run\n" if name == "restore_release" else "")
+    assert host.run("cat /run/runs", check=False) == ("run\n" if target == "shop" else "")
+    assert host.read("/etc/shop/shop.conf") == f"workers = {arguments.get('value', 2)}\n"
     assert is_running(host, pid) == (name != "stop_process")
     assert count_free_bytes(host) == (DISK_BYTES if name.endswith("_file") else 0)

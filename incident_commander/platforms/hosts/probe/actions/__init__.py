@@ -1,5 +1,14 @@
 """The actions that the probe can run. Importing a module registers its action."""
 
-from . import free_space, restart, restore, restore_firewall, restore_release, runbook, stop_process
+from . import free_space, raise_limit, restart, restore, restore_firewall, restore_release, runbook, stop_process
 
-__all__ = ["free_space", "restart", "restore", "restore_firewall", "restore_release", "runbook", "stop_process"]
+__all__ = [
+    "free_space",
+    "raise_limit",
+    "restart",
+    "restore",
+    "restore_firewall",
+    "restore_release",
+    "runbook",
+    "stop_process",
+]

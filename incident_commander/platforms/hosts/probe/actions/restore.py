@@ -60,12 +60,34 @@ NEVER_RESTORED = (
 @register_action("restore_file", path=is_name, version=is_name, current=is_name)
 def plan_restore(policy: Policy, state: Json, request: Json) -> Callable[[], tuple[str, str]]:
     """Return the work of putting back `version` of a file, which must still be at the version `current`."""
-    name, service, path = request["service"], require_allowed_service(policy, request), request["path"]
+    service, path = require_allowed_service(policy, request), request["path"]
     versions = list_versions(state, path)
     if not matches_pattern(path, service.files) or not {request["version"], request["current"]} <= versions.keys():
         raise Refused("The probe has not listed these versions of this file for this service.")
     wanted, current = versions[request["version"]], versions[request["current"]]
     _require_restorable(policy, request, wanted, current)
+    return plan_file_replacement(
+        policy, request, wanted, current, subject=f"earlier version of {path}", result=f"{path} was restored"
+    )
+
+
+def plan_file_replacement(
+    policy: Policy,
+    request: Json,
+    wanted: Json,
+    current: Json,
+    *,
+    subject: str,
+    result: str,
+    needs_restart: bool = False,
+) -> Callable[[], tuple[str, str]]:
+    """Return the work of writing a version of a request's file and loading it. If either fails, it is reverted.
+
+    Args:
+        wanted, current: The versions. One that is not stored has its `content`.
+        subject, result: A noun phrase for what is written, and a clause that says that it was.
+    """
+    name, path = request["service"], request["path"]
     _require_version(path, current)
 
     def work() -> tuple[str, str]:
@@ -78,17 +100,14 @@ def plan_restore(policy: Policy, state: Json, request: Json) -> Callable[[], tup
             check_configuration(policy, name)
         except CommandFailed as error:
             _put_version(policy, path, current, wanted)
-            return "reverted", f"The earlier version of {path} failed the check, so it was taken out again. {error}"
+            return "reverted", f"The {subject} failed the check, so it was taken out again. {error}"
         try:
-            _reload(policy, name, path)
+            _reload(policy, name, path, needs_restart)
         except CommandFailed as error:
             _put_version(policy, path, current, wanted)
-            outcome = _reload_after_revert(policy, name, path)
-            return (
-                "reverted",
-                f"{name} did not load the earlier version of {path}, so it was taken out. {error}{outcome}",
-            )
-        return "done", f"{path} was restored, and {name} has loaded it."
+            outcome = _reload_after_revert(policy, name, path, needs_restart)
+            return "reverted", f"{name} did not load the {subject}, so it was taken out. {error}{outcome}"
+        return "done", f"{result}, and {name} has loaded it."
 
     return work
 
@@ -182,7 +201,7 @@ def _put_version(policy: Policy, path: str, wanted: Json, current: Json) -> None
         with _pin_version(path, present) as name:
             _set_permissions(name, wanted)
     else:
-        content = read_stored_content(policy, wanted)
+        content = wanted.get("content") or read_stored_content(policy, wanted)
         if content is None:
             raise Refused(f"The stored version of {path} is gone.")
         has_same_access = all(wanted[key] == present.get(key) for key in ("owner", "mode"))
@@ -242,18 +261,18 @@ def _set_permissions(file: int | str, version: Json, attributes: dict[str, bytes
     os.chmod(file, version["mode"])
 
 
-def _reload(policy: Policy, name: str, path: str) -> None:
+def _reload(policy: Policy, name: str, path: str, needs_restart: bool) -> None:
     """Make a service read a file. If a reload is impossible or would not do that, the service is restarted."""
-    if (command := policy.services[name].reload) and can_reload(policy, name, [path]):
+    if (command := policy.services[name].reload) and not needs_restart and can_reload(policy, name, [path]):
         run_command(command)
     else:
         restart_service(policy, name)
     require_running(policy, name)
 
 
-def _reload_after_revert(policy: Policy, name: str, path: str) -> str:
+def _reload_after_revert(policy: Policy, name: str, path: str, needs_restart: bool) -> str:
     try:
-        _reload(policy, name, path)
+        _reload(policy, name, path, needs_restart)
     except CommandFailed as error:
-        return f" {name} does not run with the newer version either. {error}"
+        return f" {name} does not run with the file as it was either. {error}"
     return ""

@@ -1,0 +1,268 @@
+"""Raises a limit in a service's configuration, on each host that has the same value."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from functools import partial
+
+from incident_commander.core.base import JsonObject, ServiceName
+from incident_commander.core.diagnosis.findings import Defect, DefectFix, FaultKind
+from incident_commander.core.fixes.arguments import NumberArgument, TextArgument
+from incident_commander.core.fixes.plan import Action, Argument, HostStep, LimitEdit, Plan
+from incident_commander.core.hosts import MAX_NAME_CHARACTERS, ConfiguredLimit
+from incident_commander.core.telemetry import Observations, convert_epoch_to_utc
+from incident_commander.core.texts.wording import format_clause_as_sentence, join_with_and
+from incident_commander.core.utilities.grouping import group_by
+from incident_commander.fixes.actions.platform_action import CandidatePlan, FixContext
+from incident_commander.fixes.actions.statefulness import is_data_store
+from incident_commander.fixes.agents.case import Case
+from incident_commander.fixes.agents.preference import DOUBTFUL, PLAUSIBLE, SHOWN, Rating
+from incident_commander.fixes.catalogue import ActionSpec, Catalogue, OutOfBounds
+
+from ...limits import LimitUse, list_limit_uses
+from ..base import HostAction, HostFix
+from ..permitted import ALL_SERVICE_KINDS
+from ..units import HostUnit, list_host_units, list_service_units
+
+MAX_OFFERED_LIMITS = 4
+"""How many limits of one service a model is offered. Those that were reached, or are used most, are kept."""
+_FAULTS: dict[str, FaultKind] = {
+    "connections": "connection_pool_exhaustion",
+    "process_connections": "connection_pool_exhaustion",
+    "pool": "connection_pool_exhaustion",
+    "files": "resource_leak",
+    "memory": "out_of_memory",
+}
+"""The kind of fault that a lack of each resource shows as. That of any other resource is an overload."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class LimitFix(HostFix):
+    """The raise of one limit. `uses` has the measurements of each of the `units`."""
+
+    uses: tuple[LimitUse, ...]
+
+    @property
+    def limit(self) -> ConfiguredLimit:
+        return self.uses[0].limit
+
+    @property
+    def maximum(self) -> int:
+        return min(use.limit.maximum for use in self.uses)
+
+    @property
+    def reached(self) -> LimitUse | None:
+        return next((use for use in self.uses if use.reached_at is not None), None)
+
+    @property
+    def needs_restart(self) -> bool:
+        return any(use.limit.needs_restart for use in self.uses)
+
+    def set_value(self, value: Argument) -> "LimitFix":
+        """Return the fix with a new value for the limit. Raises OutOfBounds."""
+        if isinstance(value, str) or value != int(value) or not self.limit.value < value <= self.maximum:
+            bounds = f"from {self.limit.value + 1} to {self.maximum}"
+            raise OutOfBounds(f"The value of {self.limit.name} must be a whole number {bounds}.")
+        return replace(self, arguments=self.arguments | {"value": int(value)})
+
+
+class HostRaiseLimit(HostAction[LimitFix]):
+    name = "raise_limit"
+    entry = ActionSpec(
+        word="raise a limit",
+        verb="Raise a limit of",
+        noun="Raising the limit",
+        description="Changes one number in a configuration file on a host, and has the service load it.",
+        summary="raise a limit that the load has outgrown",
+        addresses=(),
+        cures="A limit on connections in a service's files on a host, if many clients together have reached it.",
+        target_kinds=ALL_SERVICE_KINDS,
+        arguments={
+            "value": NumberArgument(
+                type="number", minimum=2, maximum=1e14, describe="the new number, in the unit that the file uses"
+            ),
+            "setting": TextArgument(
+                type="text", optional=True, max_length=MAX_NAME_CHARACTERS, describe="the limit, if there are several"
+            ),
+            "path": TextArgument(
+                type="text", optional=True, max_length=MAX_NAME_CHARACTERS, describe="the file, if several have it"
+            ),
+        },
+        reversible=True,
+        approval_only=True,
+        opt_in=True,
+        effects=(("errors", "down"), ("latency", "down"), ("saturation", "down"), ("availability", "up")),
+        preconditions=(),
+        cool_down_seconds=60,
+        max_per_hour=4,
+        disturbs=0.0,
+        takes_seconds=60,
+        risk=0.1,
+    )
+
+    def list_candidates(self, units: Sequence[HostUnit], telemetry: Observations) -> Iterator[LimitFix]:
+        """Yield a fix for each limit, still without its new value."""
+        pairs = [(unit, use) for unit in units for use in list_limit_uses(unit.reported, unit.host.name, unit.report)]
+        for same in group_by(pairs, lambda pair: _identify_limit(*pair)).values():
+            # Two services on one host can share a file, which only the first step would find unchanged.
+            own_units, uses = zip(*{unit.host.name: (unit, use) for unit, use in same}.values(), strict=True)
+            yield LimitFix(
+                service=own_units[0].service,
+                sign=format_clause_as_sentence(uses[0].what),
+                since=telemetry.window.start,
+                arguments={"setting": uses[0].limit.name, "path": uses[0].limit.path},
+                units=own_units,
+                uses=uses,
+            )
+
+    def list_service_fixes(self, service: ServiceName, telemetry: Observations) -> list[LimitFix]:
+        return list(self.list_candidates(self.select_allowing(list_service_units(service, telemetry)), telemetry))
+
+    def find_candidate(self, defect: Defect, cure: DefectFix, telemetry: Observations) -> LimitFix | None:
+        """Return the highest raise. A limit hides how much demand there is beyond it, and connections cost little."""
+        for fix in self.list_service_fixes(defect.service, telemetry):
+            if any(use.cure == cure for use in fix.uses):
+                return replace(fix.set_value(fix.maximum), sign=defect.what, since=defect.since, defect=defect)
+        return None
+
+    def plan_defect_fix(self, defect: Defect, cure: DefectFix, context: FixContext) -> Plan | str:
+        """Return the plan for a cure. The cures of several hosts can share one plan, which must not split the vote."""
+        fix = self.find_candidate(defect, cure, context.telemetry)
+        shared = [use.cure for use in fix.uses] if fix else []
+        return super().plan_defect_fix(
+            defect, next((other for other in defect.cures if other in shared), cure), context
+        )
+
+    def plan_for_model(self, service: ServiceName, context: FixContext) -> Iterator[CandidatePlan]:
+        """Yield a service's plausible limits, and the reached ones of its dependencies or of a machine's services."""
+        from incident_commander.diagnosis.call_graph import build_call_graph
+
+        telemetry = context.telemetry
+        units = self.select_allowing(unit for unit in list_host_units(telemetry) if unit.reported.limits)
+        related = {unit.service for unit in units if unit.host.component == service}
+        related.update(build_call_graph(telemetry).dependencies(service) if units else ())
+        fixes = list(self.list_candidates(units, telemetry))
+        own = [fix for fix in fixes if fix.service == service and any(use.is_plausible for use in fix.uses)]
+        likeliest = sorted(own, key=_rank_limit, reverse=True)[:MAX_OFFERED_LIMITS]
+        for fix in fixes:  # The order of the files gives no hint.
+            if fix in likeliest or (fix.service in related - {service} and fix.reached):
+                yield self._offer_limit(fix, context)
+
+    def plan_order(self, action: Action, context: FixContext) -> Plan | None:
+        """Return the plan for a person's order, which may name a setting without its sections. Raises OutOfBounds."""
+        fixes = self.list_service_fixes(action.target, context.telemetry)
+        if not fixes:
+            return None
+        setting, path = action.arguments.get("setting"), action.arguments.get("path")
+        in_file = [fix for fix in fixes if path in (None, fix.limit.path)]
+        meant = [fix for fix in in_file if setting in (None, fix.limit.name, fix.limit.name.rpartition("/")[2])]
+        if len(meant) != 1:
+            known = join_with_and([f"{fix.limit.name} in {fix.limit.path} ({fix.limit.value})" for fix in fixes])
+            raise OutOfBounds(f"`setting` and `path` must identify one limit of {action.target}. It has {known}.")
+        return self._plan_with_value(meant[0], context, action.arguments)
+
+    def build_steps(self, fix: LimitFix, telemetry: Observations) -> tuple[HostStep, ...]:
+        edit = LimitEdit(
+            path=fix.limit.path,
+            setting=fix.limit.name,
+            resource=fix.limit.resource,
+            present=fix.limit.value,
+            wanted=int(fix.arguments["value"]),
+            unit=fix.limit.unit,
+            needs_restart=fix.needs_restart,
+        )
+        return tuple(unit.step.updated({"limit": edit}) for unit in fix.units)
+
+    def build_defect_fix(self, fix: LimitFix) -> DefectFix:
+        return fix.uses[0].cure
+
+    def list_faults_worth_restart(self, action: Action) -> tuple[FaultKind, ...] | None:
+        edit = action.hosts[0].limit if action.hosts else None
+        return (_FAULTS.get(edit.resource, "overload"),) if edit and edit.needs_restart else None
+
+    def describe_step(self, action: Action, step: HostStep) -> str:
+        if (edit := step.limit) is None:
+            return f"{self.spec.verb} {action.target}"
+        change = f"{edit.setting} in {edit.path} from {edit.present}{edit.unit} to {edit.wanted}{edit.unit}"
+        loading = "restart" if edit.needs_restart else "reload"
+        return f"{'Lower' if edit.is_undo else 'Raise'} {change}, and {loading} {action.target}"
+
+    def list_harms(self, action: Action, fix: LimitFix, telemetry: Observations) -> Iterator[str]:
+        service, path = fix.service, fix.limit.path
+        if fix.needs_restart and is_data_store(service, telemetry):
+            yield f"{service} stores data. Its restart ends open transactions, and loses what it has only in memory."
+        elif fix.needs_restart:
+            yield f"{service} will be down on {join_with_and(action.host_names)} while it restarts there."
+        yield f"With a higher limit, {service} can use more memory and put more load on its dependencies."
+        for unit, use in zip(fix.units, fix.uses, strict=True):
+            if use.main_client and use.reached_at is not None:
+                yield (
+                    f"{use.main_client[0]} holds most of the connections on {use.host}. "
+                    "Unless that is a proxy or a gateway for many clients, it may use up the new limit too."
+                )
+            if not unit.reported.has_check:
+                yield f"{use.host} has no command that checks the syntax of {path} before it is loaded."
+            if any(not change.is_by_probe for change in unit.file_changes):
+                yield f"Any other change to the files of {service} that it has not loaded yet takes effect too."
+        yield f"Configuration management or a deployment may overwrite {path}. Make the same change there."
+
+    def rate_recovery(self, fix: LimitFix, case: Case) -> Rating:
+        if fix.reached is None:
+            return Rating(DOUBTFUL, f"No measurement shows that {fix.service} has reached {fix.limit.name}.")
+        return Rating(SHOWN, f"{fix.service} has reached {fix.limit.name}, so a higher value gives it room.")
+
+    def rate_feasibility(self, fix: LimitFix, case: Case) -> Rating:
+        if fix.needs_restart:
+            return Rating(PLAUSIBLE, f"The limit can be raised and lowered again, but {fix.service} must restart.")
+        return Rating(SHOWN, f"{fix.service} can load the new limit while it runs, and the host can undo this.")
+
+    def build_request(self, action: Action, step: HostStep) -> JsonObject:
+        return step.limit.model_dump(include={"path", "setting", "present", "wanted", "is_undo"}) if step.limit else {}
+
+    def build_undo(self, action: Action, catalogue: Catalogue) -> Action:
+        steps = (step.updated({"limit": step.limit and step.limit.reverse()}) for step in reversed(action.hosts))
+        return action.updated({"hosts": tuple(steps)})
+
+    def _offer_limit(self, fix: LimitFix, context: FixContext) -> CandidatePlan:
+        limit, plan_with = fix.limit, partial(self._plan_with_value, fix, context)
+        example = plan_with({"value": min(2 * limit.value, fix.maximum)})
+        candidate = CandidatePlan(example, defect=_build_reached_defect(fix, context.telemetry))
+        if fix.maximum == limit.value + 1:
+            return candidate
+        describe = f"the new number for {limit.name}. Leave room, because a limit hides any demand beyond it"
+        value = NumberArgument(type="number", minimum=limit.value + 1, maximum=fix.maximum, describe=describe)
+        return replace(candidate, parameters={"value": value}, plan_with=plan_with)
+
+    def _plan_with_value(self, fix: LimitFix, context: FixContext, values: Mapping[str, Argument]) -> Plan:
+        return self.plan_fix(fix.set_value(values.get("value", "")), context)
+
+
+def _identify_limit(unit: HostUnit, use: LimitUse) -> tuple[object, ...]:
+    return unit.service, use.limit.path, use.limit.name, use.limit.value, use.limit.unit
+
+
+def _rank_limit(fix: LimitFix) -> tuple[bool, float]:
+    return fix.reached is not None, max(min(use.share or 0.0, 1.0) for use in fix.uses)
+
+
+def _build_reached_defect(fix: LimitFix, telemetry: Observations) -> Defect | None:
+    """Return the measurement that a limit was reached. Without it, the fix needs other evidence.
+
+    It justifies restarting a data store only if the store is still at that very limit, and no one client is why. Many
+    stores fill their memory on purpose.
+    """
+    use = fix.reached
+    if use is None or use.reached_at is None:
+        return None
+    is_proven = use.is_full_now and not use.main_client and use.limit.resource != "memory"
+    if fix.needs_restart and is_data_store(fix.service, telemetry) and not is_proven:
+        return None
+    return Defect(
+        service=fix.service,
+        fault=_FAULTS.get(use.limit.resource, "overload"),
+        check="at_limit",
+        host=use.host,
+        object=f"setting {use.limit.name}",
+        what=format_clause_as_sentence(use.what),
+        fix=f"On {use.host}, raise {use.limit.name} in {use.limit.path}.",
+        since=convert_epoch_to_utc(use.reached_at),
+    )

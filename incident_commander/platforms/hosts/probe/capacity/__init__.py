@@ -1,0 +1,1 @@
+"""Finds the limits on capacity in the configuration files of services."""

@@ -1,0 +1,70 @@
+"""The probe raises a listed limit within its bounds, changes nothing else, and can undo it."""
+
+import pytest
+
+from incident_commander.platforms.hosts.client.client import ProbeFailed
+
+from .private_host import APP, APP_CONFIGURATION, APP_LOG, APP_POLICY, private_host
+from .probe_requests import action, perform, report_of, service_in, start
+
+pytestmark = pytest.mark.usefixtures("external_programs")
+
+POLICY = APP_POLICY.replace("restore_file", "raise_limit")
+SETTINGS = "port = 8080\n# max_connections = 20\nmax_connections = {}  # é\nmax_memory = 900000gb\n"
+
+
+def raising(present, wanted, **fields):
+    limit = {"path": APP_CONFIGURATION, "setting": "max_connections", "is_undo": False}
+    return action("raise_limit", **{**limit, "present": present, "wanted": wanted, **fields})
+
+
+@pytest.fixture
+def host():
+    with private_host() as host:
+        host.install_probe(POLICY)
+        host.install_app(SETTINGS.format(20))
+        yield host
+
+
+def test_a_limit_is_raised_and_lowered_again_and_raises_do_not_compound(host):
+    assert perform(host, raising(20, 50)).state == "done"
+    assert host.read(APP_CONFIGURATION) == SETTINGS.format(50)
+    assert "reloaded" in host.read(APP_LOG)
+    limit = service_in(report_of(host), "app").limits[0]
+    assert (limit.name, limit.value, limit.maximum, limit.needs_restart) == ("max_connections", 50, 80, False)
+    with pytest.raises(ProbeFailed, match="at most 80"):
+        start(host, raising(50, 81))
+
+    host.run(f"echo 'colour = red' >>{APP_CONFIGURATION}")
+    assert perform(host, raising(50, 20, is_undo=True)).state == "done"
+    assert host.read(APP_CONFIGURATION) == SETTINGS.format(20) + "colour = red\n"
+
+
+@pytest.mark.full
+def test_a_request_beyond_what_the_host_lists_is_refused(host):
+    for request, reason in (
+        (raising(20, 19), "only be raised"),
+        (raising(20, 10, is_undo=True), "only to undo its own raise"),
+        (raising(30, 40), "has changed since"),
+        (raising(8080, 8081, setting="port"), "has not listed"),
+        (raising(20, 40, path="/etc/passwd"), "has not listed"),
+        (raising(900_000, 900_001, setting="max_memory"), "at most"),
+        (raising(20, "40"), "invalid value"),
+    ):
+        with pytest.raises(ProbeFailed, match=reason):
+            start(host, request)
+    host.install_probe(APP_POLICY)
+    with pytest.raises(ProbeFailed, match="does not allow raise_limit"):
+        start(host, raising(20, 40))
+    assert host.read(APP_CONFIGURATION) == SETTINGS.format(20)
+
+
+@pytest.mark.full
+def test_a_value_that_fails_the_check_is_taken_out_and_an_admins_value_is_the_new_base(host):
+    host.install_probe(POLICY.replace(f"{APP} check", f"grep -q '^max_connections = 20' {APP_CONFIGURATION}"))
+    status = perform(host, raising(20, 40))
+    assert (status.state, host.read(APP_CONFIGURATION)) == ("reverted", SETTINGS.format(20))
+    assert status.detail.startswith(f"The new value of max_connections in {APP_CONFIGURATION} failed the check")
+
+    host.write(APP_CONFIGURATION, SETTINGS.format(100))
+    assert service_in(report_of(host), "app").limits[0].maximum == 400
