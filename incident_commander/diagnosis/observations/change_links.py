@@ -3,7 +3,7 @@
 Most changes are harmless, and on a busy system there is always a recent one. A change keeps its kind and its advice
 only if it has one of these links, and no other fault explains the symptom:
 
-- An error names its file, one of its settings or one of their values.
+- An error that concerns its service names its file, one of its settings or one of their values.
 - A symptom is a sign of such a change. For new code, that is the service's own errors or latency.
 - The service failed to start right after the change.
 - The firewall drops the packets of a service that has an alert, or that an alerting service depends on.
@@ -31,7 +31,7 @@ from ..meaning.observation_kinds import (
     UNLINKED_CHANGE,
     WITHOUT_REASON,
 )
-from .change_mentions import ErrorLines
+from .change_mentions import ChangeReach, ErrorLines
 from .components import Components
 from .observation import ChangeLink, ChangeTraits, Observation, follows_change
 from .period import TOLERANCE_SECONDS, IncidentPeriod
@@ -45,6 +45,8 @@ _MAX_SECONDS_TO_SAME_RESTART = 90.0
 """A restart in a log or a metric is the one that a probe recorded if the two are this close."""
 _MAX_SETTLING_SECONDS = 10.0
 """How long after a change a service may still log errors with its earlier settings, or about its restart."""
+_MAX_SECONDS_TO_RIVAL_CHANGE = 60.0
+"""The timing of the symptoms cannot tell two changes apart that are this close."""
 _MAX_NAMED_FILES = 3
 _NO_SYMPTOMS_FACTOR = 0.5
 """Scales an unlinked change in a component that shows no symptom, so that one that does is the better lead."""
@@ -121,14 +123,14 @@ def link_host_changes(
     links = [(change, link) for change in changes if (link := _find_best_link(change, context))]
     links = _keep_first_bad_versions(links)
     links = [pair for pair in links if not any(_outranks(other, pair) for other in links)]
+    unexplained = [change for change in changes if all(change is not other for other, _ in links)]
+    links = [(_doubt_if_rivalled(change, link, unexplained, context), link) for change, link in links]
     vague = [change for change, link in links if not link.is_specific]
     linked = [_add_link(change, link, is_ambiguous=_has_twin(change, vague)) for change, link in links]
     has_clear_fault = any(other.strength >= _MIN_FAULT_STRENGTH and not other.is_vague for other in symptoms)
     if has_clear_fault or any(change.kind in HOST_CHANGES for change in linked):
         return combine_alike_observations(linked)
-    restarts = [change for change, _ in links]
-    unlinked = [change for change in changes if change not in restarts]
-    return combine_alike_observations([*linked, *(_demote(change, unlinked, context) for change in unlinked)])
+    return combine_alike_observations([*linked, *(_demote(change, unexplained, context) for change in unexplained)])
 
 
 def is_same_restart(observation: Observation, changes: Sequence[Observation]) -> bool:
@@ -189,7 +191,7 @@ def _get_content(change: Observation) -> ChangeTraits:
 
 def _link_by_name(change: Observation, content: ChangeTraits, context: _Context) -> Iterator[_Link]:
     has_failed = bool(_list_failures(change, context))
-    for mention in context.errors.find_mentions(content, _list_affected_services(change, context)):
+    for mention in context.errors.find_mentions(content, _find_reach(change, context)):
         if _has_ended_with_change(mention.until, change, context):
             continue
         # A single error may come from a failed reload, after which the service runs on as before.
@@ -260,6 +262,39 @@ def _list_affected_services(change: Observation, context: _Context) -> set[Servi
     components = context.components
     names = {*components.graph.callers, *components.graph.callees, *(symptom.source for symptom in context.symptoms)}
     return {change.about, *(name for name in names if change.about in components.machines_of(name))}
+
+
+def _find_reach(change: Observation, context: _Context) -> ChangeReach:
+    components, changed = context.components, _list_affected_services(change, context)
+    graph = components.graph
+    peers = {symptom.source for symptom in context.symptoms if symptom.about in changed}
+    for name in {*graph.callers, *graph.callees, *(symptom.source for symptom in context.symptoms)}:
+        called = components.callees(name) | components.may_call(name) | components.may_forward_to(name)
+        # A pooler passes on the errors of its database.
+        called = called.union(*map(components.callees, filter(components.is_store, called)))
+        if name in changed:
+            peers.update(called)
+        elif not changed.isdisjoint(called):
+            peers.add(name)
+    related = {*graph.dependents(change.about), *graph.dependencies(change.about)}
+    return ChangeReach(changed, peers, related - peers)
+
+
+def _doubt_if_rivalled(
+    change: Observation, link: _Link, unexplained: Sequence[Observation], context: _Context
+) -> Observation:
+    """Make a change a lead if only another service fails, and that service was itself changed in the same minute."""
+    changed = _list_affected_services(change, context)
+    symptoms = [symptom for symptom in context.symptoms if symptom.size >= _MIN_SYMPTOM_SIZE]
+    has_own_symptom = any(symptom.source in changed for symptom in symptoms)
+    if has_own_symptom or _get_content(change).has_failed_start or _blocks_alerting_service(change, context):
+        return change
+    failing = {symptom.about for symptom in symptoms if symptom.kind == link.symptom} - changed
+    for rival in unexplained:
+        is_suspect = rival.about in failing and rival.kind in HOST_CHANGES and not _get_content(rival).only_reports
+        if is_suspect and abs(rival.since - change.since) <= _MAX_SECONDS_TO_RIVAL_CHANGE:
+            return replace(change, what=f"{change.what}, but {rival.what}", is_vague=True, advice=None)
+    return change
 
 
 def _is_about(symptom: Observation, change: Observation, context: _Context) -> bool:

@@ -1,7 +1,8 @@
 """Finds the errors that name a changed file, setting or value.
 
 Programs also name their files and settings when they start or reload. A line therefore counts only if it is new since
-the change, and if it either keeps coming or is logged as an error.
+the change, and if it either keeps coming or is logged as an error. It must also concern the changed service, because
+another program may use the same number or word for something else.
 """
 
 import re
@@ -33,6 +34,19 @@ class Mention(NamedTuple):
     until: float | None
 
 
+class ChangeReach(NamedTuple):
+    """How near the services are to a change. For any other service, that is unknown.
+
+    Attributes:
+        peers: The services that talk to a changed one, or whose errors are about it.
+        distant: The services that are known to be further away.
+    """
+
+    changed: Set[ServiceName]
+    peers: Set[ServiceName]
+    distant: Set[ServiceName]
+
+
 class _Line(NamedTuple):
     at: float
     service: ServiceName
@@ -50,22 +64,35 @@ class ErrorLines:
         self._lines = [_read_line(record) for record in logs]
         self._complaints = [line for line in self._lines if line.is_complaint]
 
-    def find_mentions(self, content: ChangeTraits, changed: Set[ServiceName]) -> Iterator[Mention]:
-        """Yield the mentions of a change. A name without a path counts only in the logs of the changed services."""
+    def find_mentions(self, content: ChangeTraits, reach: ChangeReach) -> Iterator[Mention]:
+        """Yield the mentions of a change in the errors that concern the changed services."""
         made_at = content.made_after - _MAX_CLOCK_DIFFERENCE_SECONDS
         file_name = content.path.rpartition("/")[2]
         local_names = content.names | {file_name} if "." in file_name else content.names
         for name in sorted({content.path, *local_names, *content.old_values, *content.new_values} - {""}):
-            pattern = re.compile(rf"(?<![\w-]){re.escape(name)}(?![\w-]|\.\w)")
+            pattern = _build_pattern(name)
             # An old value was in use, so routine lines may have it. A new value that they have is a common word.
             known = self._lines if name in content.new_values else self._complaints
             mentions = [
                 mention
                 for mention in self._find_mentions_of(name, pattern, made_at)
-                if mention.service in changed or name not in local_names
+                if mention.service in reach.changed
             ]
+            if name not in local_names:
+                mentions += self._find_mentions_by_others(name, content, reach, made_at)
             if mentions and not any(line.at < made_at for line in _select_lines(known, name, pattern)):
                 yield from mentions
+
+    def _find_mentions_by_others(
+        self, name: str, content: ChangeTraits, reach: ChangeReach, made_at: float
+    ) -> Iterator[Mention]:
+        """Yield the mentions of a path or a value by other services. A number counts only as the port of a peer."""
+        is_common = name.isdigit() or name[0] in "'\""
+        pattern = re.compile(rf"(?:(?<=\S):|\bport\W{{1,2}}){name}\b") if name.isdigit() else _build_pattern(name)
+        for mention in self._find_mentions_of(name, pattern, made_at):
+            is_concerned = mention.service in reach.peers or not (is_common or mention.service in reach.distant)
+            if mention.service not in reach.changed and (is_concerned or name == content.path):
+                yield mention
 
     def _find_mentions_of(self, name: str, pattern: re.Pattern[str], made_at: float) -> Iterator[Mention]:
         later = (line for line in _select_lines(self._complaints, name, pattern) if line.at >= made_at)
@@ -84,6 +111,12 @@ class ErrorLines:
             if line.at - occasions[-1] >= _MIN_SECONDS_BETWEEN_REPETITIONS:
                 occasions.append(line.at)
         return len(occasions) >= _MIN_REPETITIONS and occasions[-1] >= self._period.first_alert - TOLERANCE_SECONDS
+
+
+def _build_pattern(name: str) -> re.Pattern[str]:
+    # Logs number their processes and connections, as in `[1234]` and `1234#1234: *1000`.
+    not_an_id = r"(?<![*#\[.])(?!\d+#)" if name.isdigit() else ""
+    return re.compile(rf"(?<![\w-]){not_an_id}{re.escape(name)}(?![\w-]|\.\w)")
 
 
 def _read_line(record: LogRecord) -> _Line:

@@ -42,6 +42,7 @@ class ChangeTraits:
         signs: The kinds of observation about the changed component that such a change causes.
         signs_in_calls: The same for the calls that the component makes.
         has_failed_start: Whether the service exited with an error right after the change.
+        only_reports: Whether the change only says what the service logs.
         made_after: The earliest time at which the change can have been made, in seconds since the epoch.
         path: The changed file.
         names, old_values, new_values: The texts by which an error would name the changed settings and their values.
@@ -55,6 +56,7 @@ class ChangeTraits:
     names: frozenset[str] = frozenset()
     old_values: frozenset[str] = frozenset()
     new_values: frozenset[str] = frozenset()
+    only_reports: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,6 +11,7 @@ from .attribution import attribute_observations
 from .change_links import is_host_change, is_same_restart, link_host_changes
 from .components import Components
 from .consumers import add_stopped_consumers
+from .exporters import reclassify_lost_exporters
 from .holders import attribute_connection_limits, judge_holders
 from .logs import read_logs
 from .observation import Observation
@@ -43,6 +44,7 @@ def collect_observations(
             (suspects if observation.victims else observations).append(observation)
     observations = attribute_connection_limits(observations, suspects, components)
     observations = check_outages(observations, telemetry, period, components)
+    observations = reclassify_lost_exporters(observations, telemetry, period, components)
     if changes := list(filter(is_host_change, observations)):
         # The changes are compared with what the other observations would show if there had been no change.
         observations = [other for other in observations if not is_same_restart(other, changes) and other not in changes]

@@ -126,7 +126,7 @@ def _lost_exporter(reading: IncidentReading, served: UsersServed | None) -> Fals
     changes = [observation.what for observation in own if observation.kind in quoted_kinds]
     return FalseAlarm(
         _build_statement(choose_fitting_title(title, "the alert may be misleading"), served, cited.what, *changes[:1]),
-        "Check that the service is running, and that its exporter can reach it and log in.",
+        "Check that the service and its exporter are running, and that the exporter can reach it and log in.",
     )
 
 

@@ -175,3 +175,31 @@ def test_an_error_that_stopped_with_a_change_does_not_link_it(seconds, is_blamed
     logs = [LogRecord(at(second), "worker", "ERROR", 'cannot use the setting "database"') for second in seconds]
     restarted = host("worker", file_changes=[renamed], service_events=[stop("worker", -59, what="restarted")])
     assert bool(undoing(diagnose(restarted, logs=logs))) == is_blamed
+
+
+@pytest.mark.parametrize("setting", ["log_min_duration_statement", "default_statistics_target"])
+@pytest.mark.parametrize("error", ["1000 worker_connections are not enough", "*1000 upstream timed out"])
+@pytest.mark.parametrize("logger", ["proxy", "worker"])
+def test_a_number_in_the_error_of_another_service_is_no_link(setting, error, logger):
+    tuned = host("postgres", file_changes=[change("postgres", f"{setting} = 1000", f"{setting} = 750")])
+    assert undoing(diagnose(tuned, logs=errors(logger, error))) == set()
+
+
+def test_a_setting_about_logging_is_linked_only_by_an_error_that_rejects_it():
+    changed = host("worker", file_changes=[change("worker", "log_slow_ms = 3000", "log_slow_ms = 1000")])
+    assert undoing(diagnose(changed, logs=errors("worker", "request timed out after 3000 ms"))) == set()
+    assert undoing(diagnose(changed, logs=errors("worker", "unknown option log_slow_ms"))) == {"/etc/worker/app.conf"}
+
+
+def test_a_value_in_an_error_two_calls_away_is_no_link():
+    renamed = host("postgres", file_changes=[change("postgres", "column = net_total", "column = sum")])
+    assert undoing(diagnose(renamed, logs=errors("proxy", "KeyError: 'net_total'"))) == set()
+
+
+@pytest.mark.parametrize(("setting", "is_blamed"), [("live_updates", False), ("log_requests", True)])
+def test_a_change_is_not_certain_if_the_failing_service_was_changed_in_the_same_minute(setting, is_blamed):
+    renamed = host("postgres", file_changes=[change("postgres", "column = net_total", "column = sum")])
+    switched = host("worker", file_changes=[change("worker", f"{setting} = off", f"{setting} = on", seconds=-69)])
+    diagnosis = diagnose(renamed, switched, logs=errors("worker", "KeyError: 'net_total'"))
+    assert (diagnosis.cause is not None and diagnosis.cause.service == "postgres") == is_blamed
+    assert bool(undoing(diagnosis)) == is_blamed

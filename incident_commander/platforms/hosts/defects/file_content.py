@@ -25,6 +25,11 @@ _PROSE = re.compile(r"(?:\b[A-Za-z]+[,.:]? +){4}")
 _RATE = re.compile(r"(?<=\d)[a-z]*/[a-z]+$")
 _BACKUP = re.compile(r"(?:~|\.(?:bak|old|orig|save|swp|tmp|dist|sample|example|dpkg-\w+|rpm\w+|\d+))$")
 _WORDS_FOR_AMOUNTS = frozenset(("auto", "default", "infinity", "max", "unlimited"))
+_WORDS_FOR_REPORTING = frozenset(("log", "logging", "loglevel", "slowlog", "verbose", "verbosity", "stats"))
+_WORDS_FOR_STORAGE = frozenset(
+    ("bin", "buffer", "dir", "directory", "file", "flush", "host", "path", "port", "retention", "size", "timeout")
+)
+"""A setting with one of these words says where or how a log is kept, which can fail. It may be a database's log."""
 _SIGNS_OF_DENIED_FILE = frozenset(("forbidden", "missing"))
 
 
@@ -34,7 +39,11 @@ def read_change_traits(change: FileChange, *, has_failed_start: bool) -> ChangeT
     if _BACKUP.search(path.name):  # No program is likely to read it, so only an error with its name links it.
         return ChangeTraits(made_after=(change.after or change.at).timestamp(), path=change.subject)
     lines = list(parse_changed_lines(change.diff))[:_MAX_LINES]
-    settings = [_build_setting(line, path) for line in lines]
+    # Such a setting causes no error, unless the program rejects it. The error then has its name or its new word.
+    reporting = [line for line in lines if _is_about_reporting(line)]
+    effective = [line for line in lines if line not in reporting]
+    settings = [_build_setting(line, path) for line in effective]
+    searched = [*effective, *(line for line in reporting if not "".join(line.new).isdigit())]
     if not change.diff and change.what != "permissions":
         settings = [_build_setting(ChangedLine(name="", new=("?",)), path)]  # Only its name says what it holds.
     signs, signs_in_calls = find_setting_signs(settings)
@@ -49,8 +58,9 @@ def read_change_traits(change: FileChange, *, has_failed_start: bool) -> ChangeT
         made_after=(change.after or change.at).timestamp(),
         path=change.subject,
         names=frozenset(text for line in lines if line.name for text in _list_spellings(line.name)),
-        old_values=frozenset(text for line in lines for text in _list_searched_texts(line.old, line)),
-        new_values=frozenset(text for line in lines for text in _list_searched_texts(line.new, line)),
+        old_values=frozenset(text for line in effective for text in _list_searched_texts(line.old, line)),
+        new_values=frozenset(text for line in searched for text in _list_searched_texts(line.new, line)),
+        only_reports=bool(reporting) and not effective and not signs,
     )
 
 
@@ -69,6 +79,13 @@ def is_malformed_edit(diff: str) -> bool:
 def is_distinctive_text(text: str) -> bool:
     """Return whether a text is unlikely to appear in two places by chance."""
     return _DISTINCTIVE.fullmatch(text) is not None
+
+
+def _is_about_reporting(line: ChangedLine) -> bool:
+    """Return whether a setting only says what a program logs or counts, and not where that goes."""
+    words, values = extract_identifier_words(line.name), " ".join((*line.old, *line.new))
+    is_about_storage = bool(words & _WORDS_FOR_STORAGE or "/" in values or _ADDRESS.search(values))
+    return bool(words & _WORDS_FOR_REPORTING) and not is_about_storage
 
 
 def _restricts_access(change: FileChange) -> bool:
