@@ -1,6 +1,5 @@
 """Plans a described runbook, in the same way on every platform."""
 
-import re
 from abc import abstractmethod
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -24,16 +23,13 @@ from ..agents.case import Case
 from ..agents.preference import PLAUSIBLE, SHOWN, Rating
 from ..catalogue import Catalogue, OutOfBounds
 from .kinds import RunbookKind
-from .platform_action import CandidatePlan, FixCandidate, FixContext
+from .platform_action import CandidatePlan, FixCandidate
 
 if TYPE_CHECKING:  # Notifications load the classes of actions, and must not load the diagnosis.
     from incident_commander.diagnosis.observations.observation import Observation
 
 MAX_SEPARATE_VALUES = 5
 """Up to this many listed IDs are offered as fixes of their own, each with its label. More become a parameter."""
-_UNDOES_RELEASE = re.compile(r"\b(?:roll\w*[ -]?back|revert\w*|previous)\b[^.,;]{0,30}\b(?:release|deploy)", re.I)
-_FAULTS_OUTSIDE_RELEASES = frozenset(("network_fault", "node_failure", "attack_traffic", "noisy_neighbour"))
-"""The kinds of fault that give no reason to suspect a release which nobody has recorded."""
 
 Values = Mapping[str, str]
 
@@ -82,10 +78,10 @@ class RunbookPlanner(RunbookKind):
             yield f"Its purpose: {add_full_stop(runbook.purpose)}"
 
     def offer_runbook(
-        self, runbook: RunbookDescription, plan: Callable[[Values], Plan], context: FixContext
+        self, runbook: RunbookDescription, plan: Callable[[Values], Plan], fault: str | None
     ) -> Iterator[CandidatePlan]:
         """Yield the plans that a model can choose. A closed runbook is shown as blocked if it fixes the fault."""
-        if context.fault not in runbook.fixes and (not runbook.propose or _has_no_release_to_undo(runbook, context)):
+        if not runbook.propose and fault not in runbook.fixes:
             return
         for fixed in _list_fixed_values(runbook):
             free = [parameter for parameter in runbook.parameters if parameter.name not in fixed]
@@ -107,17 +103,6 @@ class RunbookPlanner(RunbookKind):
 
     def rate_feasibility(self, fix: RunbookFix, case: Case) -> Rating:
         return Rating(SHOWN, f"An admin has enabled the runbook {fix.runbook.name} for {fix.service}.")
-
-
-def _has_no_release_to_undo(runbook: RunbookDescription, context: FixContext) -> bool:
-    """Return whether a runbook undoes a release, although neither a recorded change nor the fault suggests one."""
-    if context.fault not in _FAULTS_OUTSIDE_RELEASES or any(
-        change.kind == "deploy" for change in context.telemetry.changes
-    ):
-        return False
-    if runbook.fixes:
-        return set(runbook.fixes) == {"bad_deploy"}
-    return _UNDOES_RELEASE.search(f"{runbook.name.replace('_', '-')}. {runbook.purpose}") is not None
 
 
 def build_runbook_arguments(runbook: RunbookDescription, values: Values) -> dict[str, Argument]:

@@ -56,7 +56,7 @@ class ListedRunbooks(RunbookPlanner, PlatformAction[RunbookFix, AwsTarget]):
         for listed in context.telemetry.topology.runbooks:
             if listed.service in blamed:
                 plan = partial(self._plan, listed.service, listed.runbook, context)
-                yield from self.offer_runbook(listed.runbook, plan, context)
+                yield from self.offer_runbook(listed.runbook, plan, context.fault)
 
     def plan_order(self, action: Action, context: FixContext) -> Plan | None:
         runbooks = {runbook.name: runbook for runbook in _list_own(action.listed_target, context.telemetry)}

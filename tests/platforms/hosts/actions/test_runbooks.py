@@ -167,9 +167,3 @@ async def test_the_sessions_are_listed_again_before_a_model_chooses():
     case = await reread_runbooks(case_of(observed(locked(71))), replace(ON_HOSTS, hosts=Probes()))
     (fix,) = runbooks_in(offered(case.observations.hosts[0], "app", "lock_contention"))
     assert fix.action.arguments["parameters"] == "session=80@9"
-
-
-@pytest.mark.parametrize(("fault", "count"), [("network_fault", 0), ("bad_deploy", 1), ("resource_leak", 1)])
-def test_a_rollback_of_an_unrecorded_release_is_offered_only_if_a_release_could_be_the_cause(fault, count):
-    rollback = OWN | {"name": "back", "propose": True, "purpose": "Returns to the previous release"}
-    assert len(runbooks_in(offered(leaking(rollback), "app", fault))) == count

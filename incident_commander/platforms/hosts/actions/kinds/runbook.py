@@ -89,7 +89,7 @@ class HostRunbook(RunbookPlanner, HostAction[HostRunbookFix]):
         for offer in list_runbook_offers(unit for unit in described if unit.service in related):
             defect = next(filter(offer.may_end, defects), None)
             if offer.service in blamed or defect:
-                candidates = self.offer_runbook(offer.runbook, partial(self._plan, offer, context), context)
+                candidates = self.offer_runbook(offer.runbook, partial(self._plan, offer, context), context.fault)
                 yield from (replace(candidate, defect=defect) for candidate in candidates)
 
     def plan_order(self, action: Action, context: FixContext) -> Plan | None:
