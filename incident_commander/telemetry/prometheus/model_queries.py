@@ -52,7 +52,7 @@ async def evaluate_model_query(
             return QueryResult()
         size = await client.scalar(build_series_count_query(expression, match), grid.last, OUTSIDE_SECONDS)
         check_size(size.value, expression, pace)
-        answer = await client.range(query, grid.first, grid.last, grid.step, OUTSIDE_SECONDS)
+        answer = await client.range(query, grid.first, grid.last, grid.step, OUTSIDE_SECONDS, is_exact=True)
     except ExpressionRefused as refusal:
         detail = f" The parser says: {refusal.__cause__}" if refusal.__cause__ else ""
         raise QueryFailed(f"The query was not run, because {refusal}.{detail}") from refusal

@@ -2,7 +2,7 @@
 
 import math
 from bisect import bisect_left
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Self
 
 from incident_commander.core.telemetry import Window
@@ -59,7 +59,7 @@ class ScrapePace:
 
 @dataclass(frozen=True, slots=True)
 class PrometheusGrid:
-    """The times to query in a window. They are multiples of `step` in server time, up to and including `last`.
+    """The times to query in a window. They are `step` apart in server time, up to and including `last`.
 
     Attributes:
         reach: The range to use for rates, in seconds. It is long enough to contain several samples.
@@ -86,6 +86,13 @@ class PrometheusGrid:
         start, end = _span(window, pace, now)
         scrapes = max(1, math.ceil((end - start) / MAX_DETAIL_POINTS / pace.interval))
         return cls._between(start, end, scrapes * pace.interval, pace)
+
+    @classmethod
+    def of_query(cls, window: Window, pace: ScrapePace, now: float) -> Self:
+        """Return the steps of `of_details`, shifted so that the last one is at the window's end and has its sample."""
+        start, end = _span(window, pace, now)
+        grid, last = cls.of_details(window, pace, now), math.floor(end)
+        return replace(grid, first=last - (math.ceil((last - start) / grid.step) - 1) * grid.step, last=last)
 
     @classmethod
     def _between(cls, start: float, end: float, step: float, pace: ScrapePace) -> Self:

@@ -153,7 +153,7 @@ class PrometheusSource(HttpSource):
         except SourceUnavailable as error:
             raise QueryFailed(f"{error.gap.reason}.") from error
         return await evaluate_model_query(
-            self._client, self._match, promql, PrometheusGrid.of_details(window, pace, time.time()), pace
+            self._client, self._match, promql, PrometheusGrid.of_query(window, pace, time.time()), pace
         )
 
     async def topology(self) -> Topology:

@@ -126,3 +126,13 @@ async def test_a_query_can_begin_before_the_collected_window(server: tuple[Past,
     assert "3 before, 900 since" in wide.lines[0]
     assert not any("payroll" in line for line in wide.lines)
     assert wide.notes[0].endswith("Queries left: 7.")
+
+
+async def test_the_result_ends_with_the_newest_sample_of_the_window(server: tuple[Past, str]) -> None:
+    past, url = server
+    end = past.window.end - timedelta(seconds=596)  # 4 seconds after the queue has grown
+    async with source_at(url, "shop") as source:
+        result = await source.query('queue_depth{queue="mail"}', past.window.updated({"end": end}))
+    (series,) = result.series
+    assert (series.timestamps[-1], series.values[-1]) == (end.timestamp(), 900)
+    assert set(series.values[:-1]) == {3}
