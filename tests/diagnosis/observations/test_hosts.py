@@ -285,3 +285,9 @@ def test_edits_that_we_restored_or_that_came_long_after_a_stop_do_not_hide_a_kil
     )
     found = diagnose(killed, unrelated, topology=TOPOLOGY.updated({"calls": ()}))
     assert (found.cause.service, found.cause.defect.cures[0].action) == ("proxy", "restart")
+
+
+def test_an_edit_is_not_described_by_its_named_settings_alone_if_another_line_changed_too():
+    changed = edit("worker", diff="@@ -1 +1,2 @@\n-threads = 4\n+threads = four\n+~^/ 1;")
+    found = diagnose(host("worker", {"state": "failed"}, file_changes=[changed], service_events=[stop("worker")]))
+    assert "threads in /etc/worker/app.conf on app1, and at least one other line, were changed" in found.quotations[0]

@@ -172,13 +172,16 @@ def read_answer(output: str, expected: type[AnswerType]) -> AnswerType:
 
 
 _CHECK_PROBE = "check /etc/incident-commander/probe.ini on the host"
+_CHECK_STATE = "check the present state of the host"
 _INSTALL_PROBE = "install the probe that `incident-commander hosts install` prints"
 _UPGRADE_PROBE = f"the probe is too old for this action, so {_INSTALL_PROBE}"
 _SWAP_KEYS = "the keys seem to be swapped, so exchange read_key and act_key in the hosts file"
 
 
 def _refusal(reason: str, expected: type[ProbeAnswer]) -> ProbeFailed:
-    remedy = _CHECK_PROBE
+    # An action is also refused because of the host's state, such as a file that has changed, which no setting fixes.
+    is_about_state = expected is ActionStatus and "probe.ini" not in reason
+    remedy = _CHECK_STATE if is_about_state else _CHECK_PROBE
     if reason.startswith(MODE_REFUSAL):  # The operations that follow depend on the probe's version.
         is_act_key = reason.startswith(f"{MODE_REFUSAL} status")
         remedy = _UPGRADE_PROBE if is_act_key == (expected is ActionStatus) else _SWAP_KEYS

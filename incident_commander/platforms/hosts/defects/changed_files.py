@@ -12,7 +12,7 @@ from incident_commander.core.hosts import FileChange, Permissions, ServiceEvent
 from incident_commander.core.texts.wording import format_duration, join_with_and
 from incident_commander.diagnosis.observations.observation import Advice, Observation
 
-from .diffs import is_only_comments, list_changed_settings, reverses_diff
+from .diffs import has_unnamed_change, is_only_comments, list_changed_settings, reverses_diff
 from .file_content import is_malformed_edit, read_change_traits
 from .rollouts import list_rollout_partners
 from .view import HostView, describe_event_time
@@ -166,16 +166,24 @@ def _describe_edit(edit: Sequence[FileChange], view: HostView) -> str:
         return f"the permissions of {file} were changed {permissions} {describe_event_time(last)}"
     if last.what != "content":
         return f"the file {file} was {last.what} {describe_event_time(last)}"
-    settings = list(dict.fromkeys(name for each in edit for name in list_changed_settings(each.diff)))[:_MAX_SETTINGS]
-    subject = f"the file {file} was changed"
-    if settings:
-        subject = f"the setting {settings[0]} in {file} was changed"
-    if len(settings) > 1:
-        subject = f"the settings {join_with_and(settings)} in {file} were changed"
+    subject = _describe_changed_settings([change.diff for change in edit], file)
     has_new_permissions = first.before is not None and first.before != last.now
     return f"{subject} {describe_event_time(last)}" + (
         f", and its permissions {permissions}" if has_new_permissions else ""
     )
+
+
+def _describe_changed_settings(diffs: Sequence[str], file: str) -> str:
+    """Name the changed settings, and say so if there are more changes. The harmful line may be one without a name."""
+    settings = list(dict.fromkeys(name for diff in diffs for name in list_changed_settings(diff)))
+    if not settings:
+        return f"the file {file} was changed"
+    named = f"the setting {settings[0]}"
+    if len(settings) > 1:
+        named = f"the settings {join_with_and(settings[:_MAX_SETTINGS])}"
+    if len(settings) > _MAX_SETTINGS or any(map(has_unnamed_change, diffs)):
+        return f"{named} in {file}, and at least one other line, were changed"
+    return f"{named} in {file} {'were' if len(settings) > 1 else 'was'} changed"
 
 
 def _owner_and_mode(permissions: Permissions | None) -> str:

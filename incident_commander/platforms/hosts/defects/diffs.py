@@ -100,6 +100,12 @@ def list_changed_settings(diff: str) -> list[str]:
     return list(dict.fromkeys(filter(None, map(_find_name, lines))))
 
 
+def has_unnamed_change(diff: str) -> bool:
+    """Return whether a diff changes a line that sets no named setting, and is more than a bracket."""
+    lines = (*_list_effective_lines(diff, "+"), *_list_effective_lines(diff, "-"))
+    return any(_TOKEN.search(line) and not _find_name(line) for line in lines)
+
+
 def is_only_comments(diff: str) -> bool:
     """Return whether a diff is known and complete, and changes nothing but comments and empty lines."""
     is_complete = bool(diff) and "\n\\ " not in diff
