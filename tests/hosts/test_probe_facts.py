@@ -351,3 +351,12 @@ def test_a_closed_log_with_the_name_of_a_service_is_found_in_any_folder(host):
         host.write(f"/var/log/redis/{name}.log", "Ready\n")
     logs = [(log.name, log.service) for log in report_of(host).logs if "redis" in log.name]
     assert logs == [("/var/log/redis/redis-server.log", "redis-server")]
+
+
+@pytest.mark.full
+def test_it_reports_the_client_of_a_short_connection_that_the_server_closed_first(host):
+    host.run("ip address add 10.9.0.1/32 dev lo")
+    exchange = "client = socket.create_connection(('10.9.0.1', 7001)); server.accept()[0].close(); client.close()"
+    run_program(host, "pricing", f"server = socket.create_server(('10.9.0.1', 7001)); {exchange}")
+    report = report_of(host)
+    assert [listener.recent_clients for listener in report.listeners if listener.port == 7001] == [("10.9.0.1",)]

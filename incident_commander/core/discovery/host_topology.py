@@ -14,7 +14,7 @@ from .draft import STORES, TopologyDraft
 from .host_evidence import Unit, match_units_to_services
 from .host_machines import LOOPBACK, add_host_machines, extract_address_host
 from .host_programs import has_role, remove_unit_instance, sanitise_reported_name
-from .host_sockets import HostNetwork, ReportingHost
+from .host_sockets import FarEnd, HostNetwork, ReportingHost
 from .hosts import WEB_PORTS, Address
 from .joining import AliasEvidence, Basis
 
@@ -180,15 +180,25 @@ class _Calls:
     def _add_closed(self, host: ReportingHost) -> None:
         """Assume the caller of connections that were seen only after they had closed, if only one can be meant."""
         own = {self._services.get((host.name, each.name)) for each in host.services} - {None}
-        owned = {(each.address, each.port) for each in host.report.connections if each.service}
-        for each in host.connections.get("", ()):
-            callee = self._services.get(self._network.far_end(host, each))
-            if callee is None or (each.address, each.port) in owned:
+        for end in self._list_unowned_ends(host):
+            if (callee := self._services.get(end)) is None:
                 continue
             callers = [name for name in own if name and self._may_call(name, callee)]
             if len(callers) == 1 and not self._draft.depends_on(callee, callers[0]):
                 reason = f"Something on {host.name} connects to {callee}, and no other service there is likely to."
                 self._draft.add_call(callers[0], callee, reason, assumed=True)
+
+    def _list_unowned_ends(self, host: ReportingHost) -> list[FarEnd]:
+        """Return what a host connects to through no known process. Either end may have recorded the connection."""
+        owned, closed = set(), []
+        for connection in host.report.connections:
+            end = self._network.far_end(host, connection), connection.port
+            if connection.service:
+                owned.add(end)
+            else:
+                closed.append(end)
+        served = self._network.served.get(host.name, ())
+        return [end for end, port in (*closed, *served) if (end, port) not in owned]
 
     def _may_call(self, caller: ServiceName, callee: ServiceName) -> bool:
         """Rule out a data store as the caller, and a web server as the caller of a data store."""

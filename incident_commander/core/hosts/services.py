@@ -146,12 +146,14 @@ class Listener(ObservedEndpoint):
     Attributes:
         waiting: The connections that the service has not accepted yet.
         clients: The addresses with the most open connections to it, each with their number.
+        recent_clients: Private addresses that have connected in the last hour, however briefly.
         is_internal: Whether the port is in a container's own network. A published port is a listener of its own.
     """
 
     is_internal: bool = Field(default=False, exclude_if=lambda is_internal: not is_internal)
     waiting: Count = 0
     clients: tuple[tuple[Name, Count], ...] = Field(default=(), max_length=MAX_ITEMS)
+    recent_clients: tuple[Name, ...] = Field(default=(), max_length=MAX_ITEMS, exclude_if=lambda clients: not clients)
 
 
 class HostConnection(ObservedEndpoint):

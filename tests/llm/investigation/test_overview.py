@@ -200,3 +200,9 @@ def test_without_metrics_the_onset_is_before_the_errors_that_began_long_before_t
     routine = (*logged("INFO", "served", range(-3000, 120, 60)), *logged("WARN", "slow client", range(-3000, 120, 90)))
     seen = replace(SEEN, metrics=(), logs=(*routine, *logged("ERROR", "index is gone", range(-420, 120, 5))))
     assert build_incident_overview(seen, ALERTING).onset == BROKE - timedelta(seconds=430)
+
+
+def test_an_alert_is_listed_with_its_labels_and_its_instance_comes_first():
+    labels = (("alertname", "Down"), ("dc", "east"), ("instance", "https://shop.example/cart"), ("job", GATEWAY))
+    _, said = lines_of("alerts", replace(SEEN, alerts=(AlertSignal("Down", GATEWAY, BROKE, labels=labels),)))
+    assert said == "  Labels: instance=https://shop.example/cart, dc=east"

@@ -5,11 +5,14 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
+from incident_commander.core.alert import DEMO_RUN_LABEL
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Defect
 from incident_commander.core.extensions.platforms import list_platforms
-from incident_commander.core.telemetry import Change, Observations
+from incident_commander.core.privacy.redaction import redact_field
+from incident_commander.core.telemetry import AlertSignal, Change, Observations
 from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.core.texts.wording import format_as_one_line
 from incident_commander.diagnosis.call_graph import CallGraph
 from incident_commander.diagnosis.changes.in_effect import find_changes_in_effect
 from incident_commander.diagnosis.root_cause.alerts import ReadAlert
@@ -27,6 +30,7 @@ from .metric_lines import describe_series_levels
 from .onset import describe_earlier_episodes, estimate_incident_onset
 from .operations import compare_traced_operations
 from .platform_states import HostFact, StateBriefing
+from .unknown_callers import find_unknown_callers
 
 _FAIR_SHARE = 5
 """The number of entries that one component gets in a section before all the others have had their turn."""
@@ -35,6 +39,8 @@ _MAX_MINOR_LINES = 8
 """The length of the sections about slight changes and earlier episodes, which must not crowd out the others."""
 _MAX_DIFF_LINES = 12
 _NAMING_LABELS = ("alertname", "metric_namespace", "metric")
+_SKIPPED_LABELS = ("alertname", "severity", DEMO_RUN_LABEL)
+_MAX_LABELS, _MAX_LABEL_LENGTH = 6, 160
 _DIGITS = re.compile(r"\d+")
 _ROUTINE_DISTANCE_FACTOR = 10
 """A routine change, such as a replaced task, ranks like a change that is this many times as far from the onset."""
@@ -163,8 +169,18 @@ def _alert(read: ReadAlert, onset: datetime) -> Iterator[str]:
         yield f"  Rule: {' '.join(alert.expression.split())}"
     if watched := _watched_metric(dict(alert.labels)):
         yield f"  It watches the CloudWatch metric {watched}"
+    elif labels := _format_labels(alert):
+        yield f"  Labels: {labels}"
     if alert.series is not None and alert.series.values.size:
         yield f"  Value: {describe_series_levels(alert.series, onset)} {read.sentence.partition(' UTC. ')[2]}"
+
+
+def _format_labels(alert: AlertSignal) -> str:
+    """Format the labels that add to an alert's name and service. The instance, such as a probed address, is first."""
+    telling = [(name, value) for name, value in alert.labels if name not in _SKIPPED_LABELS and value != alert.service]
+    telling.sort(key=lambda label: label[0] != "instance")
+    pairs = [format_as_one_line(f"{name}={redact_field(name, value)}", _MAX_LABEL_LENGTH) for name, value in telling]
+    return format_shortened_list(pairs, _MAX_LABELS) if pairs else ""
 
 
 def _watched_metric(labels: Mapping[str, str]) -> str:
@@ -183,15 +199,19 @@ def _components(
     listed = {each.name: each for each in topology.services}
     assumed = {(each.service, each.value) for each in topology.inferred if each.about == "call" and each.is_assumed}
     assumed |= reading.graph.guessed
+    unknown_callers = find_unknown_callers(reading.telemetry.hosts, reading.graph)
     for name in sorted(names, key=lambda name: ([name not in each for each in states.values()], name)):
         known = listed.get(name)
         about = [known.program or known.kind, *(f"on {each}" for each in known.runs_on[:2])] if known else []
         about = [each for each in about if each != "unknown"] + ["machine"] * (name in reading.components.machines)
         calls = [each + "?" * ((name, each) in assumed) for each in sorted(reading.graph.callees.get(name, ()))]
         title = f"{name} ({', '.join(about)})" if about else name
-        yield f"{title}: {_state(name, states, collected)}" + (
-            f"; calls {format_shortened_list(calls, _MAX_NAMES)}" if calls else ""
-        )
+        line = f"{title}: {_state(name, states, collected)}"
+        if calls:
+            line += f"; calls {format_shortened_list(calls, _MAX_NAMES)}"
+        if client_hosts := sorted(unknown_callers.get(name, ())):
+            line += f"; is called by something on {format_shortened_list(client_hosts, _MAX_NAMES)}"
+        yield line
 
 
 def _state(

@@ -105,6 +105,8 @@ def _listener(listener: Listener, host: InspectedHost) -> HostFact:
         text += f"; {listener.waiting} connections wait to be accepted"
     if clients := [f"{count} from {client}" for client, count in listener.clients[:_MAX_NAMED]]:
         text += f"; open connections: {', '.join(clients)}"
+    if listener.recent_clients:
+        text += f"; clients in the last hour: {', '.join(listener.recent_clients[:_MAX_NAMED])}"
     is_unusual = (is_own and is_new) or listener.waiting >= _MIN_WAITING_CONNECTIONS
     return host.fact("port", text, listener.service, is_minor=not is_unusual)
 

@@ -1,4 +1,5 @@
 from incident_commander.core.telemetry import Inference, Machine, Service, Topology
+from incident_commander.llm.investigation.briefing.overview import build_incident_overview
 
 from .fleets import Host, System, chunk, connects, listens, unit
 
@@ -148,3 +149,24 @@ async def test_an_alert_without_a_service_reads_its_own_host_first_and_then_the_
     seen = await System(web_host(), database_host()).observed(instance="db1:9100")
 
     assert [each.name for each in seen.hosts] == ["db1", "web1"]
+
+
+async def short_connections_from(*callers):
+    web = Host("web1", "10.0.0.1", {"services": [unit(name) for name in callers], "addresses": ["10.0.0.1"]})
+    listener = listens("pricing", 7001) | {"recent_clients": ["10.0.0.1"]}
+    other = Host("app1", "10.0.0.5", {"services": [unit("pricing")], "listeners": [listener]})
+    return await System(web, other).observed("shop")
+
+
+async def test_a_call_is_assumed_from_short_connections_that_only_the_server_has_seen():
+    seen = await short_connections_from("shop")
+    (call,) = [each for each in seen.topology.inferred if each.about == "call"]
+    assert (call.service, call.value, call.is_assumed) == ("shop", "pricing", True)
+
+
+async def test_a_model_is_told_the_host_of_short_connections_if_several_services_may_have_made_them():
+    seen = await short_connections_from("shop", "mailer")
+    (components,) = (section for section in build_incident_overview(seen, {}).sections if section.name == "components")
+    (line,) = (line for line in components.lines if line.startswith("pricing"))
+    assert not seen.topology.calls
+    assert line.endswith("is called by something on web1")

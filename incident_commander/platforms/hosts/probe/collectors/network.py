@@ -14,12 +14,15 @@ from .services import is_notable
 from .sockets import read_networks
 
 ANY_ADDRESSES = ("0.0.0.0", "::")
+MAX_RECENT_CLIENTS = 10
+"""The number of addresses that are remembered for each port, which keeps a report small."""
 
 
 def collect_sockets(sample: Sample) -> None:
     networks = read_networks(sample)
     host, *container_networks = networks
     _note_listeners(sample, host, container_networks)
+    _note_recent_clients(sample, host)
     _note_connections(sample, host, container_networks)
     accepted: Counter[str] = Counter()
     opened: Counter[str] = Counter()
@@ -57,6 +60,28 @@ def _note_listeners(sample: Sample, host: Json, container_networks: Sequence[Jso
         known[key] = {**listener, "first_seen": first_seen, "last_seen": sample.now}
         known[key].pop("inode", None)
     _keep_recent(sample, known, MAX_LISTENERS, "listening ports")
+
+
+def _note_recent_clients(sample: Sample, host: Json) -> None:
+    """Give each TCP port of the host the private addresses that have connected to it in the last hour.
+
+    Only the end that closes a connection first keeps a record of it. That is often the server, so the client's host
+    may never see a short connection.
+    """
+    earlier, sample.state["recent_clients"] = sample.part("recent_clients"), {}
+    for listener in sample.part("listeners").values():
+        if listener["protocol"] != "tcp" or listener.get("is_internal"):
+            continue
+        seen_at = dict(earlier.get(str(listener["port"]), {}))
+        for address, port in host["private_clients"]:
+            if port == listener["port"] and not _is_loopback(address):
+                seen_at[address] = sample.now
+        recent = [address for address, at in seen_at.items() if at > sample.now - HOUR]
+        recent = sorted(recent, key=seen_at.__getitem__, reverse=True)[:MAX_RECENT_CLIENTS]
+        listener.pop("recent_clients", None)
+        if recent:
+            listener["recent_clients"] = recent
+            sample.part("recent_clients")[str(listener["port"])] = {address: seen_at[address] for address in recent}
 
 
 def _list_published_listeners(sample: Sample, host: Json) -> list[tuple[Json, int]]:
