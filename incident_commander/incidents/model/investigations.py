@@ -38,6 +38,7 @@ from .blocked_fixes import explain_forbidden_steps, split_blocked_fixes
 from .follow_up import describe_developments, list_conversation_so_far, list_explained_services
 from .fresh_runbooks import reread_runbooks
 from .possible_fixes import apply_listed_resources, filter_runnable_fixes
+from .related import describe_related_incidents, note_shared_conclusions
 
 if TYPE_CHECKING:
     from incident_commander.llm.investigation.investigator import Investigator
@@ -106,7 +107,12 @@ class ModelInvestigations:
             title = "A guardrail checked the alerts and changes"
             await journal.note(ConversationStep(kind="call", title=title, usage=tuple(guard_usage)))
 
-        investigator = replace(self.investigator, earlier=[*map(build_answered_question, earlier)], happened=happened)
+        investigator = replace(
+            self.investigator,
+            earlier=[*map(build_answered_question, earlier)],
+            happened=happened,
+            read_related=partial(describe_related_incidents, self.database, record.incident.id),
+        )
         lookups = LookupLog(partial(store_aws_lookup, self.database, record.incident.id))
         screen = partial(screen_case, self.guard, asked)
         tools = build_incident_tools(case, environment, overview.onset, screen=screen, lookups=lookups)
@@ -125,6 +131,7 @@ class ModelInvestigations:
             done = done.updated({"conclusion": done.conclusion.updated({"may_quote_diffs": may_quote_diffs})})
         result = await self._result(begun, mark_shared_causes(done, found), case)
         await journal.write("model.finished", result.model_dump(mode="json"))
+        await note_shared_conclusions(self.database, record.incident.id)
 
     async def _explain_refusal(self, case: Case, environment: Environment, plan: Plan) -> str:
         """Return why a plan is ruled out, or would be refused by the policy or its executor, or an empty string."""

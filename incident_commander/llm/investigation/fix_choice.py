@@ -33,6 +33,7 @@ from ..prompts import load_request_text
 from .citations import MAX_LINE_LENGTH, Section, Shown, remove_control_characters
 from .conversation import AnswerRejected, ModelQuestion, Participants, ask_model, reject_invented_evidence
 from .fix_values import describe_parameters, list_assignments, read_chosen_values, remove_chosen_values
+from .related import ReadRelated, read_related_section
 from .tools import Tool
 from .transcript import AnsweredQuestion, build_answered_question
 
@@ -102,7 +103,11 @@ class _FormWithSteps(_Form):
 
 
 async def add_fix_choice(
-    participants: Participants, done: ModelInvestigation, list_fixes: ListFixes, check_fix: CheckFix | None = None
+    participants: Participants,
+    done: ModelInvestigation,
+    list_fixes: ListFixes,
+    check_fix: CheckFix | None = None,
+    read_related: ReadRelated | None = None,
 ) -> ModelInvestigation:
     """Return an investigation with the possible fixes and the model's choice. If that fails, the conclusion stands."""
     if not (faults := done.confident_faults):
@@ -115,7 +120,8 @@ async def add_fix_choice(
         answered = (*participants.earlier, build_answered_question(done))
         earlier = [_remove_tool_advice(question, participants.tools) for question in answered]
         choice = _Choice(possible.without_repetitions(), partial(list_fixes, faults), check_fix)
-        fix = await choice.ask(replace(participants, tools=(), earlier=earlier))
+        related = await read_related_section(read_related)
+        fix = await choice.ask(replace(participants, tools=(), earlier=earlier), related)
     except Exception as error:
         log.exception("incident=<%s> | the choice of a fix by a model failed", participants.asked.incident_id)
         failure = f"The choice of a fix failed with {type(error).__name__}. See the server's log."
@@ -171,7 +177,7 @@ class _Choice:
         self.is_answered = False
         self.has_wanted_action = False
 
-    async def ask(self, participants: Participants) -> ModelFix | None:
+    async def ask(self, participants: Participants, related: Section) -> ModelFix | None:
         """Return the model's last choice. It is withheld if it lacks evidence, or if it would be refused."""
         shared = self._find_shared_warnings()
         lines = [line for label in self._actions for line in self._describe_action(label, shared)]
@@ -180,11 +186,13 @@ class _Choice:
         )
         actions = _continue_long_lines([line.replace("\n", " ") for line in lines])
         facts = [_format_fact(label, fact) for label, fact in self._facts.items()]
-        sections = (Section("possible actions", actions, is_evidence=False), Section(_FACTS, facts))
+        sections = (Section("possible actions", actions, is_evidence=False), Section(_FACTS, facts), related)
         title, request = "Would one of the possible actions end the fault?", load_request_text("choose_fix")
         form = _Form
         if self._max_steps > 1:
             form, request = _FormWithSteps, f"{request}\n{load_request_text('choose_steps')}"
+        if related.lines:
+            request += f"\n{load_request_text('choose_beside_others')}"
         question: ModelQuestion[_Form, str] = ModelQuestion(
             "investigate", title, sections, form, self._accept, request=request
         )

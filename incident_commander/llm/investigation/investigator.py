@@ -19,6 +19,7 @@ from .citations import Section
 from .conclusion import ask_for_conclusion
 from .conversation import Allowance, Participants, explain_missing_answer
 from .fix_choice import CheckFix, ListFixes, add_fix_choice
+from .related import ReadRelated, read_related_section
 from .team_knowledge import TeamKnowledge
 from .tools import Tool
 from .transcript import AnsweredQuestion
@@ -40,6 +41,7 @@ class Investigator:
     Attributes:
         earlier: The questions that the model has already answered, if its conversation goes on.
         happened: What has happened in the incident that those answers do not account for, such as a failed fix.
+        read_related: A function that describes the fixes so far and the related incidents, as they are now.
     """
 
     chat: Chat
@@ -49,6 +51,7 @@ class Investigator:
     clock: Callable[[], float] = time.monotonic
     earlier: Sequence[AnsweredQuestion] = ()
     happened: Sequence[str] = ()
+    read_related: ReadRelated | None = None
 
     async def investigate(
         self,
@@ -90,7 +93,8 @@ class Investigator:
                 every_tool = (*tools, *known.tools)
                 participants = Participants(self.chat, asked, every_tool, allowance, note, earlier=self.earlier)
                 happened = Section("what happened since", self.happened, is_evidence=False)
-                sections = (happened, *overview.sections, *known.runbooks)
+                related = await read_related_section(self.read_related)
+                sections = (happened, *overview.sections, related, *known.runbooks)
                 answer = await ask_for_conclusion(participants, replace(overview, sections=sections))
                 if answer is not None:
                     await note(ConversationStep(kind="answer", title=describe_model_conclusion(*answer)))
@@ -106,7 +110,8 @@ class Investigator:
         )
         if answer is not None and list_fixes is not None:
             allowance.has_reserve = False
-            done = await add_fix_choice(replace(participants, is_choosing_fix=True), done, list_fixes, check_fix)
+            choosing = replace(participants, is_choosing_fix=True)
+            done = await add_fix_choice(choosing, done, list_fixes, check_fix, self.read_related)
         return done.model_copy(update={"steps": tuple(steps)})
 
 

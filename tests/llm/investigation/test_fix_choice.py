@@ -1,6 +1,7 @@
 """After its conclusion, a model chooses one of the listed actions or none, and must cite a measured fact for it."""
 
 from dataclasses import replace
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -277,3 +278,13 @@ async def test_the_question_about_the_fix_does_not_repeat_the_advice_to_use_a_to
     tools = (replace(first, advice=advice), *others)
     await Investigator(ScriptedChat(script)).investigate(Asked("diagnosis"), OVERVIEW, tools, list_fixes=list_fixes)
     assert is_advised == [True, False]
+
+
+async def test_the_fixes_of_related_incidents_are_read_again_before_the_choice():
+    read_related = AsyncMock(side_effect=[["inc-1: A fix is waiting."], ["inc-1: A fix has run."]])
+    chat = ScriptedChat(answering())
+    await Investigator(chat, read_related=read_related).investigate(
+        Asked("diagnosis"), OVERVIEW, TELEMETRY_TOOLS, list_fixes=AsyncMock(return_value=POSSIBLE)
+    )
+    newest_lines = [sent.lines("fixes so far")[-1] for sent in chat.sent]
+    assert newest_lines == ["inc-1: A fix is waiting.", "inc-1: A fix has run."]
