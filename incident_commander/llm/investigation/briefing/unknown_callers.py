@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.telemetry import HostState
+from incident_commander.core.hosts import HostState
 from incident_commander.diagnosis.call_graph import CallGraph
 
 
