@@ -51,8 +51,9 @@ def test_a_request_beyond_what_the_host_lists_is_refused(host):
         (raising(900_000, 900_001, setting="max_memory"), "at most"),
         (raising(20, "40"), "invalid value"),
     ):
-        with pytest.raises(ProbeFailed, match=reason):
+        with pytest.raises(ProbeFailed, match=reason) as failure:
             start(host, request)
+        assert failure.value.nothing_done
     host.install_probe(APP_POLICY)
     with pytest.raises(ProbeFailed, match="does not allow raise_limit"):
         start(host, raising(20, 40))

@@ -97,8 +97,8 @@ def test_a_person_orders_a_listed_limit_within_its_bounds():
         context = FixContext(observed(crowded()), CATALOGUE, ("edge",))
         return plan_order_on_platform(Action(name="raise_limit", target="app", arguments=arguments), context)
 
-    assert describe_action(order(setting="max_connections", value=300.0).action) == RAISE.format(300)
+    assert describe_action(order(setting="max_connections", value="300").action) == RAISE.format(300)
     with pytest.raises(OutOfBounds, match="must identify one limit of app"):
-        order(value=300)
+        order(value="300")
     with pytest.raises(OutOfBounds, match="a whole number from 257 to 1024"):
-        order(setting="max_connections", value=2000)
+        order(setting="max_connections", value="2000")

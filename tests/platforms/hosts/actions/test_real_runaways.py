@@ -176,7 +176,7 @@ async def test_an_order_runs_once_although_the_server_is_killed_or_cut_off(host,
     release_shop(host)
     pid = fill_disk(host, f"exec 3>>{FILE}; yes >&3; exec sleep 600")
     context = FixContext((await observe(host, began)).observations, CATALOGUE, ())
-    arguments = {"value": 4} if name == "raise_limit" else {}
+    arguments = {"value": "4"} if name == "raise_limit" else {}
     action = plan_order_on_platform(Action(name=name, target=target, arguments=arguments), context).action
 
     def has_begun():

@@ -59,10 +59,11 @@ class LimitFix(HostFix):
 
     def set_value(self, value: Argument) -> "LimitFix":
         """Return the fix with a new value for the limit. Raises OutOfBounds."""
-        if isinstance(value, str) or value != int(value) or not self.limit.value < value <= self.maximum:
+        digits = str(value).removesuffix(".0")
+        if not digits.isdecimal() or not self.limit.value < int(digits) <= self.maximum:
             bounds = f"from {self.limit.value + 1} to {self.maximum}"
             raise OutOfBounds(f"The value of {self.limit.name} must be a whole number {bounds}.")
-        return replace(self, arguments=self.arguments | {"value": int(value)})
+        return replace(self, arguments=self.arguments | {"value": str(int(digits))})
 
 
 class HostRaiseLimit(HostAction[LimitFix]):
@@ -77,9 +78,7 @@ class HostRaiseLimit(HostAction[LimitFix]):
         cures="A limit on connections in a service's files on a host, if many clients together have reached it.",
         target_kinds=ALL_SERVICE_KINDS,
         arguments={
-            "value": NumberArgument(
-                type="number", minimum=2, maximum=1e14, describe="the new number, in the unit that the file uses"
-            ),
+            "value": TextArgument(type="text", max_length=20, describe="the new number, without its unit"),
             "setting": TextArgument(
                 type="text", optional=True, max_length=MAX_NAME_CHARACTERS, describe="the limit, if there are several"
             ),

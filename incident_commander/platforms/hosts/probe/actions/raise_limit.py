@@ -33,9 +33,10 @@ def plan_raise(policy: Policy, state: Json, request: Json) -> Callable[[], tuple
         raise Refused("The probe has not listed this limit in this file for this service.")
     if setting.value != request["present"]:
         raise Refused(f"{setting.name} has changed since this fix was proposed, so it was left as it is.")
+    highest = compute_highest_value(policy, state, name, path, setting)
     if request["is_undo"]:
         _require_earlier_raise(policy, request)
-    elif not setting.value < wanted <= (highest := compute_highest_value(policy, state, name, path, setting)):
+    elif not setting.value < wanted <= highest:
         raise Refused(f"{setting.name} is {setting.value}. It can only be raised, and to at most {highest}.")
     current = state["versions"][path][-1]
     before = read_stored_content(policy, current) or b""
