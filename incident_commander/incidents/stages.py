@@ -390,10 +390,11 @@ class Stages:
             raise LookupError(f"incident {context.incident.id!r} has no receipt to verify")
         (plan, certificate), key = _get_decided_plan(context), receipt.idempotency_key
         new_alerts = NewAlertWatch(context, plan, receipt, self.is_sender_authenticated)
-        unproven, is_clear = explain_failed_checks(await watch_checks(context, receipt, new_alerts)), False
+        unproven = explain_failed_checks(await watch_checks(context, receipt, new_alerts))
+        is_clear = False
         if not unproven and context.incident.risk is None:
-            waited = await wait_for_alerts_to_clear(context, self.expire, new_alerts)
-            unproven, is_clear = ("", waited) if isinstance(waited, bool) else (explain_failed_checks([waited]), False)
+            is_clear = await wait_for_alerts_to_clear(context, self.expire, new_alerts)
+            unproven = explain_failed_checks([new_alerts.harm]) if new_alerts.harm else ""
         if unproven:
             # Before the rollback, which may take long: no other action of this class may run meanwhile.
             lost = ""

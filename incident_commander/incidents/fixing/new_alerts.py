@@ -24,12 +24,14 @@ class NewAlertWatch:
 
     Attributes:
         has_suspect: Whether the last look found a signal that was healthy before the fix, and is unhealthy now.
+        harm: The failed safety check, once the fix has clearly caused an alert.
     """
 
     def __init__(
         self, context: StageContext, plan: Plan, receipt: Receipt, is_sender_authenticated: Callable[[Alert], bool]
     ) -> None:
         self.has_suspect = False
+        self.harm: CheckOutcome | None = None
         self._context = context
         self._plan = plan
         self._receipt = receipt
@@ -49,6 +51,7 @@ class NewAlertWatch:
                 self.has_suspect = True
                 if outcome := verification.judge_new_alert_guard(guard, signal, self._receipt, now):
                     await self._record_failure(guard, outcome)
+                    self.harm = outcome
                     return outcome
         return None
 

@@ -3,6 +3,7 @@
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Sequence
+from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from functools import partial
 
@@ -80,67 +81,94 @@ async def watch_checks(context: StageContext, receipt: Receipt, new_alerts: NewA
 
     The confidence of the verification run is the share of checks whose metric could be read.
     """
-    registered = context.findings.registered
-    checks = [each.check for each in registered]
-    clock = context.environment.clock
-    started_at, computing, points = datetime.now(UTC), 0.0, 0
+    checks = [entry.check for entry in context.findings.registered]
+    started_at, computing_seconds = datetime.now(UTC), 0.0
     decided = {checks.index(outcome.check): outcome for outcome in context.findings.check_outcomes}
     while True:
-        now = await clock.now()
-        if now >= receipt.completed_at - CLOCK_TOLERANCE:
-            series, clusters, gap = await _read(
-                context, checks, Window(start=context.incident.began_at - LOOKBACK, end=now)
-            )
-        else:
-            series, clusters, gap = (), (), "the clock was set back"
-            now = receipt.completed_at + timedelta(days=1)  # past every deadline
-        of_risk = decided.get(0) or await judge_risk(context, checks[0], receipt, now) if checks[0].risk else None
-        start = time.perf_counter()
-        judge = partial(
-            verification.judge_checks, registered, series, receipt.completed_at, now, gap, clusters, of_risk
-        )
-        judged = await asyncio.to_thread(judge) if clusters else judge()  # a large cluster takes seconds
-        computing += time.perf_counter() - start
-        points = sum(len(each.values) for each in series)
-        for index, outcome in enumerate(judged):
+        look = await _judge_now(context, receipt, first_outcome=decided.get(0))
+        computing_seconds += look.computing_seconds
+        for index, outcome in enumerate(look.outcomes):
             if outcome is not None and index not in decided:
                 decided[index] = outcome
                 await context.note("check.judged", "verification", outcome, name=str(index))
-        if len(decided) == len(checks) or any(not outcome.met for outcome in decided.values()):
-            seen = [outcome.seen for outcome in decided.values()]
-            run = AgentRun(
-                agent="verification",
-                stage=context.stage,
-                started_at=started_at,
-                duration_ms=round(computing * 1000, 3),
-                inputs={"metric series": len(series), "metric points": points, "checks": len(checks)},
-                confidence=sum(seen) / len(seen) if seen else None,
-            )
-            await context.note("agent.ran", "verification", run)
-            return tuple(decided.values())
+        outcomes = tuple(decided.values())
+        if len(outcomes) == len(checks) or not all(outcome.met for outcome in outcomes):
+            await _note_run(context, outcomes, look.series, started_at, computing_seconds)
+            return outcomes
         await context.flush()
-        if harm := await new_alerts.find_harm(now):
-            return (*decided.values(), harm)
+        if harm := await new_alerts.find_harm(look.at):
+            return (*outcomes, harm)
         # A forecast may need an hour of data, and its source may charge for each query.
-        await clock.advance_to(now + (max(POLL, (now - receipt.completed_at) / 10) if checks[0].risk else POLL))
+        pause = max(POLL, (look.at - receipt.completed_at) / 10) if checks[0].risk else POLL
+        await context.environment.clock.advance_to(look.at + pause)
+
+
+@dataclass(frozen=True, slots=True)
+class _Look:
+    """One evaluation of all checks. The outcome of a check that is not decided yet is None."""
+
+    at: datetime
+    series: Sequence[MetricSeries]
+    outcomes: Sequence[CheckOutcome | None]
+    computing_seconds: float
+
+
+async def _judge_now(context: StageContext, receipt: Receipt, first_outcome: CheckOutcome | None) -> _Look:
+    registered = context.findings.registered
+    checks = [entry.check for entry in registered]
+    now = await context.environment.clock.now()
+    if now >= receipt.completed_at - CLOCK_TOLERANCE:
+        window = Window(start=context.incident.began_at - LOOKBACK, end=now)
+        series, clusters, gap = await _read(context, checks, window)
+    else:
+        series, clusters, gap = (), (), "the clock was set back"
+        now = receipt.completed_at + timedelta(days=1)  # past every deadline
+    of_risk = None
+    if checks[0].risk:
+        of_risk = first_outcome or await judge_risk(context, checks[0], receipt, now)
+    start = time.perf_counter()
+    judge = partial(verification.judge_checks, registered, series, receipt.completed_at, now, gap, clusters, of_risk)
+    outcomes = await asyncio.to_thread(judge) if clusters else judge()  # a large cluster takes seconds
+    return _Look(now, series, outcomes, time.perf_counter() - start)
+
+
+async def _note_run(
+    context: StageContext,
+    outcomes: Sequence[CheckOutcome],
+    series: Sequence[MetricSeries],
+    started_at: datetime,
+    computing_seconds: float,
+) -> None:
+    seen = [outcome.seen for outcome in outcomes]
+    run = AgentRun(
+        agent="verification",
+        stage=context.stage,
+        started_at=started_at,
+        duration_ms=round(computing_seconds * 1000, 3),
+        inputs={
+            "metric series": len(series),
+            "metric points": sum(len(metric.values) for metric in series),
+            "checks": len(context.findings.registered),
+        },
+        confidence=sum(seen) / len(seen) if seen else None,
+    )
+    await context.note("agent.ran", "verification", run)
 
 
 async def wait_for_alerts_to_clear(
     context: StageContext, expire: Callable[[], Awaitable[None]], new_alerts: NewAlertWatch
-) -> bool | CheckOutcome:
+) -> bool:
     """Wait for all the incident's alerts to clear, and for the verdict on any alert that the fix may have caused.
 
-    Returns:
-        The failed safety check if the fix has caused an alert. Otherwise, whether the incident's alerts have cleared
-            within `ALERTS_CLEAR_WITHIN`.
+    Return False if any is still firing after `ALERTS_CLEAR_WITHIN`, or as soon as `new_alerts` has found harm.
     """
     clock = context.environment.clock
     latest = await clock.now() + ALERTS_CLEAR_WITHIN
     while True:
         await expire()
         now = await clock.now()
-        if harm := await new_alerts.find_harm(now):
-            return harm
+        if await new_alerts.find_harm(now):
+            return False
         is_clear = not await context.firing()
         is_in_time = latest - ALERTS_CLEAR_WITHIN - CLOCK_TOLERANCE <= now < latest
         if (is_clear and not new_alerts.has_suspect) or not is_in_time:

@@ -62,19 +62,13 @@ class FirewallRuleset:
             if change.order:
                 order = change.earlier_order if is_undo else change.order
                 chains[_chain_of(change)] = _arrange_rules(chains.get(_chain_of(change), ()), order)
-                continue
-            if change.set_name:
+            elif change.set_name:
                 elements = sets.get(name_set(change.table, change.set_name), frozenset())
                 change_elements = elements.union if change.what == adding else elements.difference
                 sets[name_set(change.table, change.set_name)] = change_elements(change.elements)
-                continue
-            rules = chains.get(_chain_of(change), ())
-            others = [rule for rule in rules if rule.text != change.text]
-            if change.what != adding:
-                chains[_chain_of(change)] = others
-            elif len(others) == len(rules):
-                others.insert(change.position or 0, change)
-                chains[_chain_of(change)] = others
+            else:
+                rules = chains.get(_chain_of(change), ())
+                chains[_chain_of(change)] = _change_rule(rules, change, is_added=change.what == adding)
         return FirewallRuleset(chains, sets)
 
     def _follow_base_chain(self, chain: Chain, packet: Packet) -> Iterator[Decision]:
@@ -137,6 +131,16 @@ def list_clauses(rule: FirewallRule) -> tuple[Clause, ...]:
 def name_set(table: str, name: str) -> str:
     """Return the key of a set in `FirewallRuleset.sets`. A set of ipset has no table."""
     return f"{table} {name}".strip()
+
+
+def _change_rule(rules: Sequence[FirewallRule], change: FirewallChange, *, is_added: bool) -> Sequence[FirewallRule]:
+    others = [rule for rule in rules if rule.text != change.text]
+    if not is_added:
+        return others
+    if len(others) < len(rules):  # The chain has it already.
+        return rules
+    others.insert(change.position or 0, change)
+    return others
 
 
 def _rank_change(change: FirewallChange, adding: str) -> tuple[int, int]:
