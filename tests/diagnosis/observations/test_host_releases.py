@@ -36,6 +36,13 @@ def test_a_release_that_does_not_start_is_not_cured_by_a_restart():
     assert (defect.check, defect.cures) == ("released", ())
 
 
+@pytest.mark.parametrize(("release", "is_blamed"), [(IMAGE, True), (LINK, False)], ids=["new code", "old code"])
+def test_a_kill_right_after_a_release_is_blamed_on_it_only_if_the_new_code_was_running(release, is_blamed):
+    killed = [stop("worker", reason="signal SIGKILL")]
+    cause = diagnose(host("worker", {"state": "failed"}, releases=[release], service_events=killed)).cause
+    assert (cause.defect.check == "released") is is_blamed
+
+
 def test_a_harmless_release_is_only_listed():
     worker = host("worker", releases=[LINK])
     killed = host("postgres", {"state": "failed"}, service_events=[stop("postgres", reason="signal SIGKILL")])

@@ -18,7 +18,8 @@ from .restart_commands import build_restart_command
 from .view import HostView, describe_event_time
 
 _MAX_FAILED_START_SECONDS = 120.0
-"""A service that exits with an error within this time of a release has failed to start with it."""
+"""A service that exits with an error or is killed within this time of a release has failed to start with it."""
+_ABNORMAL_ENDS = ("exit-code", "signal", "core-dump", "oom-kill")
 _MAX_LAST_LINES = 3
 """A program prints a few more lines after the error that ends it."""
 _PACKAGE_NAME = re.compile(r"\w[\w.+~:-]*")
@@ -76,7 +77,9 @@ def _observe_new_code(
     starts = [view.time_of(event) for event in later if event.what != "stopped" or event.reason.startswith("exit-code")]
     took_effect = changed_at if view.is_response(changed_at) else max((changed_at, *starts[:1]), key=view.fit_of_change)
     observation = view.observation(kind, about, what, took_effect, view.fit_of_change(took_effect), advice)
-    failures = [event for event in later if event.reason.startswith("exit-code")]
+    # A process that is killed before the new code starts is the old one. An image is seen only once it has started.
+    has_run = bool(starts) or (isinstance(change, HostRelease) and change.form == "image")
+    failures = [event for event in later if event.reason.startswith(_ABNORMAL_ENDS if has_run else "exit-code")]
     if not failures and _has_ended_with_error(about, change, view):  # Without a manager, no exit status is known.
         failures = [event for event in later if event.what == "stopped" and not event.reason]
     if failures and failures[-1] is later[-1] and view.time_of(failures[0]) - took_effect <= _MAX_FAILED_START_SECONDS:

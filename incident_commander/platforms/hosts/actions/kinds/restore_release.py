@@ -64,8 +64,9 @@ class HostRestoreRelease(PermittedAction):
     def describe_step(self, action: Action, step: HostStep) -> str:
         if (release := step.subject) is None:
             return f"{self.spec.verb} {action.target}"
-        switch = f"{release.name} from {release.present} {'forward' if release.is_undo else 'back'} to {release.wanted}"
-        return f"Switch {switch}, and restart {action.target}"
+        subject = "the image" if release.present.startswith(f"{release.name} (") else release.name
+        direction = "forward" if release.is_undo else "back"
+        return f"Switch {subject} from {release.present} {direction} to {release.wanted}, and restart {action.target}"
 
     def describe_disruption(self, target: str, host_names: tuple[str, ...] = ()) -> str:
         return f"{target} will be down on {join_with_and(host_names)} while it restarts there."
