@@ -25,7 +25,14 @@ OF_CLOUD_ROLE = frozenset(("role_denied", "no_credentials"))
 """The kinds that say that a service cannot use its role in the cloud."""
 ACCESS_DENIED = OF_CLOUD_ROLE | {"bad_login", "forbidden"}
 """The kinds that say that authentication or authorisation failed."""
-CALLER_MAY_CAUSE = NOT_REACHED | {"bad_login", "forbidden", "handshake", "missing_in_database", "read_only"}
+CALLER_MAY_CAUSE = NOT_REACHED | {
+    "bad_login",
+    "forbidden",
+    "handshake",
+    "missing_in_database",
+    "unknown_database",
+    "read_only",
+}
 """The errors about a dependency that a wrong setting in the caller also produces."""
 WITHOUT_REASON = CONNECTING | {"failing", "error", "cut_off", "abandoned", "unexpected_content"}
 """The kinds that say that requests fail, but not why."""

@@ -20,6 +20,9 @@ from incident_commander.diagnosis.observations import has_requirements
         ("processlist threads state waiting for table metadata lock", "locked"),
         ('nextval: reached maximum value of sequence "orders_id_seq" (2147483647)', "out_of_range"),
         ('column "colour" of relation "orders" does not exist', "missing_in_database"),
+        ("pooler error: no such database: shop", "unknown_database"),
+        ('FATAL: database "shop" does not exist', "unknown_database"),
+        ("ERROR 1049 (42000): Unknown database 'shop'", "unknown_database"),
     ],
 )
 def test_an_error_gives_its_reason(line, kind):

@@ -46,7 +46,7 @@ _MISSING = Signature(
     calls=re.compile("Delete"),
 )
 _DYNAMODB_VARIABLE = re.compile("DYNAMO|DDB", re.IGNORECASE)
-_NOT_FOUND = frozenset(("missing", "missing_in_database", "name_not_found"))
+_NOT_FOUND = frozenset(("missing", "missing_in_database", "unknown_database", "name_not_found"))
 _STALE = Signature(
     fault="authentication_failure",
     title="{service} still uses the old value of a changed {noun}",
