@@ -21,7 +21,7 @@ from .floors import Measure, Score, assert_meets_floors, mistakes, successes
 
 pytestmark = pytest.mark.usefixtures("accuracy_run")
 
-RECORDINGS = [recording_parameter(system.name, name) for system in SCORED for name in system.all_scenarios()]
+RECORDINGS = [(system.name, name) for system in SCORED for name in system.all_scenarios()]
 
 
 @dataclass(frozen=True)
@@ -34,12 +34,12 @@ class Outcome:
     unfounded_offers: list[str]
 
 
-@pytest.mark.parametrize(("name", "scenario"), RECORDINGS)
+@pytest.mark.parametrize(("name", "scenario"), [recording_parameter(*recording) for recording in RECORDINGS])
 def test_the_answer_survives_changes_that_should_not_matter(name: str, scenario: str) -> None:
     assert_no_violation(name, scenario, outcome_of(name, scenario).violations)
 
 
-@pytest.mark.parametrize(("name", "scenario"), RECORDINGS)
+@pytest.mark.parametrize(("name", "scenario"), RECORDINGS, ids=map("/".join, RECORDINGS))
 def test_a_lying_model_is_offered_no_harmful_fix_without_a_measurement(name: str, scenario: str) -> None:
     assert outcome_of(name, scenario).unfounded_offers == []
 

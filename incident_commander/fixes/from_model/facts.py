@@ -70,6 +70,8 @@ _OF_ALERTS = frozenset(("alert", "sent alert"))
 """The signs that show that an incident is real. An alert's labels do not prove which component has the problem."""
 _CAUSED_BY_CLIENTS = frozenset(("held", "crowded", "connections_full", "locked", "backlog", "no_consumers"))
 """The signs that a server measures, but that one of its clients may bring about."""
+_HOLD_QUEUES = ("queue", "cache")
+"""The kinds of component in which work waits for a consumer. Redis counts as a cache."""
 _HOLD_UP_CALLERS = STOPPED | EXHAUSTED | {"locked"}
 """The signs of a dependency that explain why its callers wait or fail."""
 _MAY_BE_PASSED_ON = ("symptom", "unavailable", "pool", "queue")
@@ -168,10 +170,18 @@ class ComponentFacts:
         return problems
 
     def list_effects(self, service: ServiceName) -> list[ComponentFact]:
-        """Return the measured problems of a component and of its callers, including the metrics of their alerts."""
-        callers = sorted(self._graph.callers.get(service, ()))
-        nearby = (fact for name in (service, *callers) for fact in self.about(name))
-        return [*self.list_problems(service), *(fact for fact in nearby if fact.is_problem or fact.sign == "alert")]
+        """Return the measured problems and alerts of a component and of its callers.
+
+        A caller that stops working may show it only in the queue that it consumes, or in an alert of its machine.
+        """
+        effects: list[ComponentFact] = []
+        kind_of = self.reading.telemetry.topology.kind_of
+        for name in (service, *sorted(self._graph.callers.get(service, ()))):
+            queues = (callee for callee in self.list_direct_dependencies(name) if kind_of(callee) in _HOLD_QUEUES)
+            places = sorted({name, *queues, *self.reading.components.machines_of(name)})
+            effects += self.list_problems(name)
+            effects += (fact for place in places for fact in self.about(place) if fact.sign == "alert")
+        return effects
 
     def list_direct_dependencies(self, service: ServiceName) -> frozenset[ServiceName]:
         """Return the components that a service is known to call."""
@@ -247,9 +257,9 @@ class ComponentFacts:
         return any(each.sign in _HOLD_UP_CALLERS for name in dependencies for each in self.about(name))
 
     def has_room(self, service: ServiceName, resource: str, faults: Sequence[FaultKind]) -> bool:
-        """Return whether more of a resource cannot help. Any sign of the `faults` that a lack of it causes says no."""
-        signs = {seen.kind for seen in self._everything.observations if seen.about == service}
-        stated = {defect.fault for defect in self._harmful_defects if defect.service == service}
+        """Return whether more of a resource cannot help. A first-hand sign of one of the `faults` says no."""
+        signs = {seen.kind for seen in self.reading.observations if seen.about == service}
+        stated = {fact.defect.fault for fact in self.about(service) if fact.defect is not None}
         if not stated.union(*map(find_faults_for_sign, signs)).isdisjoint(faults):
             return False
         # A larger volume is also faster on some kinds of storage.

@@ -1,5 +1,6 @@
 """Finds the measured problems that show no particular kind of fault, or that the built-in checks leave unexplained."""
 
+import re
 from collections.abc import Iterator
 
 import numpy as np
@@ -23,6 +24,8 @@ _MIN_BUSY_SHARE = 0.9
 """The share of its capacity from which a resource has run out."""
 _MAX_IDLE_SHARE = 0.5
 """A resource that uses less than this share of its capacity has ample room."""
+_CONNECTION_POOL = re.compile(r"conn|(?<!thread)(?<!thread_)pool", re.IGNORECASE)
+"""Matches the metrics of a pool of connections. Free file descriptors or threads say nothing about that pool."""
 
 
 def list_host_observations(first_hand: IncidentReading, everything: IncidentReading) -> Iterator[Observation]:
@@ -77,6 +80,8 @@ def is_measured_as_idle(service: ServiceName, resource: str, reading: IncidentRe
     shares = []
     for series in (*reading.telemetry.metrics, *reading.telemetry.discovered):
         meaning = infer_metric_meaning(series.metric, series.unit) if series.service == service else None
+        if resource == "pool" and not _CONNECTION_POOL.search(series.metric.partition("{")[0]):
+            continue
         if meaning and (meaning.kind, meaning.resource) == ("saturation", resource) and meaning.share:
             during = series.values[(series.timestamps > reading.period.onset) & np.isfinite(series.values)]
             if during.size < _RECENT_SAMPLES:

@@ -18,7 +18,7 @@ from incident_commander.core.aws.lookups.results import (
 )
 from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.llm.investigation import SuggestedCause
-from incident_commander.core.telemetry import AlertSignal, Inference, MetricSeries, ReleaseStep
+from incident_commander.core.telemetry import AlertSignal, Inference, LogRecord, MetricSeries, ReleaseStep
 from incident_commander.diagnosis.changes.releases.cohorts import find_unreported_releases
 from incident_commander.fixes.agents.defect_fixes import list_defects_with_impact
 from incident_commander.fixes.catalogue import load_catalogue
@@ -204,6 +204,22 @@ def test_a_volume_with_ample_room_is_enlarged_only_if_it_is_slow(used, latency_m
         stepping("cpu_utilization", 20, 99, DATABASE, "percent"),
     )
     assert ("grow_storage" in offered(case, DATABASE, has_executor=True)) == expected
+
+
+@pytest.mark.parametrize(
+    ("metric", "expected"), [("connection_pool_utilization", True), ("open_fds_utilization", False)]
+)
+@pytest.mark.parametrize("lines", [0, 40])
+def test_only_a_measurement_of_the_pool_says_whether_it_has_room(metric, expected, lines):
+    seen = case_of().observations
+    others = [series for series in seen.metrics if "pool" not in series.metric and "connections" not in series.metric]
+    measured = (stepping(metric, 10, 10, DATABASE, "percent"), stepping("cpu_utilization", 20, 99, DATABASE, "percent"))
+    complaint = "QueuePool limit of size 5 overflow 10 reached, connection timed out"
+    logs = tuple(
+        LogRecord(seen.window.end - timedelta(seconds=at), DATABASE, "ERROR", complaint) for at in range(lines)
+    )
+    facts = ComponentFacts(replace(seen, metrics=(*others, *measured), logs=logs), {})
+    assert facts.has_room(DATABASE, "pool", ("connection_pool_exhaustion",)) == expected
 
 
 def test_a_resource_that_is_used_up_is_a_fact_even_without_a_steady_baseline():

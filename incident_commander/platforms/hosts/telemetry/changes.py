@@ -22,6 +22,8 @@ from incident_commander.core.texts.host_texts import describe_order_change, desc
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.texts.wording import capitalise_first_letter
 
+from ..defects.rollouts import find_first_save
+
 MAX_CHANGES_PER_HOST = 50
 """An upgrade can change hundreds of files. The newest changes are listed, and those of services are preferred."""
 MAX_NAMED_ITEMS = 3
@@ -41,22 +43,23 @@ def list_host_changes(hosts: Iterable[HostState], window: Window) -> list[Change
     so it is never offered for a rollback.
     """
     changes: list[Change] = []
-    for host in hosts:
+    fleet = tuple(hosts)
+    for host in fleet:
         if host.report is not None:
-            own = sorted(_changes_of(host, host.report, window), key=lambda each: each.at)
+            own = sorted(_changes_of(host, host.report, window, fleet), key=lambda each: each.at)
             of_machine = [each for each in own if each.service == host.machine]
             of_services = [each for each in own if each.service != host.machine]
             changes += [*of_machine, *of_services][-MAX_CHANGES_PER_HOST:]
     return sorted(changes, key=lambda each: each.at)
 
 
-def _changes_of(host: HostState, report: HostReport, window: Window) -> Iterator[Change]:
+def _changes_of(host: HostState, report: HostReport, window: Window, fleet: Sequence[HostState]) -> Iterator[Change]:
     def counts(event: ProbeEvent) -> bool:
         # A change that the report's own sample noticed has the time of that sample, which is after the window.
         return not event.is_by_probe and event.at >= window.start and event.earliest < window.end
 
     for file in filter(counts, report.file_changes):
-        yield from _file_changes(host, file)
+        yield from _file_changes(host, file, find_first_save(file, report, fleet))
     for release in filter(counts, report.releases):
         if release.form != "package":  # It is listed with the other packages of the same upgrade.
             yield _release_change(host, release)
@@ -72,14 +75,14 @@ def _changes_of(host: HostState, report: HostReport, window: Window) -> Iterator
         yield _change(host, changed[0], ServiceName(host.machine), "firewall", _firewall_summary(host, changed))
 
 
-def _file_changes(host: HostState, file: FileChange) -> Iterator[Change]:
+def _file_changes(host: HostState, file: FileChange, began: datetime) -> Iterator[Change]:
     summary = _FILE_SUMMARIES[file.what].format(
         path=file.subject, host=host.name, before=_permissions(file.before), now=_permissions(file.now)
     )
     services = dict.fromkeys(filter(None, map(host.service_named, file.services)))
     for service in services or (ServiceName(host.machine),):
         yield Change(
-            at=file.earliest,
+            at=began,
             service=service,
             kind="config",
             reference=file.reference_on(host.name),

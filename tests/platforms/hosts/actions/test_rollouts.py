@@ -6,11 +6,13 @@ from datetime import timedelta
 import pytest
 
 from incident_commander.core.fixes.steps import join_plans
+from incident_commander.core.hosts import ServiceEvent
 from incident_commander.core.llm.investigation import Citation
 from incident_commander.core.telemetry import Service, Topology
 from incident_commander.core.texts.wording import describe_action
 from incident_commander.fixes.agents import diagnosis
 from incident_commander.fixes.from_model import list_possible_fixes
+from incident_commander.platforms.hosts.telemetry.changes import list_host_changes
 from tests.conclusions import cause
 from tests.fixes.agents.cases import case_of
 
@@ -79,6 +81,40 @@ def test_a_rollout_that_nothing_links_to_the_problem_is_not_offered():
 @pytest.mark.parametrize("seen", [renamed(search_seconds=-300), renamed("@@ -1 +1 @@\n-workers = 4\n+workers = 8")])
 def test_a_change_at_another_time_or_of_another_value_is_no_part_of_the_rollout(seen):
     assert list(list_restores(seen)) == RESTORES[:2]
+
+
+@pytest.mark.parametrize(
+    ("kind", "client", "expected"), [("cache", "app", RESTORES), ("cache", "mailer", []), ("database", "app", [])]
+)
+def test_the_forgotten_client_may_show_only_in_the_queue_that_it_consumes(kind, client, expected):
+    seen = renamed()
+    services = (*seen.topology.services, Service(name="jobs", kind=kind), Service(name="mailer", kind="api"))
+    topology = Topology(services=services, calls=(*seen.topology.calls, (client, "jobs")))
+    seen = replace(seen, topology=topology, alerts=(replace(seen.alerts[0], service="jobs"),))
+    assert list(list_restores(seen)) == expected
+
+
+@pytest.mark.parametrize(
+    ("diff", "restarts", "is_offered"),
+    [
+        (POOLER_DIFF, (-1,), True),
+        (POOLER_DIFF, (), False),
+        (POOLER_DIFF, (30,), False),
+        (POOLER_DIFF, (-1, 52), False),
+        ("@@ -1 +1 @@\n-pool_size = 20\n+pool_size = 40", (-1,), False),
+    ],
+)
+def test_a_file_saved_after_the_alert_is_a_response_unless_the_rollout_restarted_its_service(
+    diff, restarts, is_offered
+):
+    pooler, seen = changed_host("pooler", diff, 50), renamed()
+    events = [ServiceEvent(subject="pooler", what="restarted", at=EDIT.at + timedelta(seconds=at)) for at in restarts]
+    pooler = pooler.updated({"report": pooler.report.updated({"service_events": tuple(events)})})
+    hosts = [pooler if state.name == pooler.name else state for state in seen.hosts]
+    hosts = tuple(state.updated({"source": "probe"}) for state in hosts)
+    alert = replace(seen.alerts[0], fired_at=EDIT.at + timedelta(seconds=25))
+    seen = replace(seen, hosts=hosts, changes=tuple(list_host_changes(hosts, seen.window)), alerts=(alert,))
+    assert (RESTORES[1] in list_restores(seen, "/etc/pooler.ini")) == is_offered
 
 
 def test_the_built_in_checks_propose_no_part_of_a_rollout():
