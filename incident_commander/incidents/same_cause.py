@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 
 from incident_commander.alerts.declared import is_limited_incident
+from incident_commander.alerts.grouping.separation import is_separated
 from incident_commander.alerts.heartbeats import is_trial
 from incident_commander.alerts.sources.plugins import UNREADABLE
 from incident_commander.core.alert import SEVERITIES
@@ -13,6 +14,7 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.texts.titles import format_diagnosis_title
+from incident_commander.diagnosis.root_cause.states import CLEAR_STRENGTH
 
 from .fixing.other_fixes import list_fixes_in_progress
 from .stage_context import read_incident_record
@@ -54,24 +56,27 @@ class SameCause:
     async def _list_merges(self, incident: Incident, found: Diagnosis) -> list[tuple[IncidentId, IncidentId]]:
         """Return the pairs of the incident that stays open and an incident to merge into it.
 
-        An incident with a fix in progress is never closed, because its approval or its fix would be lost.
+        An incident with a fix in progress is never closed, because its approval or its fix would be lost. Neither is
+        one that a person has separated from another, so the alerts of two such incidents never meet again.
         """
         async with self._database.read() as unit:
             group = await _find_same_cause(unit, incident, found)
             if len(group) <= 1:
                 return []
             records = [await read_incident_record(unit, member.id) for member in group]
+            separated_ids = [member.id for member in group if await is_separated(unit, member.id)]
         now = self._database.now()
         idle_ids = [record.incident.id for record in records if not any(list_fixes_in_progress(record, now))]
         preferred = _list_preferred(incident, group)
 
-        def rank(record: IncidentRecord) -> tuple[bool, bool, bool]:
+        def rank(record: IncidentRecord) -> tuple[bool, ...]:
             # Denials and failed fixes are remembered for each incident, and keep a fix from being proposed again.
             has_history = record.latest("approval.answered", "action.requested") is not None
-            return record.incident.id not in idle_ids, has_history, record.incident.id in preferred
+            own_id = record.incident.id
+            return own_id not in idle_ids, has_history, own_id in separated_ids, own_id in preferred
 
         into = max(records, key=rank).incident.id
-        return [(into, merged) for merged in idle_ids if merged != into]
+        return [(into, merged) for merged in idle_ids if merged != into and merged not in separated_ids]
 
 
 async def _find_same_cause(unit: Unit, incident: Incident, found: Diagnosis) -> list[Incident]:
@@ -79,7 +84,7 @@ async def _find_same_cause(unit: Unit, incident: Incident, found: Diagnosis) -> 
 
     Each diagnosis needs a known path from the cause to its alerts, because two problems may only be simultaneous.
     """
-    if (ours := _linked_cause(found)) is None:
+    if (ours := _linked_cause(incident, found)) is None:
         return []
     unfinished = await unit.incidents.unfinished(practice=False)
     if all(other.id != incident.id for other in unfinished) or await _stays_apart(unit, incident):
@@ -99,13 +104,26 @@ async def _has_cause(unit: Unit, incident: Incident, cause: Hypothesis) -> bool:
         return False
     await asyncio.sleep(0)  # SQLite is read in the event loop
     made = await unit.ledger.newest_of(incident.id, ("diagnosis.made",), 1)
-    theirs = _linked_cause(Diagnosis.model_validate(made[0].payload)) if made else None
+    theirs = _linked_cause(incident, Diagnosis.model_validate(made[0].payload)) if made else None
     is_same = theirs is not None and (theirs.service, theirs.fault) == (cause.service, cause.fault)
     return is_same and not await _stays_apart(unit, incident)
 
 
-def _linked_cause(diagnosis: Diagnosis) -> Hypothesis | None:
-    return diagnosis.cause if diagnosis.has_path else None
+def _linked_cause(incident: Incident, diagnosis: Diagnosis) -> Hypothesis | None:
+    """Return an incident's cause, unless it has no path to the alerts or their service also has a fault of its own."""
+    cause = diagnosis.cause
+    if cause is None or not diagnosis.has_path:
+        return None
+    if cause.service in incident.services:
+        return cause
+    own_suspects = (suspect for suspect in diagnosis.hypotheses if suspect.service in incident.services)
+    return None if any(map(_fails_by_itself, own_suspects)) else cause
+
+
+def _fails_by_itself(suspect: Hypothesis) -> bool:
+    """Return whether a clear fault was measured in a service, and its dependencies do not explain it."""
+    strengths = (clue.strength or 0.0 for clue in suspect.evidence if clue.rule == "fails_by_itself")
+    return max(strengths, default=0.0) >= CLEAR_STRENGTH
 
 
 async def _stays_apart(unit: Unit, incident: Incident) -> bool:

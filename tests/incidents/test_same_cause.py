@@ -6,12 +6,14 @@ from unittest.mock import AsyncMock
 
 import pytest
 
+from incident_commander.alerts import merge_into_incident, move_to_incident, split_off_incident
 from incident_commander.alerts.declared import build_declared_alert
 from incident_commander.core.base import IncidentId, ServiceName
-from incident_commander.core.diagnosis.findings import Diagnosis, FaultKind, Hypothesis
+from incident_commander.core.diagnosis.findings import Diagnosis, Evidence, FaultKind, Hypothesis
 from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.incidents.same_cause import SameCause
 
+from ..alerts.intake_bench import IntakeBench
 from ..core.store.databases import NOON, alert, incident, new_event, opened
 from .fixing.test_other_fixes import order_of
 from .scripted import plan
@@ -139,3 +141,66 @@ async def test_the_incident_with_a_fix_stays_open_whichever_is_diagnosed_last(
         has_ended = await SameCause(database, merge).merge(incidents[diagnosed_last], diagnosis("orders"))
     assert [call.args[:2] for call in merge.call_args_list] == [(f"inc-{a}", f"inc-{b}") for a, b in merges]
     assert has_ended is any(merged == diagnosed_last for _, merged in merges)
+
+
+async def diagnose_all(database, found: Diagnosis) -> list[list[str]]:
+    """Give every open incident a diagnosis and merge them. Return the rules of the alerts of each that stays open."""
+    context = await IntakeBench(database).intake.live_context()
+
+    async def merge(into: IncidentId, other: IncidentId, reason: str) -> None:
+        await merge_into_incident(database, context, into, other, "response", reason)
+
+    async with database.write() as unit:
+        incidents = await unit.incidents.unfinished(practice=False)
+        for stored in incidents:
+            await unit.incidents.update(stored.updated({"verdict": "likely"}))
+            await record_manual_change(unit, stored.id, "diagnosis.made", "diagnosis", found.model_dump(mode="json"))
+    for stored in incidents:
+        await SameCause(database, merge).merge(stored, found)
+    async with database.read() as unit:
+        groups = [await unit.alerts.of_incident(kept.id) for kept in await unit.incidents.unfinished(practice=False)]
+    return sorted(sorted(member.name for member in group) for group in groups)
+
+
+def failing(service: str) -> dict[str, str]:
+    return {"alertname": service.title(), "service": service, "severity": "critical"}
+
+
+@pytest.mark.parametrize(("strength", "groups"), [(0.9, [["Gate"], ["Orders"]]), (0.2, [["Gate", "Orders"]])])
+async def test_an_incident_whose_service_has_a_clear_fault_of_its_own_is_not_merged(tmp_path, strength, groups):
+    clue = Evidence(
+        signal="host",
+        what="gate has no free file descriptors.",
+        when=NOON,
+        service="gate",
+        weight=1.0,
+        rule="fails_by_itself",
+        strength=strength,
+        provenance={"kind": "live", "source": "host probe"},
+    )
+    own = Hypothesis(rank=2, service="gate", fault="overload", probability=0.1, evidence=(clue,))
+    found = diagnosis("orders")
+    async with opened(tmp_path) as database:
+        await IntakeBench(database).fire(failing("orders"), failing("gate"))
+        assert await diagnose_all(database, found.updated({"hypotheses": (*found.hypotheses, own)})) == groups
+
+
+@pytest.mark.parametrize("then", ["nothing", "merge", "move"])
+async def test_what_a_person_has_split_stays_apart_after_a_restart(tmp_path, then):
+    async with opened(tmp_path) as database:
+        bench = IntakeBench(database)
+        _, *others = await bench.fire(failing("orders"), failing("gate"), failing("mailer"))
+        assert await diagnose_all(database, diagnosis("orders")) == [["Gate", "Mailer", "Orders"]]
+        (merged,) = [stored for stored in await bench.incidents() if stored.ended_at is None]
+        context = await bench.intake.live_context()
+        for other in others:
+            split = await split_off_incident(database, context, merged.id, [other.fingerprint], "Ada", "unrelated")
+        (later,) = await bench.fire(failing("upload"))
+        if then == "merge":
+            await merge_into_incident(database, context, later.incident_id, split.id, "Ada", "related")
+        if then == "move":
+            await move_to_incident(database, context, split.id, other.fingerprint, later.incident_id, "Ada", "related")
+    async with opened(tmp_path) as database:
+        groups = await diagnose_all(database, diagnosis("orders"))
+    assert sorted(group[0] for group in groups) == ["Gate", "Mailer", "Orders"]
+    assert sum(map(len, groups)) == 4

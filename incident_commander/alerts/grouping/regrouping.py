@@ -23,6 +23,7 @@ from .events import AlertEvents, GroupingContext
 from .matching import identify_alert_subject
 from .placement import AlertPlacement
 from .relations import RELATIONS, GroupingSubject, infer_relation
+from .separation import is_separated, record_separation
 from .start import Onset, compute_incident_start, move_incident_start
 from .upkeep import store_grouping_keys
 
@@ -78,6 +79,8 @@ async def merge_into_incident(
                 staying = await unit.alerts.stored_of_incident(into)
                 await _learn(unit, context, batch, staying, by=by, reason=reason, together=True)
                 learn = False
+            if await is_separated(unit, merged):
+                await record_separation(unit, into)
             for stored in batch:
                 await _move_to(unit, context, stored, into, why, "" if by == "response" else "merged_by_person")
             if not batch:
@@ -307,6 +310,10 @@ async def _record_moved(
         key = f"{source.id}/alert.moved/{alert.fingerprint}/{context.now.isoformat()}"
         events.append(key, "alert.moved", source.id, payload, by)
     await unit.ties.remove(source.id)
+    if any_left and not outlasted:
+        await record_separation(unit, source.id, to)
+    elif await is_separated(unit, source.id):
+        await record_separation(unit, to)
     if any_left and not outlasted and any(stored.alert.starts_at <= source.began_at for stored in moved):
         left = await unit.alerts.stored_of_incident(source.id)
         start = compute_incident_start(Onset(each.alert.starts_at, each.alert.severity) for each in left)

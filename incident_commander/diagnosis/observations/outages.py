@@ -47,7 +47,7 @@ def check_outages(
     checked = list(filter(None, (_check_claim(observation, present) for observation in observations)))
     # A refused connection is second-hand evidence, so it follows what was concluded about the service itself.
     present = replace(present, observations=ObservationIndex(checked))
-    return [_check_refusal(observation, present) for observation in checked]
+    return [_check_refusal(_check_relapse(observation, present), present) for observation in checked]
 
 
 def describe_disproof_of_outage(
@@ -150,6 +150,16 @@ def _is_only_waiting(stop: Observation, present: _Present) -> bool:
         if is_blocked and (is_dependency or (may_call_any_store and components.is_store(other.about))):
             return True
     return False
+
+
+def _check_relapse(stop: Observation, present: _Present) -> Observation:
+    """An outage is not over if a host shows that the service is down again, and no other instance of it runs."""
+    if stop.kind != "down" or stop.is_ongoing:
+        return stop
+    for other in present.observations.about(stop.about):
+        if other.kind == "down" and other.signal == "host" and other.is_ongoing and not other.still_runs:
+            return replace(stop, is_ongoing=True, until=None, advice=other.advice)
+    return stop
 
 
 def _check_refusal(refusal: Observation, present: _Present) -> Observation:

@@ -33,6 +33,16 @@ def find_link_to_alerts(candidate: Candidate, context: CauseContext) -> Link:
     return "weak" if _is_link_suggested(candidate, context) else "none"
 
 
+def is_linked_only_by_timing(service: ServiceName, context: CauseContext) -> bool:
+    """Return whether a component failed just before the symptoms, but shares no call or machine with an alert."""
+    reading = context.reading
+    if service not in context.walk.linked_only_by_timing or _is_on_alerting_machine(service, reading):
+        return False
+    machines_of = reading.components.machines_of
+    alerting_machines = reading.alerted.union(*map(machines_of, reading.alerted))
+    return alerting_machines.isdisjoint({service, *machines_of(service)})
+
+
 def find_services_in_blast_radius(candidate: Candidate, context: CauseContext) -> set[ServiceName]:
     """Return the services that a cause can affect: those that it affects directly, and all that depend on them."""
     directly = {candidate.service, *_loaded_by(candidate, context)}

@@ -31,6 +31,7 @@ class Walk:
         linked: The components that a known path leads to from an alert. Some of its calls may only be assumed.
         linked_by_observation: Those of them whose path has no assumed call.
         linked_by_timing: Those of them that are linked by an event on their host. See `_failed_after_event`.
+        linked_only_by_timing: Those of them that nothing but such an event links.
         strengths: How clearly each component fails by itself, reduced if the path to it is doubtful.
     """
 
@@ -39,6 +40,7 @@ class Walk:
     linked: frozenset[ServiceName]
     linked_by_observation: frozenset[ServiceName]
     linked_by_timing: frozenset[ServiceName]
+    linked_only_by_timing: frozenset[ServiceName]
     strengths: Mapping[ServiceName, float]
 
     def ends_at(self, name: ServiceName) -> bool:
@@ -73,6 +75,7 @@ def walk_from_alerts(
     starts = _starting_points(reading, states) or frozenset(states)
     linked = starts.union(*map(dependencies.known, starts))
     by_timing = _linked_by_timing(linked, states, reading)
+    only_by_timing = by_timing - linked
     linked |= by_timing
     possibly_linked = starts.union(*map(dependencies.possible, starts))
 
@@ -85,7 +88,7 @@ def walk_from_alerts(
 
     strengths = {name: state.strength * path_weight(name) for name, state in states.items()}
     by_observation = starts.union(*map(dependencies.find_observed, starts))
-    return Walk(dependencies, states, linked, by_observation, by_timing, strengths)
+    return Walk(dependencies, states, linked, by_observation, by_timing, only_by_timing, strengths)
 
 
 def _linked_by_timing(

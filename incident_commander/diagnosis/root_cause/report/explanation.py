@@ -14,6 +14,7 @@ from ..confidence import Confidence
 from ..context import CauseContext
 from ..host_defects import add_host_defect
 from ..incident_reading import IncidentReading
+from ..links import is_linked_only_by_timing
 from ..ranking import Ranking
 from .headline import DiagnosisStatement, add_release_to_title, build_hypothesis_statement, quote_first_alert
 from .late_records import find_awaited_records
@@ -42,7 +43,7 @@ def build_diagnosis(ranking: Ranking, confidence: Confidence, context: CauseCont
         headline=statement.headline,
         hypotheses=add_database_findings(hypotheses, reading.telemetry, reading.alerting),
         location=_location(ranking, confidence),
-        has_path=ranking.link == "known" and not _rests_on_mention(ranking, reading),
+        has_path=_has_path(ranking, context),
         first_failing=None if confidence.false_alarm else ranking.first_failing,
         blast_radius=ranking.blast_radius,
         gaps=confidence.gaps,
@@ -98,6 +99,11 @@ def _unsuspected_defects(reading: IncidentReading, ranking: Ranking) -> tuple[De
     return tuple(each.stored for each in reading.defects if each.stored not in suspected)[:_MAX_SIDE_NOTES]
 
 
-def _rests_on_mention(ranking: Ranking, reading: IncidentReading) -> bool:
-    """Return whether only a name in a log leads from the alerts to the top hypothesis."""
-    return ranking.first_failing is not None and reading.graph.is_only_guessed(reading.alerted, ranking.first_failing)
+def _has_path(ranking: Ranking, context: CauseContext) -> bool:
+    """Return whether more than the timing or a name in a log leads from the alerts to the top hypothesis."""
+    suspect, reading = ranking.first_failing, context.reading
+    if ranking.link != "known":
+        return False
+    if suspect is None:
+        return True
+    return not (reading.graph.is_only_guessed(reading.alerted, suspect) or is_linked_only_by_timing(suspect, context))

@@ -75,7 +75,7 @@ def fails_by_itself(candidate: Candidate, context: CauseContext) -> Iterator[Clu
         new_share *= 1.0 - context.explained[candidate].share
     if any(lead.rule == "stated_fault" for lead in context.leads.all_for(service, candidate.fault)):
         # The lead has quoted the observation already.
-        what = f"Not explained by any fault observed in a dependency: {main.claim}."
+        what = f"No known fault in a dependency explains the problem in {service}."
         yield Clue(main.signal, what, strength * new_share, main.since, main.is_hint)
     else:
         yield _clue_of(main, strength * new_share)

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
-from itertools import takewhile
+from itertools import pairwise, takewhile
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import DefectFix
@@ -27,6 +27,9 @@ _UNDATED_FACTOR = 0.5
 """Scales the size of a failure that is older than the report. It may have been harmless for a long time."""
 _MAX_EXIT_DELAY_SECONDS = 5.0
 """An error that a service logs at most this long before it exits is taken to be its reason."""
+_MAX_FAILED_START_SECONDS = 60.0
+"""A service that stops again this soon after a start has not recovered."""
+_STARTS_AND_STOPS = ("started", "restarted", "stopped")
 _EXIT_REASONS = {
     "exit-code": "it exited with status {}",
     "signal": "it was killed by {}",
@@ -43,7 +46,7 @@ def observe_stopped_services(view: HostView) -> Iterator[Observation]:
     for service, component in view.services():
         subject = f"the service {service.name} on {view.name}"
         for stop in view.events_of(service.name, "stopped"):
-            since, until = view.time_of(stop), _end_of(stop, service, view, "started", "restarted")
+            since, until = view.time_of(stop), _find_end_of_stop(stop, service, view)
             outcome = "is not running" if until is None else "was started again later"
             what = f"{subject} stopped {describe_event_time(stop)}{_because(stop.reason)} and {outcome}"
             what += _last_error(stop, component, view)
@@ -159,6 +162,17 @@ def _end_of(event: ServiceEvent, service: HostService, view: HostView, *whats: s
     if not ends and service.state == "running":
         ends = [max(event.at, service.started_at or event.at)]
     return ends[0].timestamp() if ends else None
+
+
+def _find_end_of_stop(stop: ServiceEvent, service: HostService, view: HostView) -> float | None:
+    """Return when a stopped service came back. It has not if it is down now, and no start since then has lasted."""
+    if service.state in ("stopped", "failed"):
+        events = [event for event in view.report.service_events if event.subject == stop.subject]
+        changes = [event for event in events if event.at >= stop.at and event.what in _STARTS_AND_STOPS]
+        runs = (end.earliest - start.at for start, end in pairwise(changes) if start.what != "stopped")
+        if all(run.total_seconds() <= _MAX_FAILED_START_SECONDS for run in runs):
+            return None
+    return _end_of(stop, service, view, "started", "restarted")
 
 
 def _because(exit_reason: str) -> str:

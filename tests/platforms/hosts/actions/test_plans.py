@@ -386,6 +386,37 @@ def test_no_restart_is_proposed_for_an_outage_that_has_ended():
     assert texts(proposed(case, blaming("service_down"))) == []
 
 
+@pytest.mark.parametrize("is_by_probe", [True, False])
+@pytest.mark.parametrize("run_seconds", [0, 90])
+def test_a_service_that_failed_again_after_a_start_is_not_reported_as_running(is_by_probe, run_seconds):
+    failed, exited_at = host(state="stopped"), NOW - timedelta(seconds=10)
+    started_at = exited_at - timedelta(seconds=run_seconds)
+    events = (
+        ServiceEvent(subject="appd", at=BEGAN, what="stopped", reason="signal SIGKILL"),
+        ServiceEvent(subject="appd", at=started_at, what="started", is_by_probe=is_by_probe),
+        ServiceEvent(subject="appd", at=exited_at, what="stopped", reason="exit-code 1", is_by_probe=is_by_probe),
+    )
+    unit = failed.report.services[0].updated({"state": "failed", "started_at": started_at})
+    report = failed.report.updated({"service_events": events, "services": (unit,)})
+    found = diagnosis.examine(case_of(observed(failed.updated({"report": report})))).diagnosis
+    assert found.title == "app is down"
+    assert "running again" not in found.model_dump_json()
+
+
+@pytest.mark.parametrize(
+    ("calls", "machine", "has_path"), [((), "web-1", False), ((), "app-1", True), ((("edge", "app"),), "web-1", True)]
+)
+def test_a_stop_at_the_same_time_needs_a_call_or_a_shared_machine_to_merge_incidents(calls, machine, has_path):
+    services = (
+        Service(name="edge", kind="api", runs_on=(machine,)),
+        Service(name="app", kind="api", runs_on=("app-1",)),
+    )
+    topology = Topology(services=services, calls=calls, machines=(Machine(name="app-1"), Machine(name="web-1")))
+    seen = replace(observed(host()), topology=topology.with_unknown_calls())
+    found = diagnosis.examine(case_of(seen)).diagnosis
+    assert (found.cause.service, found.has_path) == ("app", has_path)
+
+
 @pytest.mark.parametrize("has_restart_command", [True, False])
 def test_the_approver_learns_that_a_hosts_own_command_may_create_a_container_again(has_restart_command):
     (plan, *_) = proposed(case_of(observed(host(container_id="0123456789ab", has_restart_command=has_restart_command))))

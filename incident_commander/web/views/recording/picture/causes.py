@@ -23,8 +23,8 @@ MIN_WEIGHT = 0.5
 FULL_WEIGHT = 6.0
 """The weight of the widest line. The strongest rules give about this much."""
 
-_RESTATEMENT = "Not explained by any fault observed in a dependency"
-"""The beginning of the evidence that repeats a cause, whose observation is quoted by other evidence."""
+_RESTATEMENTS = ("No known fault in a dependency explains", "Not explained by any fault observed in a dependency")
+"""How the evidence begins that adds no observation to a cause. Recordings of earlier versions have the second form."""
 _TIME = re.compile(r" (?:at|since) \d\d:\d\d(?::\d\d)? UTC")
 _SENTENCE = re.compile(r'(?:"[^"]*"|.)+?(?:\.(?= [A-Z\d])|$)', re.DOTALL)
 """A sentence does not end inside a quoted log line."""
@@ -138,7 +138,7 @@ def _strongest_per_signal(cause: Hypothesis) -> list[Evidence]:
     """Return the strongest support from each kind of telemetry. A repetition of the alert or the cause is left out."""
     strongest: dict[str, Evidence] = {}
     for each in _strongest(cause.evidence):
-        if each.signal != "alerts" and not each.what.startswith(_RESTATEMENT):
+        if each.signal != "alerts" and not each.what.startswith(_RESTATEMENTS):
             strongest.setdefault(each.signal, each)
     return list(strongest.values())
 
