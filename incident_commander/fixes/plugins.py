@@ -103,7 +103,7 @@ class PluginExecutor(JournalExecutor):
             raise ActionFailed(f"nothing was changed: {error}") from error
         dry_run = (
             f"dry run: {resource} would be changed from {_shown(start)} to {_shown(goal)}. To run it for real, add "
-            f"{action.name!r} to the entry of {self._plugin.name!r} in IC_PLUGIN_LIVE_ACTIONS"
+            f"{action.name!r} to the entry of {self._plugin.name!r} in IC_PLUGIN_LIVE_ACTIONS, and restart the server"
         )
         return Prepared(resource, task, start, goal, "" if action.name in self._live else dry_run)
 

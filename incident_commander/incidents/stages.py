@@ -23,6 +23,7 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.diagnosis_texts import ONLY_A_TEST
+from incident_commander.core.texts.proposal_texts import find_dry_run_notice
 from incident_commander.core.texts.titles import NO_CAUSE_FOUND, format_hypothesis_title
 from incident_commander.fixes.actions.kind import get_action_kind
 from incident_commander.fixes.agents import detection, diagnosis, prediction, resolution
@@ -65,6 +66,7 @@ from .learning.examples import store_candidate_causes
 from .learning.memory import recall_similar_incidents, summarise_for_memory
 from .learning.service import Learning
 from .model.advisor import AiAdvisor, add_model_draft
+from .model.blocked_fixes import add_missing_settings, explain_blocked_cure, explain_dry_run
 from .model.models_in_use import ModelsInUse
 from .people.hints import apply_hints
 from .people.orders import explain_order_refusal
@@ -234,7 +236,7 @@ class Stages:
         if await self._skips_vote(context):
             return await self._without_vote(context, NO_TELEMETRY, "no_telemetry")
         if (reason := explain_unfixable_defect(context.findings)) and not await self.faults.list_active():
-            return await self._without_vote(context, reason)
+            return await self._without_vote(context, await self._explain_blocked_cure(context) or reason)
         case = await self._case(context)
         opened = context.record.rounds[context.round - 1]
         plans = context.record.candidates(opened)
@@ -267,6 +269,15 @@ class Stages:
             return "stop"
         return await self._undecided(context, outcome, opened)
 
+    async def _explain_blocked_cure(self, context: StageContext) -> str:
+        defect = context.findings.diagnosis.defect if context.findings.diagnosis else None
+        if defect is None or not defect.host:
+            return ""
+        case = await self._case(context)
+        return await explain_blocked_cure(
+            defect, case, context.environment, self.catalogue, self.database, self.analysts
+        )
+
     async def _undecided(self, context: StageContext, outcome: Tally, opened: Round) -> Next:
         if decide_step_after_round(outcome, opened) == "again":
             return await _open_round(context, "disagreement", outcome.reason, opened.candidates)
@@ -289,11 +300,13 @@ class Stages:
             return await _escalate(context, *held_back)
         now = await context.environment.clock.now()
         decided = await self.gate.decide(context.incident, plan, context.environment)
+        decided = await add_missing_settings(decided, plan, context.environment)
         await context.note("authorisation.decided", "policy", {"plan": plan.digest, "authorisation": decided})
         refused = explain_policy_refusal(decided, plan)
         if refused:
             return await _escalate(context, refused)
-        approval = find_earlier_approval(context.record, plan, now)
+        is_outdated = await _has_become_live(context, plan)
+        approval = None if is_outdated else find_earlier_approval(context.record, plan, now)
         needs_approval = bool(explain_missing_approval(decided, approval, plan, now))
         if reason := await self._explain_wait(context, plan, needs_approval=needs_approval):
             return await _escalate(context, reason, "other_fix")
@@ -316,7 +329,8 @@ class Stages:
         approver = context.environment.approver
         expires_at = (now if approver else datetime.now(UTC)) + self.approval_wait
         joins = find_matching_proposal(context.record, plan)
-        request = ApprovalRequest(plan=plan.digest, expires_at=expires_at, reason=decided.reason, joins=joins)
+        reason = text.join_sentences(decided.reason, await explain_dry_run(plan, context.environment))
+        request = ApprovalRequest(plan=plan.digest, expires_at=expires_at, reason=reason, joins=joins)
         await context.note("approval.requested", "policy", request)
         await context.set_status("awaiting_approval", decided.reason)
         if approver is None:
@@ -349,6 +363,8 @@ class Stages:
             nothing = next(each.digest for each in context.record.plans if each.action is None)
             reason = f"{answer.by} changed the arguments of the action: {text.describe_plan(plan)}."
             return await _open_round(context, "edited", reason, (wanted.digest, nothing))
+        if await _has_become_live(context, plan):
+            return await _open_round(context, "stale", "Only a dry run was approved, but the fix would now run.", None)
         age = now - certificate.issued_at
         if age >= BALLOT_LIFE:
             reason = (
@@ -625,6 +641,11 @@ async def _open_round(
     opened = Round(round=context.round + 1, why=why, candidates=candidates, reason=reason)
     await context.note("round.opened", "response", opened)
     return "again"
+
+
+async def _has_become_live(context: StageContext, plan: Plan) -> bool:
+    """Return whether the last approval request promised a dry run, although the plan would now really run."""
+    return bool(find_dry_run_notice(context.record.request)) and not await explain_dry_run(plan, context.environment)
 
 
 def _change_of_cause(then: Hypothesis | None, now: Hypothesis | None) -> str:

@@ -25,6 +25,8 @@ _NOT_SET_UP = (TRUST_RULE, "no-policy")
 
 def suggest_next_step(record: IncidentRecord) -> str:
     """Return the next step. An action that failed, was denied or is not allowed is reported as such."""
+    if (cure := find_failed_cure(record)) and _find_suggested_plan(record) is None:
+        return f"This fix was tried and failed: {text.describe_action(cure)}. Find out why before you try it again."
     failed = _list_failed_steps(record)
     failure = f"This fix did not pass its checks: {text.describe_actions(failed)}." if failed else ""
     if (plan := _find_suggested_plan(record)) is not None:
@@ -38,6 +40,17 @@ def suggest_next_step(record: IncidentRecord) -> str:
     return text.join_sentences(
         failure, _CHECK_THE_DECLARATION if is_only_declared and step == CHECK_THE_ALERT else step
     )
+
+
+def find_failed_cure(record: IncidentRecord) -> Action | None:
+    """Return the newest action if it failed on its host, and is what the diagnosis would advise a person to do."""
+    receipt, defect = record.receipt, record.diagnosis.defect if record.diagnosis else None
+    if receipt is None or defect is None or receipt.ended != "refused":
+        return None
+    action = receipt.action
+    is_advised = any(cure.action == action.name and cure.resource in action.host_names for cure in defect.cures)
+    is_current = not record.has_changed_since(record.of_kind("action.received")[-1])
+    return action if is_advised and is_current and action.target == defect.service else None
 
 
 def has_just_failed(record: IncidentRecord) -> bool:

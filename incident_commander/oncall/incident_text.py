@@ -11,6 +11,7 @@ from incident_commander.core.diagnosis.findings import Defect
 from incident_commander.core.event import PAGER, Event
 from incident_commander.core.fixes.approval_options import ApprovalOption, list_shown_options
 from incident_commander.core.fixes.attempts import list_attempts, list_received_steps
+from incident_commander.core.fixes.plan import Ended
 from incident_commander.core.incident import Incident
 from incident_commander.core.llm.opinion import ModelOpinion
 from incident_commander.core.oncall.notification import Phase
@@ -39,7 +40,7 @@ from incident_commander.core.texts.proposal_texts import (
 )
 from incident_commander.core.texts.wording import format_as_one_line, format_rough_duration
 
-from .advice import MAX_SENTENCE_LENGTH, has_just_failed, suggest_next_step
+from .advice import MAX_SENTENCE_LENGTH, find_failed_cure, has_just_failed, suggest_next_step
 from .channels.message import COMMAND, MAX_NOTE_CHARACTERS, NO_COMMAND
 from .decisions.history import Condition, FiringEpisode
 from .decisions.updates import ENDED, Change, determine_notified_phase
@@ -81,6 +82,14 @@ _CHANGES: dict[Change, str] = {
     "already_resolved": "new alert, already resolved",
     "holder_unreachable": "new alert",
 }
+_OUTCOMES: dict[Ended, tuple[str, str]] = {
+    "applied": ("Done", ""),
+    "refused": ("Tried", ", but it failed"),
+    "dry_run": ("Not run", ", dry run only"),
+    "half_done": ("Done", ", partly applied"),
+    "unknown": ("Done", ", outcome unknown"),
+}
+"""The words before and after an action, by how it ended."""
 WHY_PAGED: dict[Change, str] = {
     "unreachable": (
         "You are paged because nobody on this alert's route can be reached. Check their channels afterwards.\n"
@@ -411,14 +420,11 @@ def describe_action_taken(record: IncidentRecord) -> str:
     if receipt is None:
         unknown = record.latest("action.unknown") is not None
         return "It is not known whether an action was carried out." if unknown else ""
-    outcome = {
-        "applied": "", "refused": ", not carried out", "dry_run": ", dry run only",
-        "half_done": ", partly applied", "unknown": ", outcome unknown",
-    }[receipt.ended]  # fmt: skip
+    label, outcome = _OUTCOMES[receipt.ended]
     acted, reopened = record.of_kind("action.received")[-1], record.reopened
     failure = _describe_failure(record, acted) if receipt.applied else ""
     before = " before it came back" if reopened and acted.sequence < reopened.sequence else ""
-    return f"Done{before}: {text.describe_actions(list_received_steps(record))}{outcome}{failure}"
+    return f"{label}{before}: {text.describe_actions(list_received_steps(record))}{outcome}{failure}"
 
 
 def _describe_failure(record: IncidentRecord, acted: Event) -> str:
@@ -523,7 +529,7 @@ def _ask_for_approval(options: Sequence[ApprovalOption], is_simulated: bool) -> 
 def find_defect_to_fix(record: IncidentRecord) -> Defect | None:
     """Return the defect that a person could fix, or None while an action is running or after the incident has ended."""
     is_waiting = determine_incident_phase(record) not in ("acting", *ENDED) and record.incident.ended_at is None
-    return record.diagnosis.defect if record.diagnosis and is_waiting else None
+    return record.diagnosis.defect if record.diagnosis and is_waiting and not find_failed_cure(record) else None
 
 
 def describe_manual_fix(record: IncidentRecord) -> str:

@@ -5,7 +5,7 @@ from typing import Literal
 
 from ..fixes.approval_options import ApprovalOption
 from ..fixes.ballot import VOTERS
-from ..fixes.plan import AgentOpinion
+from ..fixes.plan import AgentOpinion, ApprovalRequest
 from . import wording as text
 from .unseen_changes import find_unseen_warnings
 
@@ -22,6 +22,9 @@ _ABOUT_ONE_FIX = {
 }
 MAX_WARNINGS_LENGTH = 400
 """The characters of a fix's warnings that a notification has. The most serious come first, and the page has all."""
+FIX_NOT_ALLOWED = "The configuration does not allow the fix for this cause yet:"
+DRY_RUN = "This is only a dry run, so approving it changes nothing."
+"""In the reason of an approval request, this sentence is followed by the settings that would make the fix run."""
 REVISED = "The model has investigated again since, and no longer proposes this fix."
 
 
@@ -44,6 +47,11 @@ def describe_hidden_details(options: Sequence[ApprovalOption]) -> str:
     return " ".join(dict.fromkeys(warning for option in options for warning in find_unseen_warnings(option.plan)))
 
 
+def find_dry_run_notice(request: ApprovalRequest | None) -> str:
+    """Return the sentences that say that a request is only for a dry run, or an empty string if it is not."""
+    return "".join(request.reason.partition(DRY_RUN)[1:]) if request else ""
+
+
 def describe_possible_harm(options: Sequence[ApprovalOption]) -> list[str]:
     """Return a line for each fix that has warnings or cannot be undone. What cannot be shown is said elsewhere."""
     lines = []
@@ -51,7 +59,8 @@ def describe_possible_harm(options: Sequence[ApprovalOption]) -> list[str]:
         plan, unseen = option.plan, find_unseen_warnings(option.plan)
         warnings = [warning for warning in plan.warnings if warning not in unseen]
         lasting = describe_irreversibility(len(plan.all_steps)) if option.is_irreversible else ""
-        harm = text.join_sentences(text.format_as_one_line(" ".join(warnings), MAX_WARNINGS_LENGTH), lasting)
+        shortened = text.format_as_one_line(" ".join(warnings), MAX_WARNINGS_LENGTH)
+        harm = text.join_sentences(find_dry_run_notice(option.request), shortened, lasting)
         whose = "the model's" if option.proposal else "the agents'"
         if harm:
             lines.append(f"Warning: {harm}" if len(options) == 1 else f"Warning about {whose} fix: {harm}")

@@ -310,10 +310,13 @@ class Gate:
 
     async def _run(self, executor: Executor, action: Action, idempotency_key: str) -> Receipt:
         try:
-            return await executor.execute(action, idempotency_key)
+            receipt = await executor.execute(action, idempotency_key)
         except ActionFailed:
             await self._register.forget(idempotency_key)
             raise
+        if receipt.ended == "dry_run":  # Nothing ran, so it counts towards no limit or cool-down.
+            await self._register.forget(idempotency_key)
+        return receipt
 
 
 async def _decide_step(

@@ -13,7 +13,7 @@ from .base import capitalise_prose
 
 ENDED_WORDS: dict[Ended, str] = {
     "applied": "applied",
-    "refused": "not applied",
+    "refused": "failed",
     "dry_run": "only rehearsed",
     "half_done": "half done",
     "unknown": "outcome unknown",

@@ -33,14 +33,14 @@ _UNKNOWN: dict[Step, EventKind] = {"action": "action.unknown", "rollback": "roll
 _SAID: dict[Step, dict[Ended, str]] = {
     "action": {
         "applied": "The action was applied.",
-        "refused": "The action was not applied.",
+        "refused": "The action was tried, but it failed and changed nothing.",
         "dry_run": "The action was a dry run, so nothing was changed.",
         "half_done": "The action was only partly applied and will not be rolled back automatically.",
         "unknown": "It is unknown whether the action was applied.",
     },
     "rollback": {
         "applied": "The action was rolled back.",
-        "refused": "The rollback was not applied.",
+        "refused": "The rollback failed, and changed nothing.",
         "dry_run": "The rollback was a dry run, so nothing was changed.",
         "half_done": "The rollback was only partly applied.",
         "unknown": "It is unknown whether the action was rolled back.",

@@ -25,6 +25,7 @@ from incident_commander.core.texts.proposal_texts import (
     ProposedBy,
     describe_agent_support,
     describe_objections,
+    find_dry_run_notice,
 )
 from incident_commander.fixes.actions.kind import get_action_kind, get_named_kind
 from incident_commander.fixes.agents.plan_reason import describe_plan_reason
@@ -200,7 +201,16 @@ def _describe_option(
         proposed_by="both" if _model_proposes(record, plan) else "agents",
         steps=tuple(map(_describe_step, plan.steps, plan.actions)),
     )
-    return _as_proposal(asked, option.proposal, record) if option.proposal else asked
+    if option.proposal:
+        return _as_proposal(asked, option.proposal, record)
+    return _as_dry_run(asked, notice) if (notice := find_dry_run_notice(option.request)) else asked
+
+
+def _as_dry_run(asked: PendingApproval, notice: str) -> PendingApproval:
+    """Make the notice the first warning. The rationale ends with the warnings, for readers that show only it."""
+    purpose, warnings = asked.rationale.removesuffix(" ".join(asked.warnings)).strip(), (notice, *asked.warnings)
+    reason = asked.reason.removesuffix(notice).strip()
+    return asked.updated({"warnings": warnings, "rationale": " ".join((purpose, *warnings)), "reason": reason})
 
 
 def _describe_step(step: Plan, action: Action) -> ApprovalStep:

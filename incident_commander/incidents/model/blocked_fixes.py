@@ -1,10 +1,11 @@
-"""Finds the settings that keep a model's possible fixes from running."""
+"""Finds the settings that keep a fix from running, whether a model or the built-in checks would propose it."""
 
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
+from incident_commander.core.diagnosis.findings import Defect
 from incident_commander.core.fixes.plan import Action, Authorisation, Plan, is_same_fix
 from incident_commander.core.fixes.policy import Circumstances, PastAction
 from incident_commander.core.fixes.possible_fixes import PossibleFix, PossibleFixes
@@ -12,18 +13,22 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.ports import Environment
 from incident_commander.core.store import Database
 from incident_commander.core.telemetry import Observations
-from incident_commander.core.texts.wording import join_sentences, join_with_and
+from incident_commander.core.texts.proposal_texts import DRY_RUN, FIX_NOT_ALLOWED
+from incident_commander.core.texts.wording import add_full_stop, join_sentences, join_with_and
 from incident_commander.fixes.actions.kind import get_action_kind
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.supported import is_supported
 from incident_commander.fixes.agents.workloads import find_running_workload
 from incident_commander.fixes.catalogue import ActionSpec, Catalogue
+from incident_commander.fixes.from_model.blocked_cures import list_blocked_cures
 from incident_commander.fixes.policy.authority import (
     apply_rate_limits,
     build_past_action,
     compute_rate_window_start,
     join_step_decisions,
 )
+
+from ..workers import Workers
 
 _NO_MATCHING_RULE = "default"
 """The rule name that a policy reports if none of its rules matches."""
@@ -53,6 +58,41 @@ async def split_blocked_fixes(
     blocked = tuple(fix for fix in checked if fix and fix.blocked_by and is_worth_naming(fix))
     max_steps = 1 if has_earlier_worker else possible.max_steps
     return possible.updated({"fixes": runnable, "blocked": blocked, "max_steps": max_steps})
+
+
+async def explain_blocked_cure(
+    defect: Defect, case: Case, environment: Environment, catalogue: Catalogue, database: Database, analysts: Workers
+) -> str:
+    """Name the fix for a defect on a host and all the settings that block it. It is empty if there is no such fix."""
+    listed = await analysts.examine(list_blocked_cures, case, defect, catalogue)
+    blocked = (await split_blocked_fixes(listed.value, case, environment, catalogue, database)).blocked
+    return (
+        f"{FIX_NOT_ALLOWED} {blocked[0].description}. {blocked[0].blocked_by} Then investigate again."
+        if blocked
+        else ""
+    )
+
+
+async def explain_dry_run(plan: Plan, environment: Environment) -> str:
+    """Say that a plan would only be a dry run, and how to change that. It is empty if the plan would really run."""
+    if plan.action is None or environment.explain_not_live is None or not environment.offers(plan.action):
+        return ""
+    settings = await environment.explain_not_live(plan.action)
+    return join_sentences(DRY_RUN, settings, _advise_restart(settings)) if "`live`" in settings else ""
+
+
+async def add_missing_settings(decided: Authorisation, plan: Plan, environment: Environment) -> Authorisation:
+    """If no rule of the policy allows a plan, also name its other missing settings, so one restart is enough."""
+    if decided.decision != "deny" or decided.rule != _NO_MATCHING_RULE or plan.action is None:
+        return decided
+    if environment.explain_not_live is None or not environment.offers(plan.action):
+        return decided
+    if not (by_executor := await environment.explain_not_live(plan.action)):
+        return decided
+    settings = join_sentences(_advise_rule(plan.action), by_executor)
+    return decided.updated(
+        {"reason": join_sentences(add_full_stop(decided.reason), settings, _advise_restart(settings))}
+    )
 
 
 async def explain_forbidden_steps(
@@ -114,8 +154,12 @@ class _Configuration:
         if decided.decision != "deny":
             return ""
         if decided.rule == _NO_MATCHING_RULE:
-            return f"Add a rule to IC_POLICY_FILE that allows {action.name} on {action.listed_target} at this time."
+            return _advise_rule(action)
         return decided.reason
+
+
+def _advise_rule(action: Action) -> str:
+    return f"Add a rule to IC_POLICY_FILE that allows {action.name} on {action.listed_target} at this time."
 
 
 def _advise_restart(settings: str) -> str:

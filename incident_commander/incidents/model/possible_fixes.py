@@ -62,7 +62,7 @@ def _is_among(fix: PossibleFix, actions: Sequence[Action]) -> bool:
 def _list_tried(record: IncidentRecord, since: int) -> Iterator[Action]:
     """Yield the actions that reached their executor, including those that it refused or may have run.
 
-    A step that was undone only because a later one failed has not been tried.
+    A step that was undone only because a later one failed has not been tried, and neither has a dry run.
     """
     tried: dict[str, Action] = {}
     requested, was_judged = None, False
@@ -73,7 +73,7 @@ def _list_tried(record: IncidentRecord, since: int) -> Iterator[Action]:
         match event.kind:
             case "action.requested":
                 requested, was_judged = event, False
-            case "action.received":
+            case "action.received" if event.payload.get("ended") != "dry_run":
                 tried[key] = Receipt.model_validate(event.payload).action
             case "action.refused" | "action.unknown" if event.actor == "executor" and requested:
                 yield Action.model_validate(requested.payload["action"])

@@ -9,7 +9,7 @@ from incident_commander.core.fixes.operator import KillSwitch, TrustChange, Trus
 from incident_commander.core.fixes.plan import TRUST_LEVELS, TrustLevel
 from incident_commander.core.fixes.voter_faults import VoterFault
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.proposal_texts import describe_proposer
+from incident_commander.core.texts.proposal_texts import DRY_RUN, describe_proposer
 from incident_commander.core.texts.reader_zone import format_local_date_time
 from incident_commander.fixes.actions.kind import get_named_kind
 from incident_commander.fixes.policy.trust import DEFAULT_LEVEL
@@ -147,8 +147,9 @@ def approval_row(asked: PendingApproval, *, has_alternative: bool = False) -> Ap
     """Return one option, formatted for display."""
     warnings, parts = " ".join(asked.warnings), asked.steps or (asked,)
     effects = (get_named_kind(part.action, part.hosts).describe_disruption(part.target, part.hosts) for part in parts)
+    heading = f"Run {len(asked.steps)} steps in this order" if asked.steps else asked.text
     return ApprovalRow(
-        heading=f"Run {len(asked.steps)} steps in this order" if asked.steps else asked.text,
+        heading=f"Dry run: {heading}" if warnings.startswith(DRY_RUN) else heading,
         steps=tuple(step.text for step in asked.steps),
         warnings=asked.warnings,
         effect=text.join_sentences(*dict.fromkeys(effects)),

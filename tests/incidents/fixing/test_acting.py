@@ -38,7 +38,7 @@ async def test_an_action_that_is_done_and_proven_is_done_once(tmp_path: Path) ->
 @pytest.mark.parametrize(
     ("ended", "said", "title"),
     [
-        ("refused", "The action was not applied.", "Action not applied"),
+        ("refused", "The action was tried, but it failed and changed nothing.", "Action failed"),
         ("dry_run", "The action was a dry run, so nothing was changed.", "Action only rehearsed"),
         (
             "half_done",
@@ -145,7 +145,7 @@ async def test_what_did_not_help_is_taken_back_and_then_told_to_a_person(tmp_pat
             "Rollback outcome unknown",
         ),
         ("half_done", "The rollback was only partly applied. Details: the world says half_done", "Rollback half done"),
-        ("refused", "The rollback was not applied. Details: the world says refused", "Rollback not applied"),
+        ("refused", "The rollback failed, and changed nothing. Details: the world says refused", "Rollback failed"),
         (
             "unknown",
             "It is unknown whether the action was rolled back. Details: the world says unknown",

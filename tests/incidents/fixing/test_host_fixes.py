@@ -52,12 +52,14 @@ class OnHost(ScriptedIncident):
     """An incident without metrics. Its probe succeeds 20 seconds after the first action, if that `helps`."""
 
     helps = True
+    not_live = ""
     owner = INCIDENT
 
     async def environment(self, run):
         fleet = ScriptedFleet({"app-1": self.probe})
         executor = HostExecutor(fleet, CATALOGUE, self.database, self.clock)
         hosts = {"executor": executor, "offers": executor.offers, "host_services": HostServices(fleet, self.clock)}
+        hosts["explain_not_live"] = AsyncMock(return_value=self.not_live)
         return replace(await super().environment(run), rules=(self,), **hosts)
 
     async def signals(self, alerts, window, metrics):
@@ -67,9 +69,9 @@ class OnHost(ScriptedIncident):
                 await unit.alerts.save(ALERT.updated({"status": "resolved", "ends_at": self.clock.at}), self.owner)
         return [probe_signal(window.end, NOW + timedelta(seconds=20) if has_recovered else None)]
 
-    async def through(self, *names):
+    async def through(self, *names, round=1):
         for name in names:
-            context = await open_context(self.database, self, await self.record(), name)
+            context = await open_context(self.database, self, await self.record(), name, round)
             await context.finish(await getattr(self._stages(), name)(context))
         return await self.record()
 
@@ -97,7 +99,7 @@ async def waiting(tmp_path, monkeypatch, analysts):
         scripted = OnHost(database, clock, gauges, Hands(clock, gauges), analysts=analysts)
         scripted.probe = ScriptedProbe(clock)
 
-        async def investigate(state, **more):
+        async def investigate(state, *, is_blocked=False, **more):
             async def observe(*_):
                 return replace(observed(state), **more), None
 
@@ -105,7 +107,10 @@ async def waiting(tmp_path, monkeypatch, analysts):
             async with database.write() as unit:
                 await unit.incidents.add(incident(INCIDENT, services=("edge",), began_at=BEGAN))
                 await unit.alerts.save(ALERT, INCIDENT)
-            record = await scripted.through("detect", "diagnose", "predict", "propose", "deliberate", "authorise")
+            record = await scripted.through("detect", "diagnose", "predict", "propose", "deliberate")
+            if is_blocked:
+                return scripted, record
+            record = await scripted.through("authorise")
             assert record.incident.status == "awaiting_approval"
             return scripted, record
 
@@ -136,6 +141,25 @@ async def test_a_fix_is_verified_by_its_alert_although_the_incident_is_merged_me
         await record_manual_change(unit, INCIDENT, "incident.status_changed", "Ada", merged)
     record = await scripted.through("verify")
     assert ([outcome.met for outcome in record.check_outcomes], record.incident.status) == ([True, True], "closed")
+
+
+async def test_an_incident_names_the_setting_that_a_host_lacks_for_its_fix(waiting):
+    _, record = await waiting(host(allows=()), is_blocked=True)
+    assert record.status_reason == (
+        "The configuration does not allow the fix for this cause yet: Restart app (appd) on app-1. Add restart to "
+        "`allow` under [service appd] in /etc/incident-commander/probe.ini on app-1. Then investigate again."
+    )
+
+
+async def test_the_approval_of_a_dry_run_does_not_cover_a_real_run(waiting, monkeypatch):
+    monkeypatch.setattr(OnHost, "not_live", "Add restart to `live` in IC_HOSTS_FILE.")
+    scripted, record = await waiting(host())
+    assert approval_row(build_pending_approval(record, CATALOGUE, {})).heading.startswith("Dry run: ")
+    scripted.not_live = ""
+    await scripted.approve(record.chosen)
+    record = await scripted.through("deliberate", "authorise", round=2)
+    assert (record.incident.status, scripted.probe.ran) == ("awaiting_approval", {})
+    assert approval_row(build_pending_approval(record, CATALOGUE, {})).heading.startswith("Restart")
 
 
 async def test_one_approval_ends_a_blocking_session_and_verifies_it(waiting):

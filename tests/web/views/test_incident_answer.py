@@ -148,6 +148,7 @@ def test_without_a_proposed_fix_the_page_says_why_and_shows_the_models_steps():
     withheld = fix.updated({"withheld": "No cited metric shows the fault in orders-db."})
     unfitting = record(*model(cause()))
     assert ("no available action fits" in steps(unfitting)[0], steps(unfitting)[1]) == (True, f"Run {COMMAND}")
+    assert steps(unfitting)[0].endswith("Log lines alone do not justify a fix.")
     assert steps(record(*model(cause(), confidence="low")))[0].endswith("because its confidence is low.")
     assert steps(record(*model(cause(), fix=withheld))) == (
         f"The model chose this fix: {describe_plan(fix.plan)}. That fix is not proposed. {withheld.withheld}",

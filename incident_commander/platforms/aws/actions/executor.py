@@ -120,7 +120,7 @@ class AwsExecutor(JournalExecutor):
         said = (
             f"dry run: {call.permission} would be called on {resource.id} with "
             f"{json.dumps(call.parameters, sort_keys=True)}. It needs {', '.join(task.permissions) or 'nothing'}. "
-            f"To run it for real, add {action.name!r} to 'live' in the resources file"
+            f"To run it for real, add {action.name!r} to 'live' in the resources file, and restart the server"
         )
         return Prepared(resource.id, task, start, goal, "" if self._live(action.name) else said)
 

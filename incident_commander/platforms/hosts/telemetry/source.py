@@ -191,7 +191,9 @@ class HostsSource:
         elif not listed:
             self._last.note("degraded", "no host is listed or has the tags; check IC_HOSTS_FILE")
         elif asked:
-            self._last.note("ok", f"read {answering} of {format_count(len(listed), 'host')}")
+            waiting = len(listed.keys() - asked.keys())
+            rest = f"; {waiting} not asked yet" if waiting else ""
+            self._last.note("ok", f"{format_count(answering, 'host')} answered, and none failed{rest}")
 
 
 def _list_batched(listed: Mapping[str, ListedHost]) -> KeysView[str]:

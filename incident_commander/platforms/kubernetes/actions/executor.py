@@ -87,7 +87,7 @@ class KubernetesExecutor(JournalExecutor):
             raise ActionFailed(f"nothing was changed: {error}") from error
         dry_run = (
             f"dry run: the API server would change {task.target.id} from {start['said']} to {goal['said']}. "
-            f"To run it for real, add {action.name!r} to 'live' in IC_KUBERNETES_FILE"
+            f"To run it for real, add {action.name!r} to 'live' in IC_KUBERNETES_FILE, and restart the server"
         )
         return Prepared(
             task.target.id, task, start, goal, "" if action.name in task.target.kube.cluster.live else dry_run

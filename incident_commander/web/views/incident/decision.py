@@ -12,6 +12,7 @@ from incident_commander.core.fixes.plan import Action, Check, CheckOutcome, Plan
 from incident_commander.core.incident import Incident
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.proposal_texts import FIX_NOT_ALLOWED
 from incident_commander.core.texts.reader_zone import convert_to_reader_zone, format_local_date_time, format_local_time
 from incident_commander.core.texts.stored_reasons import update_stored_wording
 from incident_commander.fixes.actions.kind import get_named_kind
@@ -136,6 +137,8 @@ def build_quorum_view(record: IncidentRecord, rule: QuorumRule) -> QuorumView:
     """Return the votes of the newest round, compared with the number needed."""
     tally, ballots = record.tally, record.ballots
     if tally is None and not ballots:
+        if record.status_reason.startswith(FIX_NOT_ALLOWED):
+            return QuorumView(reason=record.status_reason)
         return QuorumView(
             reason=NO_TELEMETRY if lacked_telemetry(record) else explain_unfixable_defect(record.newest_investigation)
         )

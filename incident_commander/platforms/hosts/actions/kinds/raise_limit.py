@@ -80,10 +80,16 @@ class HostRaiseLimit(HostAction[LimitFix]):
         arguments={
             "value": TextArgument(type="text", max_length=20, describe="the new number, without its unit"),
             "setting": TextArgument(
-                type="text", optional=True, max_length=MAX_NAME_CHARACTERS, describe="the limit, if there are several"
+                type="text",
+                optional=True,
+                max_length=MAX_NAME_CHARACTERS,
+                describe="the name of the setting to raise, if the service has more than one limit",
             ),
             "path": TextArgument(
-                type="text", optional=True, max_length=MAX_NAME_CHARACTERS, describe="the file, if several have it"
+                type="text",
+                optional=True,
+                max_length=MAX_NAME_CHARACTERS,
+                describe="the path of the file, if several files have this setting",
             ),
         },
         reversible=True,

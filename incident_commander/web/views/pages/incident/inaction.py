@@ -12,6 +12,8 @@ from incident_commander.incidents.collecting.observe import has_telemetry
 from .data import IncidentData
 
 METRICS, ACTIONS = "/ops/setup#metrics", "/ops/setup#actions"
+_MAX_REASON_CHARACTERS = 1200
+"""A limit for absurd input only. A list of settings that is cut short cannot be followed."""
 
 
 class InactionReason(Value):
@@ -33,11 +35,13 @@ def explain_inaction(data: IncidentData) -> InactionReason | None:
         return explain_missing_telemetry(data)
     decided = record if record.incident.stage and newest.tally is None else newest  # until a new vote, the last counts
     stated = InactionReason(
-        reason=text.format_clause_as_sentence(text.format_as_one_line(update_stored_wording(record.status_reason), 400))
+        reason=text.format_clause_as_sentence(
+            text.format_as_one_line(update_stored_wording(record.status_reason), _MAX_REASON_CHARACTERS)
+        )
     )
     plan, found = decided.chosen, decided.diagnosis
     if decided.tally is None and plan is None:
-        return stated
+        return _mark_as_earlier_result(stated, record)
     if plan is None or plan.action is None:
         return _no_fix(data, decided) if found and found.cause else _no_cause(data)
     fix, authorisation = text.describe_plan(plan), decided.authorisation
@@ -55,6 +59,13 @@ def explain_inaction(data: IncidentData) -> InactionReason | None:
     if data.live is not None and data.live.executor is None and authorisation is not None:
         return _no_actions(fix)
     return stated.updated({"link": "See the decision", "href": "?tab=decision"})
+
+
+def _mark_as_earlier_result(stated: InactionReason, record: IncidentRecord) -> InactionReason:
+    """While a new investigation runs, say that a reason is the result of the one before."""
+    if len(record.investigations) <= 1 or record.incident.stage in (None, "communicate"):
+        return stated
+    return InactionReason(reason="The agents are investigating again.", remedy=f"Their last result: {stated.reason}")
 
 
 def explain_missing_telemetry(data: IncidentData) -> InactionReason:
@@ -150,7 +161,7 @@ def _explain_policy_denial(data: IncidentData, authorisation: Authorisation, fix
         )
     return InactionReason(
         reason=f"The policy does not allow the agents' fix: {fix}.",
-        remedy=text.format_clause_as_sentence(text.format_as_one_line(authorisation.reason, 400)),
+        remedy=text.format_clause_as_sentence(text.format_as_one_line(authorisation.reason, _MAX_REASON_CHARACTERS)),
         link="Review the allowed actions",
         href=ACTIONS,
     )

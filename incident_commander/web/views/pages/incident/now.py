@@ -39,6 +39,7 @@ from incident_commander.web.views.incident.alerts import (
     count_firing_alerts,
     format_day_and_time,
 )
+from incident_commander.web.views.limited import WITHHELD
 from incident_commander.web.views.local_times import BY_MODEL, VERBATIM, ModelText, Verbatim
 
 from ..address import build_incident_href
@@ -52,6 +53,10 @@ _WITHOUT_FIX: dict[Outcome, str] = {
     "faulty_alert": "The model proposes no fix, because no action changes an alert rule.",
     "cannot_tell": "The model proposes no fix, because it cannot tell what the cause is.",
 }
+_NOTHING_OFFERED = (
+    "The model was offered no fix, because no available action fits both its cause and the measurements or "
+    "recorded changes. Log lines alone do not justify a fix."
+)
 _TOO_UNSURE = "The model proposes no fix, because its confidence is low."
 _NO_ACTION_ON_MODEL = "The agents took no action, because they act only on a cause that the built-in checks have found."
 
@@ -214,6 +219,9 @@ def _why_no_fix(record: IncidentRecord, standing: ModelInvestigation, conclusion
         return refusal and f"{chosen} That fix is not proposed. {text.format_clause_as_sentence(refusal)}"
     is_explained_by_checks = not standing.is_decided and bool(record.diagnosis and record.diagnosis.cause)
     is_unsure = conclusion.outcome == "cause" and conclusion.confidence == "low"
+    is_readable = conclusion.explanation != WITHHELD  # Otherwise, the possible fixes were redacted too.
+    if is_readable and standing.confident_faults and not standing.possible_fixes and not is_explained_by_checks:
+        return _NOTHING_OFFERED
     reason = _TOO_UNSURE if is_unsure else _WITHOUT_FIX[conclusion.outcome]
     return reason if conclusion.check_next and not is_explained_by_checks else ""
 
