@@ -16,8 +16,10 @@ MAX_APPROVALS = 2
 LOOK_SECONDS = 5
 MIN_PROPOSAL_SECONDS = 150
 """How long a proposal is awaited after the first alert or a failed fix. The third investigation is at two minutes."""
-MODEL_PROPOSAL_SECONDS = 20
-"""How long after the end of a model's investigation its proposal is awaited."""
+MODEL_PAUSE_SECONDS = 20
+"""How long after the end of a model's investigation another one may begin."""
+MAX_REHEARSAL_SECONDS = 120
+"""How long a fix that a model has chosen is awaited. Its steps are rehearsed on their hosts first."""
 MODEL_FOLLOW_UP_SECONDS = 60
 """How long after a failed fix the server asks the model again."""
 MAX_START_SECONDS = 180
@@ -145,12 +147,14 @@ class Run:
         if not self._model_seconds:
             return False
         incidents = self._server.ask("/api/incidents?practice=false")["incidents"]
-        kinds = [event["kind"] for incident in incidents for event in self._events(incident["id"])]
+        events = [event for incident in incidents for event in self._events(incident["id"])]
+        kinds = [event["kind"] for event in events]
         is_investigating = kinds.count("model.started") > kinds.count("model.finished")
         diagnoses, self._diagnoses = self._diagnoses, kinds.count("diagnosis.made")
         if is_investigating or diagnoses != self._diagnoses:  # A new diagnosis may start an investigation.
             self._model_seen_at = max(self._model_seen_at, time.time())
-        return time.time() < self._model_seen_at + MODEL_PROPOSAL_SECONDS
+        has_chosen = any(event["kind"] == "model.finished" and event["payload"].get("fix") for event in events)
+        return time.time() < self._model_seen_at + (MAX_REHEARSAL_SECONDS if has_chosen else MODEL_PAUSE_SECONDS)
 
     def _try_fix(self, option: Json, was_intact: bool) -> Attempt | None:
         """Approve an option, and follow it to its end. Return None if it has just been withdrawn."""
