@@ -244,11 +244,12 @@ async def test_a_fix_is_verified_by_the_rule_of_a_resolved_alert_and_never_by_it
         environment=replace(live, clock=PastClock(fixed + timedelta(minutes=8))),
         findings=Mock(registered=(Registered(check=check, before=900),), check_outcomes=()),
         incident=Mock(began_at=sent.starts_at),
-        alerts=AsyncMock(return_value=(sent,)),
+        list_watched_alerts=AsyncMock(return_value=(sent,)),
         stage="verify",
         gaps=(),
     )
+    no_new_alerts = Mock(find_harm=AsyncMock(return_value=None))
 
-    (outcome,) = await watch_checks(context, Mock(completed_at=fixed))
+    (outcome,) = await watch_checks(context, Mock(completed_at=fixed), no_new_alerts)
 
     assert (outcome.met, outcome.seen) == (is_met, is_met)

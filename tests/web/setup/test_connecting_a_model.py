@@ -55,7 +55,7 @@ async def test_a_model_is_tested_used_by_every_worker_and_disconnected_without_a
                 changes = await unit.ledger.recent("settings.changed", 10)
 
     assert result.startswith("scripted got it right: the cause was a bad deployment of orders. The test took")
-    assert f"1 tool call and {usage.day_tokens.used:,} tokens. The model's price is not known." in result
+    assert f"1 tool call and {usage.day_tokens.used:,} tokens. The model's price is not known," in result
     assert any("It called read_changes" in call.args[0] for call in report.call_args_list)
     assert (len(server.requests), keys_sent(server)) == (requests, {f"Bearer {KEY}"})
     assert ("orders 2.0" in server.sent[0].text, "private runbook" in str(server.sent)) == (False, False)
