@@ -94,15 +94,15 @@ class HostNetwork:
         self.host_at = {address: host for host, identity in identities.items() for address in identity.names}
 
     @cached_property
-    def served(self) -> dict[str, list[tuple[FarEnd, int]]]:
+    def servers_by_client(self) -> dict[str, list[tuple[FarEnd, int]]]:
         """For each host, the services and ports on other hosts that report it as a recent client."""
-        served: dict[str, list[tuple[FarEnd, int]]] = defaultdict(list)
+        servers: dict[str, list[tuple[FarEnd, int]]] = defaultdict(list)
         for host in self.reporting.values():
             for listener in host.report.listeners:
                 clients = {self.host_at.get(extract_address_host(address), "") for address in listener.recent_clients}
                 for client in clients - {"", host.name}:
-                    served[client].append((FarEnd(host.name, listener.service), listener.port))
-        return served
+                    servers[client].append((FarEnd(host.name, listener.service), listener.port))
+        return servers
 
     def far_end(self, host: ReportingHost, connection: HostConnection) -> FarEnd:
         """Return where one of a host's connections leads."""

@@ -197,7 +197,7 @@ class _Calls:
                 owned.add(end)
             else:
                 closed.append(end)
-        served = self._network.served.get(host.name, ())
+        served = self._network.servers_by_client.get(host.name, ())
         return [end for end, port in (*closed, *served) if (end, port) not in owned]
 
     def _may_call(self, caller: ServiceName, callee: ServiceName) -> bool:

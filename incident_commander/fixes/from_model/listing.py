@@ -60,9 +60,7 @@ def list_possible_fixes(
         relieved = _find_services_to_relieve(service, context, is_only_fault=len(faults) == 1)
         cited = faults[position].citations
         examples = build_candidate_plans(service, fault, relieved, context)
-        for owner, references in _find_related_changes(service, cited, facts).items():
-            of_owner = build_candidate_plans(owner, fault, relieved, context)
-            examples += (example for example in of_owner if _undoes_any(example, references))
+        examples += _plan_undos(_find_related_changes(service, cited, facts), fault, relieved, context)
         for example, candidate, evidence in _attach_evidence(examples, chosen or {}, cited, facts, catalogue):
             spec = catalogue[candidate.action.name]
             if not evidence.facts or _enlarges_idle_resource(candidate, spec, facts):
@@ -106,6 +104,19 @@ def _find_related_changes(
         if change.service in dependencies or is_change_quoted(change, facts, cited):
             related.setdefault(change.service, set()).add(change.reference)
     return related
+
+
+def _plan_undos(
+    changes: Mapping[ServiceName, set[str]],
+    fault: FaultKind,
+    relieved: tuple[ServiceName, ...],
+    context: PlanningContext,
+) -> Iterator[CandidatePlan]:
+    """Yield the plans that undo some changes, given their references by the changed component."""
+    for owner, references in changes.items():
+        for candidate in build_candidate_plans(owner, fault, relieved, context):
+            if _undoes_any(candidate, references):
+                yield candidate
 
 
 def _undoes_any(candidate: CandidatePlan, references: set[str]) -> bool:

@@ -16,7 +16,7 @@ _MIN_FAILURES_OF_LOOP = 3
 _MAX_LOOP_DURATION = timedelta(minutes=3)
 """The time within which those exits must lie. The probe sees one of them in each minute."""
 _MAX_ERROR_STATUS = 127
-"""A higher exit status stands for a signal, so the process was killed."""
+"""A higher exit status means that a signal killed the process."""
 _LASTING_ERRORS = frozenset(("missing", "misconfigured", "bad_data", "exception", "crashed", "failing", "error"))
 """The kinds of error that do not point to a dependency or a resource, which may have recovered unseen."""
 

@@ -50,7 +50,7 @@ class LimitFix(HostFix):
         return min(use.limit.maximum for use in self.uses)
 
     @property
-    def reached(self) -> LimitUse | None:
+    def use_at_limit(self) -> LimitUse | None:
         return next((use for use in self.uses if use.reached_at is not None), None)
 
     @property
@@ -149,7 +149,7 @@ class HostRaiseLimit(HostAction[LimitFix]):
         own = [fix for fix in fixes if fix.service == service and any(use.is_plausible for use in fix.uses)]
         likeliest = sorted(own, key=_rank_limit, reverse=True)[:MAX_OFFERED_LIMITS]
         for fix in fixes:  # The order of the files gives no hint.
-            if fix in likeliest or (fix.service in related - {service} and fix.reached):
+            if fix in likeliest or (fix.service in related - {service} and fix.use_at_limit):
                 yield self._offer_limit(fix, context)
 
     def plan_order(self, action: Action, context: FixContext) -> Plan | None:
@@ -211,7 +211,7 @@ class HostRaiseLimit(HostAction[LimitFix]):
         yield f"Configuration management or a deployment may overwrite {path}. Make the same change there."
 
     def rate_recovery(self, fix: LimitFix, case: Case) -> Rating:
-        if fix.reached is None:
+        if fix.use_at_limit is None:
             return Rating(DOUBTFUL, f"No measurement shows that {fix.service} has reached {fix.limit.name}.")
         return Rating(SHOWN, f"{fix.service} has reached {fix.limit.name}, so a higher value gives it room.")
 
@@ -246,7 +246,7 @@ def _identify_limit(unit: HostUnit, use: LimitUse) -> tuple[object, ...]:
 
 
 def _rank_limit(fix: LimitFix) -> tuple[bool, float]:
-    return fix.reached is not None, max(min(use.share or 0.0, 1.0) for use in fix.uses)
+    return fix.use_at_limit is not None, max(min(use.share or 0.0, 1.0) for use in fix.uses)
 
 
 def _build_reached_defect(fix: LimitFix, telemetry: Observations) -> Defect | None:
@@ -255,7 +255,7 @@ def _build_reached_defect(fix: LimitFix, telemetry: Observations) -> Defect | No
     It justifies restarting a data store only if the store is still at that very limit, and no one client is why. Many
     stores fill their memory on purpose.
     """
-    use = fix.reached
+    use = fix.use_at_limit
     if use is None or use.reached_at is None:
         return None
     is_proven = use.is_full_now and not use.main_client and use.limit.resource != "memory"
