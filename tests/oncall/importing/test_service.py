@@ -203,7 +203,10 @@ async def test_saving_sends_no_notice_but_a_later_handover_does(move):
             await send_notices(move.database, notifications)
         assert (move.page.on_call(SCHEDULE), tell.await_count) == ("Person 3", 0)
         await send_notices(move.database, notifications, get_utc_now() + timedelta(days=3))
-        assert tell.await_count == 2
+    # On some days of the week, the schedule of the next person on call has a handover in that time too.
+    subjects = [subject for call in tell.await_args_list for subject in call.args[2].split("; ")]
+    assert subjects.count(f"You are now on call for {SCHEDULE}") == 1
+    assert subjects.count(f"You are no longer on call for {SCHEDULE}") == 1
 
 
 async def test_a_heartbeat_is_paused_until_it_is_resumed_and_then_alerts_its_team(move):
