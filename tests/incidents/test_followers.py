@@ -68,7 +68,7 @@ async def in_follower_slot(queue, incident_id, work):
 
 def note_readers(patch, *, follower_fails=False):
     """Return a list that records who reads the telemetry."""
-    readers, observe = [], stages.collect_telemetry
+    readers, observe = [], stages.base.collect_telemetry
 
     async def noting(*arguments):
         readers.append("follower" if DBOS.workflow_id else "leader")
@@ -76,7 +76,7 @@ def note_readers(patch, *, follower_fails=False):
             raise MemoryError
         return await observe(*arguments)
 
-    patch.setattr(stages, "collect_telemetry", noting)
+    patch.setattr(stages.base, "collect_telemetry", noting)
     return readers
 
 

@@ -50,7 +50,7 @@ async def test_a_last_stage_that_always_fails_is_left_out_and_says_so(
     def fail(incident: Incident, events: object) -> str:
         raise ValueError("no postmortem today")
 
-    monkeypatch.setattr("incident_commander.incidents.stages.write_postmortem", fail)
+    monkeypatch.setattr("incident_commander.incidents.stages.closing.write_postmortem", fail)
     async with commander(home) as serving:
         (incident_id,) = await post(serving, {"alertname": "DiskFull", "service": "billing"})
         await handed_over(serving, incident_id)

@@ -56,7 +56,7 @@ class Watched:
             patch.setattr(
                 environments, "create_telemetry_sources", lambda *_: Sources(metrics=(ports,), topology=(ports,))
             )
-            patch.setattr(stages, "collect_telemetry", self._observe)
+            patch.setattr(stages.base, "collect_telemetry", self._observe)
 
     async def _observe(self, environment, began_at, now, alerts):
         case = self.shop.case()

@@ -47,7 +47,7 @@ def reused_results() -> Iterator[None]:
         (mining, "LogTokeniser", cache(_caching(mining.LogTokeniser))),
         (varying, "condense_tokens", cache(varying.condense_tokens)),
         (SplitSeries, "of", staticmethod(cache(SplitSeries.of))),
-        (stages, "collect_telemetry", _once_at_each_moment(stages.collect_telemetry)),
+        (stages.base, "collect_telemetry", _once_at_each_moment(stages.base.collect_telemetry)),
         (diagnosis, "analyse_incident", _once_for_each_reading(diagnosis.analyse_incident)),
     )
     with contextlib.ExitStack() as stack:

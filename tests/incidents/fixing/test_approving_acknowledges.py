@@ -22,7 +22,7 @@ async def test_an_approval_acknowledges_but_never_takes_over(tmp_path, monkeypat
         await approvals.answer(INCIDENT, asked.plan, answer, "Ada", "why", responder=Responder("Ada", (), services))
         return (await load_record(world.database, INCIDENT)).incident.taken_by
 
-    monkeypatch.setattr("incident_commander.incidents.stages.find_plan_refusal", lambda *_: "")
+    monkeypatch.setattr("incident_commander.incidents.stages.decision.find_plan_refusal", lambda *_: "")
     async with scripted_incident(tmp_path, answered=approval(plan(), scope="class")) as world:
         await trust_fully(world)
         await conclude(world.database, INCIDENT, cause())

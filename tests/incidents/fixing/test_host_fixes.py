@@ -103,7 +103,7 @@ async def waiting(tmp_path, monkeypatch, analysts):
             async def observe(*_):
                 return replace(observed(state), **more), None
 
-            monkeypatch.setattr(stages, "collect_telemetry", observe)
+            monkeypatch.setattr(stages.base, "collect_telemetry", observe)
             async with database.write() as unit:
                 await unit.incidents.add(incident(INCIDENT, services=("edge",), began_at=BEGAN))
                 await unit.alerts.save(ALERT, INCIDENT)
@@ -182,7 +182,7 @@ async def test_a_runbook_that_does_not_help_is_undone_by_the_one_that_it_names(w
 
 async def test_a_person_can_order_a_runbook_that_the_host_names(waiting, monkeypatch):
     scripted, _ = await waiting(host(runbooks=("flush",)))
-    monkeypatch.setattr(orders, "collect_telemetry", stages.collect_telemetry)
+    monkeypatch.setattr(orders, "collect_telemetry", stages.base.collect_telemetry)
     desk = orders.Orders(scripted.database, scripted, CATALOGUE, scripted._stages().gate, AsyncMock())
     with pytest.raises(NotPossible, match="policy file of the service's host"):
         await desk.give(INCIDENT, "Ada", OrderAsked(action="restart", target="edge", reason="Try it."))
@@ -214,7 +214,7 @@ async def test_a_request_is_withdrawn_if_the_file_is_changed_again(waiting, monk
 
     again = EDIT.updated({"at": NOW, "previous_version": "v2", "version": "v3"})
     monkeypatch.setattr(
-        stages, "collect_telemetry", AsyncMock(return_value=(observed(host(changes=(EDIT, again))), None))
+        stages.base, "collect_telemetry", AsyncMock(return_value=(observed(host(changes=(EDIT, again))), None))
     )
     reason = await scripted._stages().other_cause(record, environment)
     assert explain_denial_or_expiry(approval(record.chosen).updated({"answer": "expired", "reason": reason})) == (
@@ -274,7 +274,7 @@ async def test_every_place_says_that_part_of_a_fix_cannot_be_shown(waiting, monk
     assert warning.startswith("Part of this fix cannot be shown")
     assert [place for place in places if warning not in place] == []
 
-    monkeypatch.setattr(orders, "collect_telemetry", stages.collect_telemetry)
+    monkeypatch.setattr(orders, "collect_telemetry", stages.base.collect_telemetry)
     desk = orders.Orders(scripted.database, scripted, CATALOGUE, scripted._stages().gate, AsyncMock())
     order = OrderAsked(action="restore_file", target="app", reason="Try it.", shown="")
     with pytest.raises(NotPossible, match="cannot be shown") as refusal:

@@ -34,7 +34,7 @@ def order_of(incident_id, ordered):
 
 @pytest.fixture
 async def desk(tmp_path, monkeypatch):
-    monkeypatch.setattr("incident_commander.incidents.stages.find_plan_refusal", lambda *_: "")
+    monkeypatch.setattr("incident_commander.incidents.stages.decision.find_plan_refusal", lambda *_: "")
     async with scripted_incident(tmp_path, answered=approval(plan(), answer="expired")) as world:
         world.clock.at = get_utc_now()
         async with world.database.write() as unit:

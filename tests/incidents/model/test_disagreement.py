@@ -85,7 +85,7 @@ async def test_an_action_that_has_started_is_verified_as_usual(tmp_path):
 
 
 async def test_the_request_and_the_ledger_say_why_and_an_answer_to_an_older_request_is_refused(tmp_path, monkeypatch):
-    monkeypatch.setattr("incident_commander.incidents.stages.find_plan_refusal", lambda *_: "")
+    monkeypatch.setattr("incident_commander.incidents.stages.decision.find_plan_refusal", lambda *_: "")
     async with scripted_incident(tmp_path, answered=approval(plan(), scope="class")) as world:
         await trust_fully(world)
         await conclude(world.database, INCIDENT, cause())
@@ -126,7 +126,7 @@ async def test_after_a_late_disagreement_the_action_runs_only_on_a_persons_word(
     async def request():
         return next(iter(await operations.approvals.pending()), None)
 
-    monkeypatch.setattr("incident_commander.incidents.stages.register_checks", conclude_meanwhile)
+    monkeypatch.setattr("incident_commander.incidents.stages.action.register_checks", conclude_meanwhile)
     (policy := tmp_path / "policy.toml").write_text(POLICY.format("allow"))
     hands = Hands()
     monkeypatch.setattr(
@@ -190,7 +190,7 @@ async def test_a_model_that_chooses_the_agents_fix_does_not_disagree(tmp_path, a
 async def test_a_request_begins_with_the_model_having_declined_its_fix(
     tmp_path, monkeypatch, offered, earlier_fault, is_held
 ):
-    monkeypatch.setattr("incident_commander.incidents.stages.find_plan_refusal", lambda *_: "")
+    monkeypatch.setattr("incident_commander.incidents.stages.decision.find_plan_refusal", lambda *_: "")
     own = story.DIAGNOSIS.cause
     earlier = story.DIAGNOSIS.updated({"hypotheses": (own.updated({"fault": earlier_fault or own.fault}),)})
     async with scripted_incident(tmp_path, answered=approval(plan())) as world:

@@ -89,7 +89,7 @@ async def test_an_approver_can_choose_the_models_fix_while_the_agents_wait(tmp_p
         return record if record.receipt else None
 
     watched, hands = Watched(monkeypatch, OVERLOADED), Hands()
-    monkeypatch.setattr("incident_commander.incidents.stages.register_checks", AsyncMock(return_value=""))
+    monkeypatch.setattr("incident_commander.incidents.stages.action.register_checks", AsyncMock(return_value=""))
     (policy := tmp_path / "policy.toml").write_text(
         POLICY.format("allow") + '[[rules]]\nid = "again"\nactions = ["restart"]\ndecision = "allow"\n'
     )

@@ -143,7 +143,7 @@ async def test_an_order_is_good_for_one_round(at):
 
 
 async def test_the_agents_do_not_act_on_silenced_alerts(at, monkeypatch):
-    monkeypatch.setattr("incident_commander.incidents.stages.find_plan_refusal", lambda *_: "")
+    monkeypatch.setattr("incident_commander.incidents.stages.decision.find_plan_refusal", lambda *_: "")
     await alert_is(at, "firing")
     silence = Silence(
         id="s", alert=alert().name, starts_at=at.clock.at, ends_at=at.clock.at + ORDER_LIFE, by="A", reason="work"

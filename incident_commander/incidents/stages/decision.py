@@ -1,0 +1,221 @@
+"""Decides which fix runs: by the agents' vote or a person's order, then by the policy and an approver."""
+
+from datetime import UTC, datetime
+from typing import Literal
+
+from incident_commander.core.base import Digest
+from incident_commander.core.fixes.approval_options import find_matching_proposal
+from incident_commander.core.fixes.ballot import Round, Tally
+from incident_commander.core.fixes.manual import Order
+from incident_commander.core.fixes.plan import ApprovalAnswer, ApprovalRequest, Authorisation, Plan
+from incident_commander.core.reason_codes import ReasonCode
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.proposal_texts import find_dry_run_notice
+from incident_commander.fixes.consensus.deliberation import BALLOT_LIFE, decide_step_after_round, open_poll
+from incident_commander.fixes.consensus.tally import tally_ballots
+from incident_commander.fixes.policy.authority import explain_missing_approval
+from incident_commander.fixes.rehearsal import rehearse_plan
+from incident_commander.oncall.silences import is_silenced
+
+from ..agent_runs import note_votes
+from ..collecting.observe import NO_TELEMETRY
+from ..fixing.approvals import apply_plan_edits, bind_answer_to_plan, find_earlier_approval
+from ..fixing.authorisation import (
+    explain_denial_or_expiry,
+    explain_policy_refusal,
+    explain_unfixable_defect,
+    find_plan_refusal,
+)
+from ..fixing.other_fixes import explain_wait_for_other_fix
+from ..model.blocked_fixes import add_missing_settings, explain_blocked_cure, explain_dry_run
+from ..people.orders import explain_order_refusal
+from ..stage_context import Next, StageContext
+from ..voting.ballots import VoteQuestion
+from .base import BaseStages, escalate_incident, get_certified_plan, get_decided_plan
+
+MAX_VOTING_ROUNDS = 8
+"""The number of rounds of voting after which the incident is escalated to a person."""
+
+
+class DecisionStages(BaseStages):
+    """The stages `deliberate` and `authorise`."""
+
+    async def deliberate(self, context: StageContext) -> Next:
+        """Have the agents vote independently on the plans and count the signed ballots, unless a person has decided."""
+        if order := context.record.waiting_order(context.began_at):
+            await context.note("order.accepted", "response", order.updated({"round": context.round}))
+            await context.set_status("open", f"{order.by} ordered an action.")
+            return "go_on"
+        if await self._skips_vote(context):
+            return await self._without_vote(context, NO_TELEMETRY, "no_telemetry")
+        if (reason := explain_unfixable_defect(context.findings)) and not await self.faults.list_active():
+            return await self._without_vote(context, await self._explain_blocked_cure(context) or reason)
+        case = await self._case(context)
+        opened = context.record.rounds[context.round - 1]
+        plans = context.record.candidates(opened)
+        poll = open_poll(context.incident.id, context.round, plans, case.now)
+        question = VoteQuestion(
+            case,
+            plans,
+            poll,
+            shared=context.findings.cited_evidence if opened.why == "disagreement" else None,
+            seen=context.record.all_ballots,
+            faults=await self.faults.of(context.environment),
+        )
+        cast = await self.voters.cast(question)
+        await note_votes(context, case, cast.votes)
+        cited = {each.reference(): each for vote in cast.votes for each in vote.cited}
+        await context.note("evidence.cited", "response", {"evidence": list(cited.values())})
+        for submission in cast.submissions:
+            await context.note("ballot.cast", submission.sender, submission.ballot)
+        quarantined = await self.quarantine.find_uncounted(context.record)
+        outcome = tally_ballots(poll, cast.submissions, self.rule, self.voters.public_keys(), case.now, quarantined)
+        for rejection in outcome.rejected:
+            await context.note("ballot.rejected", "consensus", rejection)
+        await self.quarantine.note(context, outcome)
+        certificate = outcome.certificate
+        await context.note("quorum.reached" if certificate else "quorum.failed", "consensus", outcome)
+        if certificate is not None:
+            context.keep(certificate, next(plan for plan in plans if plan.digest == certificate.plan_digest))
+            return "go_on"
+        if await self._is_over(context):
+            return "stop"
+        return await self._undecided(context, outcome, opened)
+
+    async def _explain_blocked_cure(self, context: StageContext) -> str:
+        defect = context.findings.diagnosis.defect if context.findings.diagnosis else None
+        if defect is None or not defect.host:
+            return ""
+        case = await self._case(context)
+        return await explain_blocked_cure(
+            defect, case, context.environment, self.catalogue, self.database, self.analysts
+        )
+
+    async def _undecided(self, context: StageContext, outcome: Tally, opened: Round) -> Next:
+        if decide_step_after_round(outcome, opened) == "again":
+            return await _open_round(context, "disagreement", outcome.reason, opened.candidates)
+        return await escalate_incident(context, outcome.reason)
+
+    async def authorise(self, context: StageContext) -> Next:
+        """Decide whether the certified plan may run: it must be an action, still be needed and be allowed by policy."""
+        plan, proof = get_decided_plan(context)
+        if await self._is_over(context):
+            return "stop"
+        if isinstance(proof, Order):
+            decided = await self.gate.decide(
+                context.incident, plan, context.environment, ordered=True, proposed=proof.proposal is not None
+            )
+            await context.note("authorisation.decided", "policy", {"plan": plan.digest, "authorisation": decided})
+            return await escalate_incident(context, why) if (why := explain_order_refusal(decided, proof)) else "go_on"
+        if refused := self._refusal(context, plan):
+            return await escalate_incident(context, refused)
+        if held_back := await self._held_back(context):
+            return await escalate_incident(context, *held_back)
+        now = await context.environment.clock.now()
+        decided = await self.gate.decide(context.incident, plan, context.environment)
+        decided = await add_missing_settings(decided, plan, context.environment)
+        await context.note("authorisation.decided", "policy", {"plan": plan.digest, "authorisation": decided})
+        refused = explain_policy_refusal(decided, plan)
+        if refused:
+            return await escalate_incident(context, refused)
+        is_outdated = await _has_become_live(context, plan)
+        approval = None if is_outdated else find_earlier_approval(context.record, plan, now)
+        needs_approval = bool(explain_missing_approval(decided, approval, plan, now))
+        if reason := await self._explain_wait(context, plan, needs_approval=needs_approval):
+            return await escalate_incident(context, reason, "other_fix")
+        return await self._request_approval(context, plan, decided, now) if needs_approval else "go_on"
+
+    def _refusal(self, context: StageContext, plan: Plan) -> str:
+        return find_plan_refusal(plan, context.findings.diagnosis, context.record)
+
+    async def _held_back(self, context: StageContext) -> tuple[str, ReasonCode] | None:
+        """Describe the silence or order that prevents the agents from acting. Return None if there is none."""
+        if order := context.record.waiting_order(context.began_at):
+            return f"{order.by} ordered a different action.", ""
+        async with self.database.read() as unit:
+            silenced = await is_silenced(unit, context.incident.id, context.began_at)
+        return ("The alerts are silenced, so the agents take no action.", "silenced") if silenced else None
+
+    async def _explain_wait(self, context: StageContext, plan: Plan, *, needs_approval: bool) -> str:
+        """Return why a plan must wait for another incident's fix. One that a person was asked about never waits."""
+        if not context.incident.traits.followed_up or context.findings.request is not None:
+            return ""
+        await context.flush()  # so that an incident that is at the same point sees this decision
+        async with self.database.read() as unit:
+            return await explain_wait_for_other_fix(
+                unit, context.record, plan, context.began_at, needs_approval=needs_approval, is_voted=True
+            )
+
+    async def _request_approval(self, context: StageContext, plan: Plan, decided: Authorisation, now: datetime) -> Next:
+        is_opt_in = any(self.catalogue[action.name].opt_in for action in plan.actions)
+        if is_opt_in and (refused := await rehearse_plan(plan, context.environment.executor, context.incident.id)):
+            return await escalate_incident(context, f"No approval was requested. {refused}")
+        approver = context.environment.approver
+        expires_at = (now if approver else datetime.now(UTC)) + self.approval_wait
+        joins = find_matching_proposal(context.record, plan)
+        reason = text.join_sentences(decided.reason, await explain_dry_run(plan, context.environment))
+        request = ApprovalRequest(plan=plan.digest, expires_at=expires_at, reason=reason, joins=joins)
+        await context.note("approval.requested", "policy", request)
+        await context.set_status("awaiting_approval", decided.reason)
+        if approver is None:
+            return "ask"
+        await context.flush()
+        answer = await approver.answer(context.incident, plan, now)
+        await context.environment.clock.advance_to(answer.answered_at)
+        return await self.answered(context, answer.updated({"despite": decided.disagreement}))
+
+    async def answered(self, context: StageContext, answer: ApprovalAnswer) -> Next:
+        """Record a person's answer and act on it. Vote again if the arguments changed or the votes expired."""
+        (plan, certificate), now = get_certified_plan(context), await context.environment.clock.now()
+        answer = bind_answer_to_plan(answer, plan, now, self.catalogue)
+        await context.note("approval.answered", answer.by, answer)
+        if answer.answer != "approved":
+            if answer.answer == "expired" and await self._is_over(context):
+                return "stop"
+            if order := context.record.waiting_order(now):
+                await context.set_status("open", f"{order.by} ordered an action.")
+                return "stop"
+            return await escalate_incident(context, explain_denial_or_expiry(answer))
+        await context.set_status("open", f"Approved by {answer.by}.")
+        wanted = apply_plan_edits(plan, answer, self.catalogue)
+        if wanted != plan:
+            await context.note(
+                "plan.edited",
+                answer.by,
+                {"plan": wanted, "edited": plan.digest, "by": answer.by, "reason": answer.reason},
+            )
+            nothing = next(each.digest for each in context.record.plans if each.action is None)
+            reason = f"{answer.by} changed the arguments of the action: {text.describe_plan(plan)}."
+            return await _open_round(context, "edited", reason, (wanted.digest, nothing))
+        if await _has_become_live(context, plan):
+            return await _open_round(context, "stale", "Only a dry run was approved, but the fix would now run.", None)
+        age = now - certificate.issued_at
+        if age >= BALLOT_LIFE:
+            reason = (
+                f"The approval came {text.format_duration(age.total_seconds())} after the vote, "
+                "so the vote has expired."
+            )
+            return await _open_round(context, "stale", reason, None)
+        return "go_on"
+
+
+async def _open_round(
+    context: StageContext,
+    why: Literal["disagreement", "edited", "stale"],
+    reason: str,
+    candidates: tuple[Digest, ...] | None,
+) -> Next:
+    """Open another round of voting, or escalate to a person after MAX_VOTING_ROUNDS rounds."""
+    rounds = context.round - context.record.investigations[-1] + 1
+    if rounds >= MAX_VOTING_ROUNDS:
+        return await escalate_incident(
+            context, f"The agents reached no decision in {rounds} rounds of voting. {reason}"
+        )
+    opened = Round(round=context.round + 1, why=why, candidates=candidates, reason=reason)
+    await context.note("round.opened", "response", opened)
+    return "again"
+
+
+async def _has_become_live(context: StageContext, plan: Plan) -> bool:
+    """Return whether the last approval request promised a dry run, although the plan would now really run."""
+    return bool(find_dry_run_notice(context.record.request)) and not await explain_dry_run(plan, context.environment)
