@@ -197,9 +197,13 @@ export function LongName({ text }) {
 }
 
 // Shows its first child if the data is that of the address in the browser, and the second until then.
+// The section that the address names arrives with the data, too late for the browser to scroll to it.
 export function IfCurrent({ path, children }) {
   const trimmed = (text) => text.replace(/\/$/, "");
-  return children[trimmed(useLocation().pathname) === trimmed(path) ? 0 : 1];
+  const { pathname, hash } = useLocation();
+  const isCurrent = trimmed(pathname) === trimmed(path);
+  useEffect(() => void (isCurrent && document.getElementById(hash.slice(1))?.scrollIntoView()), [isCurrent]);
+  return children[isCurrent ? 0 : 1];
 }
 
 // A change of `otherwise` opens nothing, so that a section never closes while somebody is reading it.

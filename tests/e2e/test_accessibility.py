@@ -15,7 +15,7 @@ OTHERS = [
     "/ops/setup",
     "/ops/incidents/unknown",
     *(f"{RECORDED}?tab={tab}" for tab in list(TABS["incident"])[1:]),
-    *(f"/ops/automation?tab={tab}" for tab in list(TABS["automation"])[1:]),
+    *(f"/ops/settings?tab={tab}" for tab in list(TABS["settings"])[1:]),
     *(f"/transparency?tab={tab}" for tab in RECORDING_TABS[1:]),
 ]
 

@@ -79,7 +79,7 @@ def part_of(page: Page, part: str) -> Locator:
 
 
 def sent_to_memory(viewer: Viewer) -> Locator:
-    return part_of(viewer.open("/ops/automation?tab=memory"), "told")
+    return part_of(viewer.open("/ops/settings?tab=memory"), "told")
 
 
 def sources(page: Page) -> set[str]:
@@ -88,7 +88,7 @@ def sources(page: Page) -> set[str]:
 
 
 def test_a_service_that_is_off_says_how_to_have_it(viewer: Viewer) -> None:
-    page = viewer.open("/ops/automation?tab=ai", width=390)
+    page = viewer.open("/ops/settings?tab=ai", width=390)
     expect(page.locator("#ai")).to_contain_text("0 of 8 configured")
     rows = page.locator("#ai [data-service]")
     expect(rows).to_have_count(8)
@@ -111,7 +111,7 @@ def test_a_service_that_is_off_says_how_to_have_it(viewer: Viewer) -> None:
 def test_what_each_service_said_is_told_with_who_said_it_and_adds_up(
     asking: Front, server: Server, viewer: Viewer
 ) -> None:
-    page = viewer.open("/ops/automation?tab=ai")
+    page = viewer.open("/ops/settings?tab=ai")
     expect(page.locator("#ai")).to_contain_text("8 of 8 configured")
     expect(page.locator("#ai [data-service][data-state=ok]")).to_have_count(8)
     incident = alerted(server, "checkout")
@@ -154,7 +154,7 @@ def test_what_each_service_said_is_told_with_who_said_it_and_adds_up(
         expect(part.locator(".ai-budget")).to_have_count(1)
     assert sources(page) | sources(insights.page) <= {"loopback", "local"}
 
-    narrow = viewer.open("/ops/automation?tab=ai", width=390)
+    narrow = viewer.open("/ops/settings?tab=ai", width=390)
     expect(knowledge).to_be_visible()
     for part in ("models", "usage", "guardrails"):
         expect(part_of(narrow, part)).to_be_visible()
@@ -181,7 +181,7 @@ def test_with_every_service_pulled_local_answers_carry_no_name_of_aws(
 ) -> None:
     for call in CALLED:
         asking.trouble(call, "drop_before", times=1000)
-    page = viewer.open("/ops/automation?tab=ai")
+    page = viewer.open("/ops/settings?tab=ai")
     incident = alerted(server, "payments")
     expect(page.locator("#ai [data-service=Nova]")).to_have_attribute("data-state", "degraded")
     expect(page.locator("#ai [data-service='Q Business']")).to_contain_text("failed (loopback)")

@@ -1,4 +1,4 @@
-"""A backtest on /ops/automation: started, followed to its end, opened as an incident, filled in and confirmed."""
+"""A backtest on /ops/settings: started, followed to its end, opened as an incident, filled in and confirmed."""
 
 import pytest
 from playwright.sync_api import expect
@@ -18,7 +18,7 @@ def incident_ids(server):
 
 def test_from_the_start_of_a_backtest_to_its_confirmation(server: Server, viewer: Viewer, axe) -> None:
     incidents = incident_ids(server)
-    page = viewer.open("/ops/automation?tab=backtest")
+    page = viewer.open("/ops/settings?tab=dry-runs")
     sign_in(page)
     press(page, "Start")
     expect(page.locator("#run-backtest")).to_contain_text("no history of alerts", timeout=END_MS)
@@ -39,7 +39,7 @@ def test_from_the_start_of_a_backtest_to_its_confirmation(server: Server, viewer
     expect(page.locator("#confirm-backtest")).to_contain_text("Confirmed by Ada Lovelace: a trial")
 
     for width in (1440, 390):
-        seen = viewer.open("/ops/automation?tab=backtest", width=width)
+        seen = viewer.open("/ops/settings?tab=dry-runs", width=width)
         assert axe(seen) == []
         assert seen.evaluate("document.documentElement.scrollWidth <= document.documentElement.clientWidth")
     page.locator("#episodes a").first.click()

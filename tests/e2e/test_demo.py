@@ -84,7 +84,7 @@ def test_every_figure_says_where_it_comes_from(viewer: Viewer) -> None:
 
 
 def test_a_run_is_its_viewers_own(viewer: Viewer, server: Server) -> None:
-    other, ops = viewer.open("/demo"), viewer.open("/ops/automation?tab=results")
+    other, ops = viewer.open("/demo"), viewer.open("/ops/insights?tab=results")
     expect(other.locator("#saved")).to_be_visible()
     before = other.locator(".demo-eyebrow").inner_text()
     incidents = at_rest(server)

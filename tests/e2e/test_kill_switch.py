@@ -76,8 +76,8 @@ def test_while_the_kill_switch_is_on_everyone_is_told_and_nothing_is_done(releas
     for page in (acting, watching):
         expect(page.locator("#kill-banner")).to_have_count(0)
         expect(page.locator("#kill-switch")).to_contain_text("Turned off by Ada Lovelace")
-    acting.get_by_role("button", name="Settings").click()
-    acting.get_by_role("link", name="Scenarios").click()
+    acting.get_by_role("link", name="Settings", exact=True).click()
+    acting.get_by_role("link", name="Demo scenarios").click()
     went_on = ended(released, start_scenario(acting, SCENARIO, SEED))
     assert went_on["status"] == "resolved", reasons(released, went_on["id"])
     assert "action.received" in kinds(released, went_on["id"])
@@ -93,12 +93,12 @@ def test_a_reason_is_asked_for(released: Server, viewer: Viewer) -> None:
 
 
 def test_trust_is_set_by_hand_and_its_history_is_seen_by_everyone(server: Server, viewer: Viewer) -> None:
-    acting, watching = viewer.open("/ops/automation"), viewer.open("/ops/automation")
+    acting, watching = viewer.open("/ops/settings"), viewer.open("/ops/settings")
     sign_in(acting)
     trust = acting.locator("#trust")
     trust.get_by_text("Set a level", exact=True).click()
     for level, reason in (("observe", "we learn what it would do"), ("approve", "we saw enough")):
-        trust.get_by_label("Action").select_option("block_sources")
+        trust.get_by_label("Fix").select_option("block_sources")
         trust.get_by_label("Level").select_option(level)
         trust.get_by_label("Applies to").select_option("live")
         trust.get_by_label("Reason").fill(reason)
@@ -108,7 +108,7 @@ def test_trust_is_set_by_hand_and_its_history_is_seen_by_everyone(server: Server
     row.locator("summary").click()
     expect(row).to_contain_text("Ada Lovelace set the level to Ask first.")
     expect(row).to_contain_text("we learn what it would do")
-    trust.get_by_label("Action").select_option("restart")
+    trust.get_by_label("Fix").select_option("restart")
     trust.get_by_label("Level").select_option("auto")
     trust.get_by_label("Reason").fill("too far")
     trust.get_by_role("button", name="Set the level").click()

@@ -44,7 +44,7 @@ def test_a_correction_is_learned_from_until_the_weights_are_reset(diagnosed_serv
     press(page, "Save")
     expect(page.locator("#cause-label")).to_contain_text("Ada Lovelace corrected the cause")
 
-    page.goto(f"{diagnosed_server.url}/ops/automation?tab=memory")
+    page.goto(f"{diagnosed_server.url}/ops/settings?tab=memory")
     weights = page.locator("#learned-weights")
     expect(weights).to_contain_text("Learning from 1 labelled incident has changed 2 weights.")
     assert page.evaluate("document.documentElement.scrollWidth <= document.documentElement.clientWidth")

@@ -29,7 +29,7 @@ def remembered(server: Server) -> str:
 
 
 def test_what_an_incident_taught_is_shown_corrected_and_forgotten(server: Server, viewer: Viewer) -> None:
-    acting, watching = viewer.open("/ops/automation?tab=memory"), viewer.open("/ops/automation?tab=memory", width=390)
+    acting, watching = viewer.open("/ops/settings?tab=memory"), viewer.open("/ops/settings?tab=memory", width=390)
     incident = ended(server, start_scenario(viewer.open("/ops/practice"), SCENARIO, SEED))["id"]
     wait_until(lambda: incident in remembered(server), END_SECONDS, f"that {incident} is remembered")
     for page in (acting, watching):

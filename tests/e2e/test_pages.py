@@ -43,9 +43,8 @@ def test_every_link_of_the_landing_page_leads_somewhere(viewer: Viewer, server: 
     page = viewer.open("/")
     expect(page.get_by_role("link", name="Connect your alerts")).to_be_visible()
     found = [(link.get_attribute("href") or "").removesuffix("#alerts") for link in page.get_by_role("link").all()]
-    found += [link.get_attribute("href") for link in page.locator("[data-dialog=settings] a").all()]
     paths = {path for path in found if not path.endswith("#content")}
-    of_ops = {"/ops", "/ops/on-call", "/ops/automation", "/ops/practice", "/ops/setup", "/ops/system"}
+    of_ops = {"/ops", "/ops/on-call", "/ops/insights", "/ops/settings", "/ops/setup"}
     assert paths == {"/", "/demo", *of_ops, "/transparency", "/docs", "/manual/"}
     assert {path: server.get(path).status_code for path in paths} == dict.fromkeys(paths, 200)
 
@@ -103,7 +102,7 @@ def test_a_scenario_started_here_is_pushed_to_its_end_with_votes_certificate_che
     assert max(words_by_tab(page, ["now", "decision", "timeline", "postmortem", "evidence"]).values()) <= MOST_WORDS
     first.locator("summary").first.click()
     expect(first.locator(".evidence").first).to_be_hidden()
-    page.get_by_role("link", name="Automation").click()
+    page.get_by_role("link", name="Insights").click()
     page.get_by_role("link", name="Results").click()
     expect(page.locator("#practice-figures .figure-value").first).to_be_visible()
     assert viewer.errors == []

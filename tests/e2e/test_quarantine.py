@@ -25,7 +25,7 @@ def honest(server: Server) -> Iterator[Server]:
 
 @pytest.mark.full
 def test_an_agent_that_equivocates_is_quarantined_until_a_person_releases_it(honest: Server, viewer: Viewer) -> None:
-    acting, watching = viewer.open("/ops/automation"), viewer.open("/ops/automation")
+    acting, watching = viewer.open("/ops/settings"), viewer.open("/ops/settings")
     sign_in(acting)
     injected = honest.act("PUT", f"/api/faults/{VOTER}", {"fault": "equivocate", "reason": "a drill"})
     assert injected.status_code == 200, injected.text

@@ -54,7 +54,7 @@ def connect_a_model(page):
 
 
 def open_step(page, name):
-    page.locator(f".checklist a[href$='#{name}']").click()
+    page.locator(f".settings-parts a[href$='#{name}']").click()
     expect(page.locator(f"#{name} .step-body")).to_be_visible()
     expect(page.locator(".step-body:visible")).to_have_count(1)
 

@@ -129,6 +129,6 @@ def test_a_models_proposal_is_approved_on_the_phone_and_verified(night, axe):
     assert {each["payload"]["met"] for each in events("check.judged")} == {True}
     assert night.shop.log.read_text().count("Rolled back checkout from 1.1 to 1.0.") == 1
 
-    page.goto(f"{night.server.url}/ops/automation?tab=results")
+    page.goto(f"{night.server.url}/ops/insights?tab=results")
     expect(page.locator("#model-record")).to_contain_text("1 of 1")
     assert night.viewer.errors == []

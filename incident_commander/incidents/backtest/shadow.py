@@ -95,7 +95,7 @@ async def send_weekly(database: Database, notifications: Notifications) -> None:
             return
     report = await build_shadow_report(database, week)
     acting = tuple(row for row in report.rows if row.episode.action)[:_ROWS_SENT]
-    link = f"{notifications.page}/automation?tab=shadow"
+    link = f"{notifications.page}/settings?tab=dry-runs"
     lines = (format_backtest_period(week), "", *format_backtest_report(report.updated({"rows": acting})), "", link)
     subject = f"Shadow report: the agents would have acted in {format_count(report.would_have_acted, 'incident')}"
     async with database.write() as unit:

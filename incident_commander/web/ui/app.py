@@ -12,6 +12,7 @@ from incident_commander.core.health import SETUP_PATH
 from incident_commander.core.settings import Settings
 
 from ..views.pages.address import INCIDENTS, PATHS
+from ..views.pages.moved import MOVED
 from .account.channels_state import ChannelsState
 from .account.checklist import ChecklistState
 from .account.page import render_account_page
@@ -28,14 +29,18 @@ from .landing.state import LandingState
 from .on_call import state as on_call_state
 from .on_call.page import render_on_call_page
 from .operator import OperatorState
+from .ops.frame import render_moved_page
 from .ops.incident.approvers_state import ApproversState
 from .ops.incident.ask_state import AskState
 from .ops.incident.file_diffs import DiffsState
 from .ops.incident.page import render_incident_page
-from .ops.page import render_automation_page, render_dashboard_page, render_scenarios_page
+from .ops.page import render_dashboard_page, render_insights_page
+from .ops.silences import render_silences_page
 from .ops.state import LIVE_STATE, OpsState
-from .ops.system import render_system_page
 from .reflex_internals import ReflexSockets, allow_socket_origins, build_error_boundary_wraps
+from .settings.page import render_settings_page
+from .settings.scenarios import render_scenarios_page
+from .settings.system import render_system_page
 from .setup.page import render_setup_page
 from .setup.state import SetupState
 from .transparency import address as transparency_address
@@ -69,6 +74,7 @@ def create_reflex_app(
             "/incident.css",
             "/investigate.css",
             "/on-call.css",
+            "/settings.css",
             "/setup.css",
             "/memory.css",
             "/ai.css",
@@ -103,7 +109,7 @@ def create_reflex_app(
         render_landing_page,
         route="/",
         title="Incident Commander",
-        description="From alert to verified fix: diagnosed with evidence, decided by signed quorum, verified.",
+        description="From alert to verified fix: diagnosed with evidence, approved by you, and checked afterwards.",
         on_load=[*bar, LandingState.enter],
     )
     app.add_page(
@@ -116,9 +122,11 @@ def create_reflex_app(
     for build, route, title in (
         (render_dashboard_page, PATHS["list"], "Operations"),
         (render_incident_page, f"{INCIDENTS}[incident_id]", "Incident"),
-        (render_automation_page, PATHS["automation"], "Automation"),
-        (render_scenarios_page, PATHS["practice"], "Scenarios"),
-        (render_system_page, PATHS["system"], "System"),
+        (render_silences_page, PATHS["silences"], "Silences"),
+        (render_insights_page, PATHS["insights"], "Insights"),
+        (render_settings_page, PATHS["settings"], "Settings"),
+        (render_scenarios_page, PATHS["practice"], "Demo scenarios"),
+        (render_system_page, PATHS["system"], "System health"),
     ):
         on_load = (
             [*bar, ApproversState.look, DiffsState.look, AskState.look] if build is render_incident_page else [*bar]
@@ -126,6 +134,8 @@ def create_reflex_app(
         app.add_page(
             build, route=route, title=f"{title} · Incident Commander", description="Incidents, live.", on_load=on_load
         )
+    for route in MOVED:
+        app.add_page(render_moved_page, route=route, title="Incident Commander", on_load=[*bar])
     app.add_page(
         render_on_call_page,
         route=on_call_state.PATH,

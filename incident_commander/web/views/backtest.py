@@ -1,4 +1,4 @@
-"""The Backtest and Shadow tabs of /ops/automation."""
+"""The dry runs in Settings: the report on the last seven days, and backtests."""
 
 import asyncio
 from functools import lru_cache
@@ -100,9 +100,7 @@ def _load_finished_backtest(
     backtest, report = load_backtest_report(folder)
     sheet = "data:text/csv;charset=utf-8," + quote(build_outcome_sheet(backtest.episodes, folder.outcomes().outcomes))
     about = {"id": backtest.id, "fingerprint": report.content_digest(), "sheet": sheet}
-    origin = (
-        ("simulated", "practice company") if backtest.request.practice else ("recorded", "your alerts and telemetry")
-    )
+    origin = ("simulated", "demo company") if backtest.request.practice else ("recorded", "your alerts and telemetry")
     return backtest.world, report, about, _report_view(report, origin, f"{BACKTEST}{backtest.id}-", backtest.notes)
 
 

@@ -18,7 +18,7 @@ from incident_commander.incidents.learning.memory import Learned
 
 SHOWN_PATTERNS, SHOWN_WINDOWS, SHOWN_INCIDENTS = 8, 6, 8
 """The row limits, which apply separately to real and demo incidents. `GET /api/memory` returns all rows."""
-WORLD_WORDS: dict[World, str] = {"live": "Real incidents", "practice": "Demo runs, simulated"}
+WORLD_WORDS: dict[World, str] = {"live": "Real incidents", "practice": "Demo incidents"}
 PROOF_WORDS: dict[Proof, str] = {"proven": "worked", "refuted": "did not work", "open": "unknown whether it worked"}
 
 

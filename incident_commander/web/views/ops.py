@@ -210,6 +210,7 @@ class OpsView(Value):
     ai: AiView = AiView()
     backtest: BacktestView = BacktestView()
     report: BacktestReportView = BacktestReportView()
+    shadow: BacktestReportView = BacktestReportView()
 
     missing: str = ""
     head: IncidentSummaryRow = IncidentSummaryRow()

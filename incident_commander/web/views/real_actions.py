@@ -21,13 +21,11 @@ async def check_real_actions(operations: Operations) -> RealActions:
     if operations.setup.settings.switched_off("policy_file"):
         return RealActions(blocked="The policy file cannot be used.", href="/ops/setup#actions")
     if live.executor is None:
-        return RealActions(blocked="No cluster or AWS account is set up for actions.", href="/ops/setup#infrastructure")
+        return RealActions(blocked="No cluster or AWS account is set up for fixes.", href="/ops/setup#infrastructure")
     if not _allows_any(live.policy):
-        return RealActions(blocked="No policy rule allows an action.", href="/ops/setup#actions")
+        return RealActions(blocked="No policy rule allows a fix.", href="/ops/setup#actions")
     if all(row.level in ("observe", "advise") for row in await operations.trust.rows() if row.world == "live"):
-        return RealActions(
-            blocked="No action has a trust level that allows it to run.", href="/ops/automation?tab=trust"
-        )
+        return RealActions(blocked="Every fix below is set to Observe or Advise.", href="/ops/settings?tab=trust")
     return RealActions()
 
 

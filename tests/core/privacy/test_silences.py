@@ -23,6 +23,6 @@ async def test_nobody_sees_a_silences_secrets_and_only_responders_see_its_email_
         (await client.post("/api/silences", json=body, headers=ACTING)).raise_for_status()
         for_visitor = (await client.get("/api/silences")).text
         for_responder = (await client.get("/api/silences", headers=ACTING)).text
-        page = str(await Pages(team.commander.operations, None).page(PageAddress("automation", tab="silences")))
+        page = str(await Pages(team.commander.operations, None).page(PageAddress("silences")))
     shown = [(PASSWORD in text, OWNER in text, "@db/shop" in text) for text in (for_visitor, page, for_responder)]
     assert shown == [(False, False, True), (False, False, True), (False, True, True)]

@@ -95,8 +95,10 @@ def visit_all_pages(browser: Browser, url: str, api: str = "", *, open_to_read: 
         page.locator("#incidents li").filter(has_text=name).first.get_by_role("link").first.click()
         page.wait_for_url(f"{url}/ops/incidents/*")
         visit(page.url.removeprefix(url), "h1", name)
-        for path in ("/ops/automation", "/ops/practice", "/ops/account"):
+        for path in ("/ops/settings", "/ops/practice", "/ops/account"):
             visit(path, ".who:visible", "Ada Lovelace")
+        visit("/ops/automation?tab=memory#learned-weights", "h1", "Memory")
+        expect(page).to_have_url(f"{url}/ops/settings?tab=memory#learned-weights")
         visit("/ops/setup", "main", f"{api}/api/alerts/alertmanager")
         expect(page.locator("main")).to_contain_text(f"curl {api}/api/v2/alerts")
         visit("/transparency", "#label", "simulated incident")
@@ -105,7 +107,7 @@ def visit_all_pages(browser: Browser, url: str, api: str = "", *, open_to_read: 
         visit("/", "main", "API reference")
         page.get_by_role("link", name="API reference").click()
         expect(page.locator("#swagger-ui")).to_contain_text("/api/incidents")
-        visit("/", "nav", "Help")
+        visit("/", ".bar", "Help")
         search_manual(page, page.get_by_role("link", name="Help").evaluate("link => link.href"))
         assert [each for each in addresses if not each.startswith((f"{url}/", f"{api}/"))] == []
         assert viewer.errors == []

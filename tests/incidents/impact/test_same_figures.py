@@ -51,7 +51,7 @@ def month() -> list[NewEvent]:
 
 
 async def tab(served: Served, name: str, window: str, **more: str) -> OpsView:
-    address = PageAddress.of("/ops/automation", {"tab": name, "window": window, **more})
+    address = PageAddress.of("/ops/insights", {"tab": name, "window": window, **more})
     return await Pages(served.operations, Mock()).page(address)
 
 

@@ -83,7 +83,7 @@ async def test_a_real_incident(tmp_path, monkeypatch) -> None:
         record = await ended(serving, key)
 
         ops, incident = await page(serving, "/ops"), await page(serving, f"/ops/incidents/{key}")
-        results = {row.key: row.text for row in (await page(serving, "/ops/automation", tab="results")).figures}
+        results = {row.key: row.text for row in (await page(serving, "/ops/insights", tab="results")).figures}
         postmortem = (await page(serving, f"/ops/incidents/{key}", tab="postmortem")).postmortem.markdown
         public = (await page(serving, f"/ops/incidents/{key}", tab="postmortem", audience="public")).postmortem.markdown
         (transparency,) = await Pages(serving.operations, None).real_incidents(only_public=False)
@@ -143,7 +143,7 @@ async def test_a_practice_incident(tmp_path) -> None:
         dashboard, listed = await dashboard_of(serving), await page(serving, "/ops/practice")
         incident = await page(serving, f"/ops/incidents/{key}")
         postmortem = (await page(serving, f"/ops/incidents/{key}", tab="postmortem")).postmortem.markdown
-        rows = (await page(serving, "/ops/automation", tab="results")).demo_figures
+        rows = (await page(serving, "/ops/insights", tab="results")).demo_figures
         report = (await team.operator.get("/api/reports/executive", params={"window": "7d"})).text
     results = {row.key: row.text for row in rows}
     played = Played(recording, resolve_figure_values(recording.assumptions, {}))

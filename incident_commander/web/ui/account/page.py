@@ -166,7 +166,7 @@ def _people() -> rx.Component:
             AccountState.revoke,
             render_text_field("Name", "name", read_only=True),
             render_muted_text(
-                "Their sessions and tokens stop working immediately. Their past actions stay in the ledger."
+                "Their sessions and tokens stop working immediately. Their past actions stay in the audit log."
             ),
             _confirmation("revoke"),
         ),

@@ -2,8 +2,9 @@
 
 import reflex as rx
 
-from incident_commander.core.health import ON_CALL_PATH
+from incident_commander.core.health import ON_CALL_PATH, SETUP_PATH
 from incident_commander.core.texts.reader_zone import CURRENT_NAMES
+from incident_commander.web.views.pages.address import PATHS, TABS
 
 from ..hosting.links import build_asset_url
 from ..operator import OperatorState
@@ -20,24 +21,23 @@ from .toasts import render_toasts
 
 _PAGES = {
     ON_CALL_PATH: ("On call", "phone-call"),
-    "/ops/automation": ("Automation", "bot"),
-    "/ops/practice": ("Scenarios", "flask-conical"),
-    "/ops/setup": ("Setup", "list-checks"),
-    "/ops/system": ("System", "server"),
+    PATHS["insights"]: ("Insights", "chart-column"),
     "/demo": ("Demo", "presentation"),
     "/transparency": ("Transparency", "scan-search"),
+    PATHS["settings"]: ("Settings", "settings"),
 }
 """The label and icon of each page in the navigation bar, except for the first page, /ops."""
-_SETTINGS = ("/ops/setup", "/ops/practice", "/ops/system")
-"""The pages that a wide navigation bar lists under Settings."""
 _COMMANDS = {
     "/ops": "Operations",
     "/ops?mine=1": "My incidents",
     "/ops?status=needs_you": "Incidents that need you",
     "/ops?view=wall": "Wall layout",
+    PATHS["silences"]: "Silences",
     **{href: label for href, (label, _) in _PAGES.items()},
-    "/ops/automation?tab=silences": "Silences",
-    "/ops/automation?tab=results": "Results",
+    **{f"{PATHS['settings']}?tab={tab}": label for tab, label in TABS["settings"].items()},
+    SETUP_PATH: "Setup",
+    PATHS["system"]: "System health",
+    PATHS["practice"]: "Demo scenarios",
     "/ops/account": "Account",
 }
 
@@ -54,8 +54,9 @@ def render_page(*children: rx.Component, current: str, status: rx.Component | No
     """Render a page with the navigation bar above its content. `status` is shown in the bar."""
     return rx.fragment(
         Typeface.create(),
-        rx.el.a("Skip to content", href="#content", class_name="skip"),
         rx.el.header(
+            # A plain link moves the focus and keeps the query. The router's link does neither.
+            rx.el.elements.a("Skip to content", href="#content", class_name="skip"),
             rx.el.a(
                 rx.el.img(src=build_asset_url("/favicon.svg"), alt="", width="22", height="22"),
                 rx.el.span("Incident Commander"),
@@ -65,13 +66,12 @@ def render_page(*children: rx.Component, current: str, status: rx.Component | No
             ),
             rx.el.nav(
                 _way(_incidents(), "/ops", current),
-                *(_way(label, href, current) for href, (label, _) in _PAGES.items() if href not in _SETTINGS),
-                render_dialog_button("Settings", "settings", "current" if current in _SETTINGS else ""),
-                render_help_link("Help", "contents"),
+                *(_way(label, href, current) for href, (label, _) in _PAGES.items()),
                 aria_label="Pages",
             ),
             status if status is not None else rx.fragment(),
             CommandMenu.create(render_icon("search"), pages=_COMMANDS),
+            render_help_link(rx.fragment(render_icon("book-open"), _unseen("Help")), "contents", "icon-button manual"),
             _stop(),
             render_sign_in_status(),
             render_event_button(
@@ -101,9 +101,6 @@ def render_page(*children: rx.Component, current: str, status: rx.Component | No
             _time_zone_item(),
             rx.el.button(render_icon("sun-moon"), "Light or dark", type="button", on_click=rx.toggle_color_mode),
             kind="menu",
-        ),
-        render_dialog(
-            "settings", "Settings", *(_menu_item(href, current) for href in _SETTINGS), _time_zone_item(), kind="menu"
         ),
         render_dialog(
             "time-zone",

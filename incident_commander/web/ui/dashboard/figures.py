@@ -8,7 +8,7 @@ from incident_commander.web.views.pages.address import PATHS
 from ..ops.state import LiveState
 from ..reflex_internals import create_row_list_var
 
-_RESULTS = f"{PATHS['automation']}?tab=results&window={WINDOW}"
+_RESULTS = f"{PATHS['insights']}?tab=results&window={WINDOW}"
 
 
 def render_figures_strip() -> rx.Component:

@@ -9,7 +9,7 @@ from ..components.icons import render_icon
 from ..ops.declaring import render_declare_button
 from ..ops.demo import render_demo_button, render_demo_panel
 from ..ops.incident_list import render_incident_list
-from ..ops.list_search import list_tabs
+from ..ops.list_search import list_tabs, render_silences_link
 from ..ops.state import LiveState
 from .agents import render_agent_cards
 from .figures import render_figures_strip
@@ -21,7 +21,9 @@ from .vote import render_dashboard_vote
 def render_dashboard() -> rx.Component:
     """Render the incidents, the risks, the agents with their vote, the demo, the key figures, and the tiles."""
     tabs = list_tabs(PATHS["list"])
-    without_incidents = rx.fragment(rx.cond(LiveState.risk_list.total > 0, tabs), _first_choices())
+    without_incidents = rx.fragment(
+        rx.cond(LiveState.risk_list.total > 0, tabs), _first_choices(), rx.el.div(render_silences_link())
+    )
     listed = rx.cond(
         LiveState.risk_list.is_tab,
         rx.el.div(tabs, id="incidents", class_name="column"),

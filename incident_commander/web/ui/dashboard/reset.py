@@ -41,7 +41,7 @@ class ResetState(OperatorState):
             for voter in chosen:
                 await operations.quarantine.release(voter, by, why)
             if still := len(held) - len(chosen):
-                return f"The agents were reset. The quarantine of {text.format_count(still, 'agent')} continues."
+                return f"The agents were reset. The suspension of {text.format_count(still, 'agent')} continues."
             return "The agents were reset."
 
         await run_control(self, RESET, work)
@@ -56,7 +56,7 @@ def render_reset_button() -> rx.Component:
             "Reset the agents?",
             rx.el.p(
                 "This removes all injected faults, ends all demo runs, and clears demo incidents from the "
-                "cards. Real incidents, memory and the ledger's history are not changed."
+                "cards. Real incidents, memory and the audit log are not changed."
             ),
             render_operator_controls(
                 render_control_form(
@@ -81,7 +81,7 @@ def render_reset_button() -> rx.Component:
 def _release(row: QuarantineRow) -> rx.Component:
     return rx.el.label(
         rx.el.input(type="checkbox", name=f"{RELEASE}{row.voter}"),
-        rx.el.span("Also release ", row.label, " from quarantine, so that it votes in real incidents again."),
+        rx.el.span("Also release ", row.label, ", which is suspended, so that it votes in real incidents again."),
         class_name="tick wide",
         key=row.voter,
     )

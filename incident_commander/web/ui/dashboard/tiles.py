@@ -23,7 +23,7 @@ _TILES = {
     "no-model": ("Model usage", "gauge", "ai"),
 }
 """The title and icon of each tile, and the tab that shows the tile's details."""
-_AWS_SERVICES = f"{PATHS['automation']}?tab=ai"
+_AWS_SERVICES = f"{PATHS['settings']}?tab=ai"
 _ADDITIONS = {
     "local-search": ("Add your documents with Q Business", _AWS_SERVICES),
     "local-analysis": ("Add Amazon Nova", _AWS_SERVICES),
@@ -47,7 +47,7 @@ def render_tiles() -> rx.Component:
 
 def _tile(tile: Tile) -> rx.Component:
     titles = (
-        (name, rx.el.a(render_icon(sign), title, href=f"{PATHS['automation']}?tab={tab}"))
+        (name, rx.el.a(render_icon(sign), title, href=f"{PATHS['settings']}?tab={tab}"))
         for name, (title, sign, tab) in _TILES.items()
     )
     additions = (

@@ -63,8 +63,8 @@ def render_kill_switch() -> rx.Component:
         rx.el.p(
             rx.cond(
                 switch.on,
-                "No action or rollback runs automatically. Incidents are escalated to a person.",
-                "Actions run when the agents agree and both the policy and the trust level allow them.",
+                "No action or rollback runs automatically. A person must handle each incident.",
+                "A fix runs when the agents agree on it, and both your policy and Settings allow it.",
             )
         ),
         rx.cond(
@@ -103,10 +103,11 @@ def _throw(turn: str, label: str, kind: str) -> rx.Component:
 def render_trust_levels() -> rx.Component:
     """Render the trust level and history of each class of actions, and the form for setting the level."""
     return render_panel(
-        "Trust in actions",
+        "What the agents may do",
         render_muted_text(
-            "An action runs only if both the policy and its trust level allow it. Repeated successes raise the "
-            "level. The level drops immediately if an action fails or is rolled back."
+            "At Observe, the agents only record a fix. At Advise, they recommend it. At Ask first, they run it after "
+            "an approval. Your policy must also allow it. Repeated successes raise the level, and one failure or "
+            "rollback lowers it."
         ),
         render_rows(create_row_list_var(LiveState.trust), _class, render_empty_state("Loading."), class_name="trust"),
         render_operator_controls(
@@ -114,7 +115,7 @@ def render_trust_levels() -> rx.Component:
                 rx.el.summary("Set a level"),
                 render_control_form(
                     render_choice_field(
-                        "Action", "action", [(name, format_as_label(name)) for name in get_args(ActionName)]
+                        "Fix", "action", [(name, format_as_label(name)) for name in get_args(ActionName)]
                     ),
                     render_choice_field("Level", "level", list(LEVELS.items())),
                     render_choice_field(
@@ -174,7 +175,7 @@ def render_plan_feedback_form(incident: rx.Var[str] | str) -> rx.Component:
     The form is for plans that were recorded or recommended but not run. The answer affects the trust level.
     """
     return rx.el.div(
-        rx.el.h3("The agents chose this action but did not run it. Was it the right fix?"),
+        rx.el.h3("The agents chose this fix but did not run it. Was it the right one?"),
         render_operator_controls(
             render_control_form(
                 render_hidden_field("incident", incident),
@@ -195,9 +196,10 @@ def render_quarantined_voters() -> rx.Component:
     return rx.cond(
         LiveState.quarantined,
         render_panel(
-            "Quarantined agents",
+            "Suspended agents",
             render_muted_text(
-                "The votes of quarantined agents do not count in real incidents. A decision still needs 4 of 5 votes."
+                "These agents broke the rules of a vote, so their votes do not count in real incidents. A fix still "
+                "needs 4 of 5 votes."
             ),
             rx.el.ul(rx.foreach(LiveState.quarantined, _render_quarantined_voter), class_name="rows"),
             render_control_outcome("quarantined"),

@@ -92,7 +92,7 @@ class ControlState(OperatorState):
         """Save feedback on whether a plan was right. This applies to plans that were only recorded or recommended."""
         incident, right = IncidentId(_field(form, "incident")), _choice({"yes": True, "no": False}, form, "right")
         change = await operations.trust.report(incident, right, by, validate_reason(_field(form, "reason")))
-        unchanged = "Nothing changed. This action was already rated, or ratings do not count at its trust level."
+        unchanged = "Nothing changed. This fix was already rated, or ratings do not count at its present level."
         return unchanged if change is None else describe_trust_change(change)
 
     @rx.event(background=True)
@@ -101,7 +101,7 @@ class ControlState(OperatorState):
 
         async def work(operations: Operations, by: str) -> str:
             await operations.company.reset()
-            return "All demo runs are ended. Their events stay in the ledger."
+            return "All demo runs are ended. Their incidents stay in the list."
 
         await run_control(self, "practice", work)
 

@@ -10,16 +10,23 @@ from .state import LiveState, OpsState
 
 
 def render_live_page(current: str, *content: object) -> rx.Component:
-    """Render a live page with its content, or with a message if the page is loading or cannot be read.
+    """Render a live page. Its navigation bar shows whether the content is out of date."""
+    return render_page(render_live_content(*content), current=current, status=render_connection_status())
 
-    The navigation bar shows whether the content is out of date.
-    """
+
+def render_moved_page() -> rx.Component:
+    """Render what an address that has moved shows until the server has named the new one."""
+    return render_page(rx.el.div(render_placeholder(8), class_name="console"), current="")
+
+
+def render_live_content(*content: object) -> rx.Component:
+    """Render the content of a live page, or a message if it is loading or cannot be read."""
     not_running = render_page_message(
         rx.el.h1("The incident response is not running"),
         rx.el.p(OpsState.waiting, class_name="problem", role="alert"),
         rx.el.p(
-            "Until it starts, incoming alerts are rejected and their senders are asked to retry. This page will "
-            "update automatically. The ",
+            "Until it starts, incoming alerts are rejected, and your monitoring tools are asked to retry. This page "
+            "will update automatically. The ",
             rx.el.a("demo", href="/demo"),
             " and the ",
             rx.el.a("recordings", href="/transparency"),
@@ -29,15 +36,14 @@ def render_live_page(current: str, *content: object) -> rx.Component:
     unreadable = render_page_message(
         rx.el.h1("This page cannot be shown"), rx.el.p(LiveState.trouble, class_name="problem")
     )
-    shown = IfCurrent.create(
+    return IfCurrent.create(
         rx.el.div(rx.cond(LiveState.readable, rx.fragment(*content), unreadable), class_name="console", data_ready=""),
         rx.el.div(rx.cond(OpsState.waiting != "", not_running, render_placeholder(8)), class_name="console"),
         path=rx.cond(OpsState.waiting == "", LiveState.path, ""),
     )
-    return render_page(shown, current=current, status=render_connection_status())
 
 
-def render_page_title(title: str, *aside: rx.Component) -> rx.Component:
+def render_page_title(title: rx.Component | rx.Var[str] | str, *aside: rx.Component) -> rx.Component:
     """Render the heading of a page, and the components that are shown next to the heading."""
     return rx.el.header(rx.el.h1(title), *aside, class_name="page-title")
 

@@ -48,6 +48,12 @@ def list_tabs(path: str) -> rx.Component:
     )
 
 
+def render_silences_link() -> rx.Component:
+    """Render the link to the silences and maintenance windows."""
+    label = rx.el.span("Silences", class_name="when-wide")
+    return rx.el.a(render_icon("bell-off"), label, href=PATHS["silences"], class_name="secondary")
+
+
 def _form(path: str) -> rx.Component:
     chosen = LiveState.listing.filters
     options = {
@@ -73,6 +79,7 @@ def _form(path: str) -> rx.Component:
             class_name="search-field",
         ),
         _mine() if path == PATHS["list"] else rx.fragment(),
+        render_silences_link() if path == PATHS["list"] else rx.fragment(),
         rx.el.details(
             rx.el.summary(render_icon("list-filter"), "Filters", class_name="secondary"),
             rx.el.div(

@@ -31,7 +31,7 @@ class MemoryState(OperatorState):
     async def forget(self, operations: Operations, by: str, form: Form) -> str:
         incident = _incident(form)
         await operations.memory.forget(incident, by, validate_reason(form["reason"]))
-        return f"{incident} is removed. The ledger records who removed it and why."
+        return f"{incident} is removed. The audit log records who removed it and why."
 
 
 def read_form_cause(form: dict[str, str]) -> Cause | None:

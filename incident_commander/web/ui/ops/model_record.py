@@ -14,7 +14,7 @@ from ..components.badges import render_provenance
 from ..components.panels import render_empty_state, render_expandable, render_muted_text, render_panel, render_rows
 from .state import LiveState
 
-MODEL_RECORD_HREF = "/ops/automation?tab=results#model-record"
+MODEL_RECORD_HREF = "/ops/insights?tab=results#model-record"
 
 
 def render_model_record() -> rx.Component:

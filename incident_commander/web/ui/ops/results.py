@@ -1,4 +1,4 @@
-"""The Results and Report tabs of /ops/automation: the metrics of a period, and its executive report."""
+"""The Results and Report tabs of /ops/insights: the metrics of a period, and its executive report."""
 
 from collections.abc import Mapping
 from datetime import UTC, datetime

@@ -1,30 +1,32 @@
-"""The tab of silences and maintenance windows."""
+"""Builds /ops/silences, which lists the silences and maintenance windows. The incident list links to it."""
 
 import reflex as rx
 
 from incident_commander.web.views.ops import SilenceRow
+from incident_commander.web.views.pages.address import PATHS
 
 from ..components.badges import render_chip
 from ..components.dialogs import render_dialog_button
 from ..components.icons import render_icon
-from ..components.panels import render_empty_state, render_panel, render_rows
+from ..components.panels import render_empty_state, render_rows
+from .frame import render_live_page, render_page_title
 from .incident.people import render_command_button, render_silence_dialog
 from .state import LiveState
 
 
-def render_silences_tab() -> rx.Component:
+def render_silences_page() -> rx.Component:
     """Render the silences and maintenance windows that are active or planned."""
     nothing = render_empty_state(
-        "Nothing is silenced. To silence an incident, select it on ",
-        rx.el.a("the Operations page", href="/ops"),
-        ". To silence an alert, a service or a label, or to plan maintenance, create a new silence.",
+        "Nothing is silenced. To silence an incident, select it in the list of incidents. To silence an alert, a "
+        "service or a label, or to plan maintenance, create a new silence."
     )
-    return render_panel(
-        "Silences and maintenance windows",
-        render_rows(LiveState.silences, _silence, nothing),
+    new_silence = render_dialog_button(rx.fragment(render_icon("plus"), "New silence"), "silence", "primary")
+    return render_live_page(
+        PATHS["list"],
+        rx.el.div(rx.el.a(render_icon("arrow-left"), "Incidents", href=PATHS["list"], class_name="quiet-button")),
+        render_page_title("Silences and maintenance windows", new_silence),
+        rx.el.div(render_rows(LiveState.silences, _silence, nothing), id="silences", class_name="panel"),
         render_silence_dialog(),
-        name="silences",
-        aside=render_dialog_button(rx.fragment(render_icon("plus"), "New silence"), "silence"),
     )
 
 

@@ -16,6 +16,7 @@ from incident_commander.core.texts.reader_zone import get_reader_zone
 from incident_commander.incidents.people.permission import TooManyRuns
 from incident_commander.web.views.ops import OpsView
 from incident_commander.web.views.pages.address import PageAddress, build_incident_href
+from incident_commander.web.views.pages.moved import find_moved_address
 
 from ..demo.address import parse_case
 from ..hosting.links import find_server_url
@@ -80,9 +81,9 @@ class OpsState(rx.State):
     async def enter(self) -> EventSpec | None:
         """Subscribe to page updates. This handler runs on page load, after a reconnect and when the URL changes."""
         url = self.router.url
+        if moved := find_moved_address(url):
+            return rx.redirect(moved, replace=True)
         address = build_allowed_address(url.path, url.query_parameters) or PageAddress("other", within=())
-        if url.path.rstrip("/") == PATH and (incident := url.query_parameters.get("incident")):
-            return rx.redirect(build_incident_href(incident), replace=True)
         address = replace(address, zone=get_reader_zone())
         if address.get("mine"):
             address = replace(address, viewer=CALLER.get().name)
@@ -113,7 +114,7 @@ class OpsState(rx.State):
     def search(self, form: dict[str, str]) -> EventSpec | None:
         """Navigate to the filtered incident list or to the results for a period, as specified in the form."""
         address = PageAddress.of(self.router.url.path, {str(name): str(value or "") for name, value in form.items()})
-        return rx.redirect(address.href) if address.page in ("list", "practice", "automation") else None
+        return rx.redirect(address.href) if address.page in ("list", "practice", "insights") else None
 
     @rx.event(background=True)
     async def run_demo(self) -> EventSpec | None:

@@ -84,7 +84,7 @@ def render_alerts_step() -> rx.Component:
                 render_command(SetupState.prometheus, label="Configuration for prometheus.yml"),
             ),
             render_expandable(
-                "Grafana, CloudWatch, curl and other senders",
+                "Grafana, CloudWatch, curl and other tools",
                 rx.el.ul(
                     *endpoints,
                     rx.el.li(

@@ -6,13 +6,12 @@ from incident_commander.core.health import SETUP_PATH
 from incident_commander.web.views.setup.checklist import REQUIRED
 
 from ..components.browser import Every, OpenSection
-from ..components.chrome import render_page
 from ..components.commands import render_command
 from ..components.dialogs import render_dialog_button
 from ..components.icons import render_icon
 from ..components.operator import SIGNED_IN
 from ..components.panels import render_expandable, render_warning
-from ..ops.connection import render_connection_status
+from ..settings.frame import render_settings_frame
 from . import connections, files, model, services
 from .parts import IS_ADMIN, STEPS, render_step_icon
 from .state import SetupState
@@ -50,7 +49,8 @@ def render_setup_page() -> rx.Component:
     )
     # `temporal` drops the event while the server is away, so that none pile up.
     looking = Every.create(seconds=LOOK_SECONDS, on_tick=SetupState.look.temporal)  # type: ignore[attr-defined]
-    return render_page(content, looking, current=SETUP_PATH, status=render_connection_status())
+    links = (rx.el.li(rx.el.a(render_step_icon(name), title, href=f"#{name}")) for name, title in STEPS.items())
+    return render_settings_frame(SETUP_PATH, content, looking, sections=rx.el.ol(*links, aria_label="Steps"))
 
 
 def _checklist() -> rx.Component:
@@ -60,10 +60,6 @@ def _checklist() -> rx.Component:
         rx.el.h1("Setup"),
         rx.el.p(progress, id="setup-progress", class_name="muted"),
         rx.el.progress(value=done, max=len(REQUIRED), aria_labelledby="setup-progress"),
-        rx.el.nav(
-            *(rx.el.a(render_step_icon(name), title, href=f"#{name}") for name, title in STEPS.items()),
-            aria_label="Steps",
-        ),
         class_name="checklist",
     )
 

@@ -34,7 +34,7 @@ from ..operator import Form, OperatorState, localise_for_viewer, run_control
 from ..services import NotRunning, get_access_service, get_running_services
 
 _DECISIONS = {
-    "allow": ("Allowed", "An action still needs approval until its trust level is high enough."),
+    "allow": ("Allowed", "A fix still needs approval until it is set to Automatic under Allowed fixes."),
     "needs_approval": ("Needs approval", ""),
     "deny": ("Refused", ""),
 }

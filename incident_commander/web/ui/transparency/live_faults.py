@@ -57,7 +57,9 @@ def _standing() -> rx.Component:
             LiveFaultsState.vote.quarantined,
             rx.fragment(
                 rx.el.ul(rx.foreach(LiveFaultsState.vote.quarantined, rx.el.li), class_name="quarantined"),
-                render_muted_text("An admin can release it under ", rx.el.a("Automation", href="/ops/automation"), "."),
+                render_muted_text(
+                    "An admin can release it under ", rx.el.a("Settings", href="/ops/settings?tab=agents"), "."
+                ),
             ),
         ),
         name="live-agents",

@@ -13,10 +13,11 @@ from incident_commander.core.privacy.log_access import LogAccess
 from incident_commander.core.store.repositories.incident_list import GROUPS, Sorting
 from incident_commander.core.utilities.shortening import flatten_text
 
-Page = Literal["list", "incident", "automation", "practice", "system", "other"]
+Page = Literal["list", "incident", "silences", "insights", "settings", "practice", "system", "other"]
 
 PATHS: dict[Page, str] = {
-    "list": "/ops", "automation": "/ops/automation", "practice": "/ops/practice", "system": "/ops/system",
+    "list": "/ops", "silences": "/ops/silences", "insights": "/ops/insights", "settings": "/ops/settings",
+    "practice": "/ops/practice", "system": "/ops/system",
 }  # fmt: skip
 INCIDENTS = "/ops/incidents/"
 RECORDING = "recording-"
@@ -32,14 +33,14 @@ TABS: dict[Page, dict[str, str]] = {
         "now": "Now", "investigate": "Investigate", "evidence": "Evidence", "model": "Model", "decision": "Decision",
         "timeline": "Timeline", "postmortem": "Postmortem", "what-if": "What if",
     },
-    "automation": {
-        "trust": "Trust", "backtest": "Backtest", "shadow": "Shadow", "silences": "Silences", "agents": "Agents",
-        "memory": "Memory", "ai": "AI services", "results": "Results", "report": "Report",
+    "insights": {"results": "Results", "report": "Report"},
+    "settings": {
+        "trust": "Allowed fixes", "dry-runs": "Dry runs", "agents": "Agents", "memory": "Memory", "ai": "AI services",
     },
 }  # fmt: skip
 PERIODS = {"hour": timedelta(hours=1), "day": timedelta(1), "week": timedelta(7), "month": timedelta(30)}
 OF_PERIOD = ("results", "report")
-"""The tabs of the Automation page that show a reporting period."""
+"""The tabs of the Insights page that show a reporting period."""
 MORE_RISKS = ("20", "100")
 """The numbers of risks that a viewer can ask for."""
 MAX_PARAMETER_LENGTH = 200
@@ -97,7 +98,7 @@ class PageAddress:
             return cls(page, incident, tab, _version(query))
         if tab == "investigate":
             return cls(page, incident, tab, _selection(query))
-        if page == "automation" and tab in OF_PERIOD:
+        if page == "insights" and tab in OF_PERIOD:
             return cls(page, incident, tab, _period(tab, query))
         return cls(page, incident, tab, _filters(query) if page in ("list", "practice") else ())
 

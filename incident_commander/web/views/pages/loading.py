@@ -48,7 +48,7 @@ from ..recording.folder import RecordingsFolder
 from ..reports.postmortems import load_visible_pins
 from ..reports.status.file import StatusFile
 from ..trial_mode import build_trial_mode_view
-from .address import BACKTEST, OF_PERIOD, RECORDING, PageAddress, build_incident_href, is_within
+from .address import BACKTEST, RECORDING, PageAddress, build_incident_href, is_within
 from .attention import News, find_newest_announcement
 from .demo import build_demo_views
 from .hidden import describe_hidden
@@ -134,17 +134,17 @@ class Pages:
                 )
             case "incident":
                 return OpsView(tab=address.tab) | await self._incident(address)
-            case "automation":
+            case "silences":
+                return await self._silences()
+            case "insights":
+                return OpsView(tab=address.tab) | await load_period_tab(self.operations, address)
+            case "settings":
                 return OpsView(
                     tab=address.tab,
                     real_actions=await check_real_actions(self.operations),
                     faults=build_fault_rows(await self.operations.faults.list_active()),
                     quarantined=build_quarantine_rows(await self.operations.quarantine.list_active()),
-                ) | await (
-                    load_period_tab(self.operations, address)
-                    if address.tab in OF_PERIOD
-                    else self._automation(address.tab)
-                )
+                ) | await self._settings(address.tab)
             case "system":
                 return OpsView(health=await self.operations.health())
             case "other":
@@ -244,19 +244,19 @@ class Pages:
         usage = None if data.name != incident.id else await self.operations.usage.of_incident(incident.id)
         return OpsView(insights=build_insights_view(data.record, usage))
 
-    async def _automation(self, tab: str) -> OpsView:
-        operations, now = self.operations, datetime.now(UTC)
+    async def _silences(self) -> OpsView:
+        now = datetime.now(UTC)
+        async with self.operations.database.read() as unit:
+            silences = await list_silences(unit, now)
+        return OpsView(silences=tuple(_silence_row(silence.mask(), now) for silence in silences))
+
+    async def _settings(self, tab: str) -> OpsView:
+        operations = self.operations
         match tab:
-            case "backtest":
+            case "dry-runs":
                 backtest, report = await build_backtest_views(operations.database, operations.backtesting.backtests)
-                return OpsView(backtest=backtest, report=report)
-            case "shadow":
-                return OpsView(report=build_shadow_view(await operations.backtesting.shadow()))
-            case "silences":
-                async with operations.database.read() as unit:
-                    return OpsView(
-                        silences=tuple(_silence_row(each.mask(), now) for each in await list_silences(unit, now))
-                    )
+                shadow = build_shadow_view(await operations.backtesting.shadow())
+                return OpsView(backtest=backtest, report=report, shadow=shadow)
             case "agents":
                 async with operations.database.read() as unit:
                     events = await unit.ledger.recent("agent.ran", AGENT_RUNS)
@@ -268,7 +268,7 @@ class Pages:
             case "memory":
                 memory, weights = await operations.memory.summarise_memories(), await operations.learning.fit_weights()
                 view = OpsView(memory=build_memory_views(memory), learning=build_learning_view(weights))
-                return view | await self._automation("ai")
+                return view | await self._settings("ai")
             case "ai":
                 usage = await operations.usage.report()
                 return OpsView(

@@ -1,4 +1,4 @@
-"""Loads the Results and Report tabs of /ops/automation."""
+"""Loads the Results and Report tabs of /ops/insights."""
 
 from datetime import UTC, datetime
 from urllib.parse import urlencode

@@ -135,7 +135,7 @@ async def test_durations_are_shown_only_when_they_are_final(team):
 
     ended = await after(*ledgers.incident("drill", 0, 7))
     assert [(each.key, each.value) for each in ended[:3]] == [("recovery", ""), ("mttr", ""), ("handled", "1")]
-    tab = await Pages(team.commander.operations, None).page(PageAddress.of("/ops/automation", {"tab": "results"}))
+    tab = await Pages(team.commander.operations, None).page(PageAddress.of("/ops/insights", {"tab": "results"}))
     assert [(row.known, row.note) for row in tab.demo_figures if row.key == "mttr"] == [(False, "Being measured")]
     compared = ledgers.compared("drill", 1, 2)
     measured = {"mttd_seconds": 600, "recovered_at": ledgers.at(2.5).isoformat()}

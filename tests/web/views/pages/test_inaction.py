@@ -50,7 +50,7 @@ def denied_by(rule):
     [
         ("kill-switch", CONNECTED, "All actions were stopped", ""),
         ("freeze", CONNECTED, "The policy does not allow", "/ops/setup#actions"),
-        ("trust", CONNECTED, "The trust level is too low", "/ops/automation?tab=trust"),
+        ("trust", CONNECTED, "The trust level is too low", "/ops/settings?tab=trust"),
         ("no-policy", replace(CONNECTED, executor=None), "No cluster or AWS account", "/ops/setup#actions"),
     ],
 )
@@ -81,7 +81,7 @@ def test_a_silence_is_named(fixed):
     found = explain_inaction(
         escalated(fixed, "quorum.reached", "The alerts are silenced, so the agents take no action.")
     )
-    assert found.href == "/ops/automation?tab=silences"
+    assert found.href == "/ops/silences"
 
 
 @pytest.mark.parametrize(

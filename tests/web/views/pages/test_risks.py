@@ -190,7 +190,7 @@ async def test_the_dashboard_the_api_and_the_report_show_the_same_estimate_witho
     figure = next(each for each in (await pages.dashboard()).key_figures if each.key == "prevented")
     assert (figure.label, figure.value, figure.practice) == ("Prevented", "2 (estimated)", False)
     assert "75%" in figure.note
-    tab = await pages.page(PageAddress.of("/ops/automation", {"tab": "results"}))
+    tab = await pages.page(PageAddress.of("/ops/insights", {"tab": "results"}))
     assert [row.text for row in tab.figures] == ["3", "75%"]
     report = await load_executive_report(operations.database, operations.results, parse_reporting_period("7d", now))
     assert "Outages prevented (estimated): **2**." in report.markdown

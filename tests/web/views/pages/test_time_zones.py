@@ -88,7 +88,7 @@ async def test_the_documents_that_a_reader_edits_and_copies_are_the_same_in_ever
                 await pages.page(PageAddress("incident", f"{RECORDING}ddos_attack-1", "postmortem"))
             ).postmortem
             report = localise_view_times(
-                await pages.page(PageAddress("automation", tab="report")), get_utc_now()
+                await pages.page(PageAddress("insights", tab="report")), get_utc_now()
             ).executive
         documents.append((postmortem.source, postmortem.markdown, report.markdown))
     assert documents[0] == documents[1]

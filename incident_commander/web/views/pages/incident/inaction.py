@@ -52,7 +52,7 @@ def explain_inaction(data: IncidentData) -> InactionReason | None:
             reason=f"The alerts were silenced, so the agents did not run their fix: {fix}.",
             remedy="The agents try again when the silence ends.",
             link="Manage silences",
-            href="/ops/automation?tab=silences",
+            href="/ops/silences",
         )
     if decided.approval is not None and decided.approval.answer != "approved":
         return stated.updated({"link": "Review the proposed fixes", "href": "?tab=decision"})
@@ -157,7 +157,7 @@ def _explain_policy_denial(data: IncidentData, authorisation: Authorisation, fix
             reason=f"The trust level is too low for the agents to run their fix: {fix}.",
             remedy="Run it yourself from the Decision tab, or raise the trust level of this action.",
             link="Change trust levels",
-            href="/ops/automation?tab=trust",
+            href="/ops/settings?tab=trust",
         )
     return InactionReason(
         reason=f"The policy does not allow the agents' fix: {fix}.",

@@ -1,25 +1,19 @@
-"""Builds /ops/system, which shows the installation's health and links to its settings."""
+"""Builds /ops/system, which shows the installation's health."""
 
 import reflex as rx
 
 from incident_commander.core.access.overview import ACCOUNT_PATH
-from incident_commander.core.health import SETUP_PATH
 from incident_commander.web.views.pages.address import PATHS
 
 from ..components.health import render_health_rows
-from ..components.panels import render_panel
+from ..components.panels import render_columns, render_panel
 from ..hosting.links import render_server_link
-from .frame import render_live_page, render_page_title
-from .state import LiveState
+from ..ops.frame import render_live_content, render_page_title
+from ..ops.state import LiveState
+from .frame import render_settings_frame
 
 
 def render_system_page() -> rx.Component:
-    setup = render_panel(
-        "Setup",
-        rx.el.p("Connect and test your alerts, metrics, notifications and actions."),
-        name="setup",
-        aside=rx.el.a("Open Setup", href=SETUP_PATH, class_name="quiet-button"),
-    )
     people = render_panel(
         "People",
         rx.el.p("Give each person an account with a role. Use the shared operator token only in emergencies."),
@@ -32,9 +26,9 @@ def render_system_page() -> rx.Component:
         name="api",
         aside=render_server_link("API reference", "/docs", class_name="quiet-button"),
     )
-    content = rx.el.div(
-        render_panel("Health", render_health_rows(LiveState.health), name="health"),
-        rx.el.div(setup, people, api, class_name="column"),
-        class_name="main-and-side",
+    content = render_live_content(
+        render_page_title("System health"),
+        render_panel("Components", render_health_rows(LiveState.health), name="health"),
+        render_columns([people], [api]),
     )
-    return render_live_page(PATHS["system"], render_page_title("System"), content)
+    return render_settings_frame(PATHS["system"], content)

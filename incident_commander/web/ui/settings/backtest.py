@@ -1,9 +1,9 @@
-"""The Backtest and Shadow tabs, which compare what the agents would have done with what people did."""
+"""The dry runs in Settings, which compare what the agents would have done with what people did."""
 
 import reflex as rx
 
 from incident_commander.incidents.backtest.wording import NOT_KNOWN, Headline
-from incident_commander.web.views.backtest import EpisodeRow
+from incident_commander.web.views.backtest import BacktestReportView, EpisodeRow
 
 from ..components.badges import render_chip, render_source_note
 from ..components.operator import (
@@ -21,54 +21,61 @@ from ..components.panels import (
     render_columns,
     render_empty_state,
     render_event_button,
+    render_first_rows,
     render_muted_text,
     render_panel,
     render_rows,
 )
+from ..ops.state import LiveState
 from .backtest_state import BacktestState
-from .state import LiveState
+
+SHOWN_INCIDENTS = 3
+"""How many incidents of the last seven days are shown at first, so that the backtest below them stays in sight."""
 
 
-def render_backtest_tab() -> rx.Component:
-    """Render the newest backtest, with forms to import the actual outcomes, confirm the report and start a backtest."""
+def render_dry_runs() -> rx.Component:
+    """Render what the agents would have done in the last seven days, and in the newest backtest."""
+    return rx.el.div(_render_last_week(), _render_backtest(), class_name="column")
+
+
+def _render_last_week() -> rx.Component:
+    report, nothing = LiveState.shadow, render_empty_state("There were no real incidents in this period.")
+    return render_panel(
+        "The last seven days",
+        render_muted_text(
+            "If a fix is set to Observe or Advise, the agents record what they would have done, and change nothing. "
+            "Open an incident to say whether its fix was right. This report is also sent every Monday."
+        ),
+        rx.cond(report.rows, _render_figures(report)),
+        render_first_rows(report.rows, _incident, SHOWN_INCIDENTS, nothing),
+        name="shadow",
+    )
+
+
+def _render_backtest() -> rx.Component:
+    """Render the newest backtest, with forms to import the actual outcomes, confirm the report and start another."""
+    report, shown = LiveState.report, LiveState.backtest
+    incidents = render_rows(report.rows, _incident, render_empty_state("No alert fired in this period."))
     finished = rx.fragment(
-        _figures("Your past, replayed"),
-        _incidents("No alert fired in this period."),
+        render_panel("Your past, replayed", _render_figures(report), name="would-have"),
+        render_panel("Replayed incidents", incidents, name="episodes"),
         render_columns([_sheet()], [_confirm()]),
     )
-    shown = LiveState.backtest
     under_way = (shown.running != "") | (shown.stopped != "") | (shown.id == "")
     return rx.el.div(
         rx.cond(under_way, _start()),
         rx.cond(shown.id != "", finished),
         rx.cond(~under_way, _start()),
+        id="backtest",
         class_name="column",
     )
 
 
-def render_shadow_tab() -> rx.Component:
-    """Show what the agents would have done in the real incidents of the last seven days."""
-    about = render_muted_text(
-        "If an action's trust level is Observe or Advise, the agents record their decision but do not run the "
-        "action. Open an incident to say whether its fix was right. This report is also sent every Monday, if "
-        "notifications are set up."
-    )
-    return rx.el.div(
-        _figures("The last seven days", about),
-        _incidents("There were no real incidents in this period."),
-        class_name="column",
-    )
-
-
-def _figures(title: str, *about: rx.Component) -> rx.Component:
-    report = LiveState.report
-    return render_panel(
-        title,
-        *about,
+def _render_figures(report: BacktestReportView) -> rx.Component:
+    return rx.fragment(
         rx.el.dl(rx.foreach(report.figures, _figure), class_name="figures"),
         render_source_note(report.kind, report.source, report.period),
         render_rows(report.notes, rx.el.li, class_name="report-notes"),
-        name="would-have",
     )
 
 
@@ -77,12 +84,6 @@ def _figure(figure: Headline) -> rx.Component:
         rx.el.dt(figure.name),
         rx.el.dd(figure.value, class_name="figure-value", data_known=figure.value != NOT_KNOWN),
         rx.el.dd(figure.note, class_name="figure-note"),
-    )
-
-
-def _incidents(otherwise: str) -> rx.Component:
-    return render_panel(
-        "Incidents", render_rows(LiveState.report.rows, _incident, render_empty_state(otherwise)), name="episodes"
     )
 
 
@@ -107,7 +108,7 @@ def _incident(row: EpisodeRow) -> rx.Component:
 def _start() -> rx.Component:
     shown = LiveState.backtest
     form = render_control_form(
-        render_choice_field("Incidents to replay", "past", [("own", "your own"), ("practice", "simulated")]),
+        render_choice_field("Incidents to replay", "past", [("own", "Your own"), ("practice", "Demo incidents")]),
         render_text_field("Days", "days", wide=False, default_value="90", input_mode="decimal", required=True),
         render_submit_button("Start", "backtest", "secondary"),
         on_submit=BacktestState.start,
@@ -162,16 +163,16 @@ def _confirm() -> rx.Component:
         on_submit=BacktestState.confirm,
     )
     return render_panel(
-        "Update trust levels from this backtest",
+        "Update the allowed fixes from this backtest",
         render_muted_text(
-            "When the agents chose the same fix as your team, that counts towards a higher trust level for the "
-            "action. A backtest can raise a level by one step at most. An action that would have caused harm gets a "
-            "lower level."
+            "When the agents chose the same fix as your team, that counts towards a higher level under Allowed "
+            "fixes. A backtest can raise a level by one step at most. A fix that would have caused harm gets a lower "
+            "level."
         ),
         render_rows(
             shown.evidence,
             rx.el.li,
-            render_empty_state("The agents would not have acted, so the trust levels stay the same."),
+            render_empty_state("The agents would not have acted, so the allowed fixes stay the same."),
         ),
         rx.cond(
             shown.confirmed != "",

@@ -1,11 +1,12 @@
-"""The event handlers of the Backtest tab."""
+"""The event handlers of backtests in Settings."""
 
 import asyncio
 
 from incident_commander.core.access import validate_reason
-from incident_commander.core.texts.wording import format_count
+from incident_commander.core.texts.wording import format_as_label, format_count
 from incident_commander.incidents.backtest.service import import_outcome_sheet
 from incident_commander.web.views.operations import Operations
+from incident_commander.web.views.operator import LEVELS
 
 from ..operator import Form, OperatorState, handle_form
 from ..services import get_running_services
@@ -40,8 +41,8 @@ class BacktestState(OperatorState):
         id, seen, reason = (form[name] for name in ("backtest", "report", "reason"))
         changes = (await operations.backtesting.confirm(id, seen, by, validate_reason(reason))).changes
         moved = (
-            f"The trust level of {each.action} changed from {each.before} to {each.after}."
-            for each in changes
-            if each.before != each.after
+            f"{format_as_label(change.action)} changed from {LEVELS[change.before]} to {LEVELS[change.after]}."
+            for change in changes
+            if change.before != change.after
         )
-        return " ".join(moved) or "The backtest is confirmed. No trust level changed."
+        return " ".join(moved) or "The backtest is confirmed. The allowed fixes stay the same."

@@ -17,10 +17,10 @@ from ..components.operator import (
     render_submit_button,
 )
 from ..components.panels import render_muted_text, render_placeholder, render_table
-from .ai import render_aws_memory
-from .incident.learning import render_learned_weights
-from .memory_state import CAUSES, MemoryState
-from .state import LiveState
+from ..ops.ai import render_aws_memory
+from ..ops.incident.learning import render_learned_weights
+from ..ops.memory_state import CAUSES, MemoryState
+from ..ops.state import LiveState
 
 
 def render_memory_panels() -> rx.Component:
@@ -29,7 +29,7 @@ def render_memory_panels() -> rx.Component:
         render_muted_text(
             "The agents remember how each incident ended. In a similar incident, they give more weight to the "
             "earlier cause, and less weight to a fix that failed. Memory alone never confirms a "
-            "cause or starts an action."
+            "cause or starts a fix."
         ),
         rx.cond(LiveState.memory, rx.fragment(rx.foreach(LiveState.memory, _world)), render_placeholder(4)),
         render_operator_controls(to="correct or remove incidents", right="administer"),
@@ -64,20 +64,20 @@ def _world(view: MemoryView) -> rx.Component:
             ),
             _part(
                 "Accuracy of votes",
-                "This table shows how often each agent voted correctly. The Brier score measures how well an "
-                "agent's confidence matched the outcomes (lower is better).",
+                "This table shows how often each agent voted correctly. The error (Brier score) measures how far an "
+                "agent's scores were from the outcomes. Lower is better.",
                 view.agents,
                 render_table(
-                    ("Agent", "Right", "95% interval", "Brier"), view.agents, _agent, class_name="memory-table"
+                    ("Agent", "Right", "95% interval", "Error"), view.agents, _agent, class_name="memory-table"
                 ),
             ),
             _part(
-                "Calibration over time",
-                "This table compares the confidence of diagnoses with how often they were right. The baseline is "
-                "the Brier score that you would get if every diagnosis had the same confidence.",
+                "Scores and outcomes over time",
+                "This table compares the scores of the causes that the agents found with how often they were right. "
+                "The baseline is the error that you would get if every cause had the same score.",
                 view.calibration,
                 render_table(
-                    ("Incidents", "Confidence", "Right", "Brier", "Baseline"),
+                    ("Incidents", "Score", "Right", "Error", "Baseline"),
                     view.calibration,
                     _calibration,
                     class_name="memory-table",

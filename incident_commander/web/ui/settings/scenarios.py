@@ -1,8 +1,9 @@
-"""The form on /ops/practice that starts a scenario, and the control that ends all demo runs."""
+"""Builds /ops/practice, which starts scenarios, lists their incidents and ends all demo runs."""
 
 import reflex as rx
 
 from incident_commander.demo.simulator.scenarios import load_scenarios
+from incident_commander.web.views.pages.address import PATHS
 
 from ..components.operator import (
     render_checkbox,
@@ -11,19 +12,27 @@ from ..components.operator import (
     render_operator_controls,
     render_text_field,
 )
-from ..components.panels import render_event_button, render_muted_text, render_panel
-from .controls_state import ControlState
-from .state import OpsState
+from ..components.panels import render_empty_state, render_event_button, render_muted_text, render_panel
+from ..ops.controls_state import ControlState
+from ..ops.frame import render_live_content, render_page_title
+from ..ops.incident_list import render_incident_list
+from ..ops.state import OpsState
+from .frame import render_settings_frame
 
 
-def render_scenario_form() -> rx.Component:
-    """Render the panel to start a scenario."""
+def render_scenarios_page() -> rx.Component:
+    """Render the form that starts a demo incident, beside the demo's incidents."""
+    nothing = render_empty_state("There are no demo incidents yet. Start a scenario to create one.")
+    columns = rx.el.div(_render_form(), render_incident_list(PATHS["practice"], nothing), class_name="side-and-main")
+    return render_settings_frame(PATHS["practice"], render_live_content(render_page_title("Demo scenarios"), columns))
+
+
+def _render_form() -> rx.Component:
     scenarios = [("", "A random scenario"), *((each.name, each.title) for each in load_scenarios())]
     return render_panel(
         "Start a demo incident",
         render_muted_text(
-            "Demo incidents happen in a simulated online shop. They do not affect your systems and are not "
-            "included in the results for real incidents."
+            "It happens in a fictional online shop, does not affect your systems, and is left out of your results."
         ),
         rx.el.form(
             render_choice_field("Scenario", "scenario", scenarios, id="scenario"),
