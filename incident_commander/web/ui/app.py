@@ -24,6 +24,7 @@ from .demo.page import render_demo_page
 from .gate import EventGate, review_viewers
 from .hosting.app import HostedApp
 from .hosting.links import build_asset_url
+from .insights.page import render_insights_page
 from .landing.page import render_landing_page
 from .landing.state import LandingState
 from .on_call import state as on_call_state
@@ -34,7 +35,7 @@ from .ops.incident.approvers_state import ApproversState
 from .ops.incident.ask_state import AskState
 from .ops.incident.file_diffs import DiffsState
 from .ops.incident.page import render_incident_page
-from .ops.page import render_dashboard_page, render_insights_page
+from .ops.page import render_dashboard_page
 from .ops.silences import render_silences_page
 from .ops.state import LIVE_STATE, OpsState
 from .reflex_internals import ReflexSockets, allow_socket_origins, build_error_boundary_wraps

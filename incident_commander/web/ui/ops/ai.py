@@ -16,7 +16,7 @@ from ..components.panels import (
     render_panel,
     render_rows,
 )
-from .model_record import MODEL_RECORD_HREF
+from ..insights.model_record import MODEL_RECORD_HREF
 from .state import LiveState
 
 

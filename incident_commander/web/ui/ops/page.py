@@ -2,14 +2,12 @@
 
 import reflex as rx
 
-from incident_commander.web.views.pages.address import PATHS, TABS
+from incident_commander.web.views.pages.address import PATHS
 
-from ..components.panels import render_tabs
 from ..dashboard.band import render_status_band
 from ..dashboard.layout import render_dashboard, render_dashboard_buttons, render_introduction
 from .declaring import render_declare_dialog
 from .frame import render_hidden_notice, render_live_page, render_page_title
-from .results import render_report_tab, render_results_tab
 from .state import LiveState
 
 
@@ -22,14 +20,4 @@ def render_dashboard_page() -> rx.Component:
         rx.cond(~LiveState.only_demo, render_hidden_notice()),
         render_dashboard(),
         render_declare_dialog(),
-    )
-
-
-def render_insights_page() -> rx.Component:
-    """Render the results of a period, and its report."""
-    return render_live_page(
-        PATHS["insights"],
-        render_page_title("Insights"),
-        render_tabs(TABS["insights"], LiveState.tab, "?tab=", "Parts of Insights"),
-        rx.cond(LiveState.tab == "report", render_report_tab(), render_results_tab()),
     )

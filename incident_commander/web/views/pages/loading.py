@@ -28,6 +28,7 @@ from ..dashboard.loading import Dashboard
 from ..dashboard.people import find_viewer_responder
 from ..incident.insights import build_insights_view
 from ..incident.learning import build_learning_view
+from ..insights.results import load_period_tab
 from ..investigate.clues import build_clue_rows
 from ..investigate.selection import InvestigateSelection
 from ..investigate.tab import decide_tab_precedence
@@ -59,7 +60,6 @@ from .incident.responders import build_responders_view
 from .incident.tabs import build_selected_tab
 from .incident_list import build_incident_list
 from .incident_row import IncidentSummaryRow, build_incident_rows
-from .results import load_period_tab
 from .risks import Risks
 
 _RECENT = 30

@@ -12,9 +12,9 @@ from incident_commander.web.views.model.record import (
 
 from ..components.badges import render_provenance
 from ..components.panels import render_empty_state, render_expandable, render_muted_text, render_panel, render_rows
-from .state import LiveState
+from ..ops.state import LiveState
 
-MODEL_RECORD_HREF = "/ops/insights?tab=results#model-record"
+MODEL_RECORD_HREF = "/ops/insights?tab=results&window=all#model-record"
 
 
 def render_model_record() -> rx.Component:

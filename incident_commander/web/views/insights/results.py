@@ -11,6 +11,7 @@ from ..markdown import render_html_around_figure
 from ..model.record import build_model_record_row
 from ..operations import Operations
 from ..ops import OpsView
+from ..pages.address import PageAddress
 from ..reports.executive import load_executive_report
 from ..results import (
     ExecutiveView,
@@ -22,7 +23,6 @@ from ..results import (
     describe_reporting_period,
 )
 from ..trend_plots import draw_trend_plots, split_trend
-from .address import PageAddress
 
 DEFAULT_PERIODS = {"results": ALL, "report": "month"}
 """The default period of each tab."""

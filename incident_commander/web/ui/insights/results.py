@@ -35,8 +35,8 @@ from ..components.panels import (
 )
 from ..hosting.links import render_server_link
 from ..operator import TOAST, Form, OperatorState, handle_form
+from ..ops.state import LiveState, OpsState
 from .model_record import render_model_record
-from .state import LiveState, OpsState
 
 _SAVING = f"{TOAST}report"
 _WHEN = (("", "This"), ("last-", "Last"))

@@ -1,0 +1,1 @@
+"""The Insights page, which shows a team lead what to improve."""
