@@ -17,6 +17,7 @@ class ActionClass(ABC):
 
     Class attributes:
         reverts_setting: It returns one setting of a resource to the value that the diagnosis found.
+        removes_cause: It undoes a change or ends what is at fault, so its success confirms the diagnosis.
         is_allowed_by_target: The target's own system lists what it allows, so the kind of service does not matter.
         sets_cluster_field: It sets any of the listed fields of a Kubernetes object, within the admin's bounds.
         has_fixed_steps: Its plan names exactly what runs where. It cannot be edited, and needs its own approval.
@@ -24,6 +25,7 @@ class ActionClass(ABC):
 
     name: ClassVar[ActionName]
     reverts_setting: ClassVar[bool] = False
+    removes_cause: ClassVar[bool] = False
     is_allowed_by_target: ClassVar[bool] = False
     sets_cluster_field: ClassVar[bool] = False
     has_fixed_steps: ClassVar[bool] = False

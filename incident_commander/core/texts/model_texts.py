@@ -23,10 +23,13 @@ UNNAMED = ServiceName("a component without telemetry")
 The name can also be a host name, which chat programs would turn into a link.
 """
 
-_OUTCOMES = {
-    "nothing_wrong": "The model concludes that nothing is wrong",
-    "faulty_alert": "The model concludes that the alert rule is faulty",
-}
+WITHHELD = (
+    "The model's output can contain data from any service, so it is shown only to people who have access to all "
+    "services."
+)
+"""Replaces a model's explanation for a reader who has access to only some services."""
+
+_OUTCOMES = {"nothing_wrong": "nothing is wrong", "faulty_alert": "the alert rule is faulty"}
 FIX_DECLINED = "The model advises against the agents' fix, which it was offered and declined."
 _AGREEMENTS: dict[Agreement, str] = {
     "agree": "The built-in checks agree.",
@@ -75,7 +78,7 @@ def describe_model_conclusion(conclusion: Conclusion | None, causes: Sequence[Su
     if conclusion is None:
         return ""
     said = _OUTCOMES.get(conclusion.outcome)
-    return f"{said}{confidence}." if said else "The model cannot tell what the cause is."
+    return f"The model concludes that {said}{confidence}." if said else "The model cannot tell what the cause is."
 
 
 def format_suggested_cause_phrase(cause: SuggestedCause) -> str:
@@ -87,6 +90,11 @@ def format_suggested_cause_phrase(cause: SuggestedCause) -> str:
     else:
         phrase = format_fault_phrase(cause.fault, cause.service)
     return phrase if cause.is_monitored or cause.service == UNNAMED else f"{phrase}, which has no telemetry"
+
+
+def format_opinion_phrase(opinion: ModelOpinion) -> str:
+    """State an opinion in our own words, as a phrase that names its faults, or as a clause if it has none."""
+    return _faults_phrase(opinion.faults) if opinion.faults else _OUTCOMES[opinion.conclusion.outcome]
 
 
 def format_safe_opinion(opinion: ModelOpinion) -> str:

@@ -23,6 +23,8 @@ _ABOUT_ONE_FIX = {
 MAX_WARNINGS_LENGTH = 400
 """The characters of a fix's warnings that a notification has. The most serious come first, and the page has all."""
 FIX_NOT_ALLOWED = "The configuration does not allow the fix for this cause yet:"
+FIX_BLOCKED = "The configuration does not allow this fix yet."
+"""Begins `ModelFix.withheld` if only settings keep the fix from running. It is followed by those settings."""
 DRY_RUN = "This is only a dry run, so approving it changes nothing."
 """In the reason of an approval request, this sentence is followed by the settings that would make the fix run."""
 REVISED = "The model has investigated again since, and no longer proposes this fix."

@@ -45,6 +45,7 @@ _DEFAULT_ADMITTED_SHARE = 0.7
 
 class RollbackKind(ActionKind):
     name = "rollback"
+    removes_cause = True
     reverse_verb: ClassVar[dict[Argument, str]] = {"forward": "Roll forward"}
     undoes_change = True
     undoes_release = True
@@ -256,6 +257,7 @@ class RaiseMemoryKind(ActionKind):
 
 class ChangeObjectKind(ActionKind):
     name = "change_object"
+    removes_cause = True
     sets_cluster_field = True
     removes_trigger = True
     changes_configuration = True
@@ -284,6 +286,7 @@ class ChangeObjectKind(ActionKind):
 
 class RestoreSettingKind(ActionKind):
     name = "restore_setting"
+    removes_cause = True
     undoes_change = True
     reverts_setting = True
     names_setting = True
@@ -339,6 +342,7 @@ class ChangeResourceKind(ActionKind):
 
 class RestoreFileKind(ActionKind):
     name = "restore_file"
+    removes_cause = True
     undoes_change = True
 
 

@@ -13,6 +13,7 @@ from incident_commander.core.llm.usage import ReasoningTask
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.diagnosis_texts import describe_failing_service, format_evidence_sentence
 from incident_commander.core.texts.fault_texts import format_fault_phrase
+from incident_commander.core.texts.label_texts import describe_cause_label, describe_service_fault
 from incident_commander.core.texts.missing_data import describe_missing_data
 from incident_commander.core.texts.model_texts import describe_model_conclusion, remove_untrusted_name
 from incident_commander.core.texts.stored_reasons import read_event_reason, update_stored_wording
@@ -20,10 +21,8 @@ from incident_commander.core.texts.titles import format_capitalised_title, forma
 
 from .base import EventText, capitalise_prose, get_payload_text, list_field
 from .words import (
-    describe_cause_label,
     describe_label_action,
     describe_prediction,
-    describe_service_fault,
     format_stage_name,
 )
 

@@ -1,11 +1,11 @@
 """Puts stages, causes, predictions and the results of votes into words."""
 
 from incident_commander.core.diagnosis.findings import Diagnosis, FaultKind, Hypothesis, Prediction
-from incident_commander.core.diagnosis.labels import CauseLabel, StatedFault
+from incident_commander.core.diagnosis.labels import CauseLabel
 from incident_commander.core.fixes.ballot import VOTERS, Tally
 from incident_commander.core.fixes.plan import Ended
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.fault_texts import format_fault_phrase
+from incident_commander.core.texts.label_texts import describe_service_fault
 from incident_commander.core.texts.stored_reasons import update_stored_wording
 from incident_commander.core.texts.titles import format_capitalised_title
 
@@ -44,38 +44,12 @@ def format_stage_name(stage: str) -> str:
     return _STAGES.get(stage, text.format_as_label(stage))
 
 
-def describe_service_fault(fault: FaultKind, service: str) -> str:
-    """Describe a fault in a service in the same format as `format_cause_label`."""
-    return format_fault_phrase(fault, service).removeprefix("a ").removeprefix("an ")
-
-
-def describe_cause_label(label: CauseLabel) -> str:
-    """Describe the cause that a person stated."""
-    if label.service is None:
-        return "nothing was wrong"
-    if label.link_to or label.other_faults:
-        return ", and ".join(map(_stated_words, label.faults))
-    known_kinds = [kind for kind in label.kinds if kind != "unknown"]
-    return (
-        " or ".join(describe_service_fault(kind, label.service) for kind in known_kinds)
-        or f"a fault in {label.service}"
-    )
-
-
 def describe_label_action(label: CauseLabel) -> str:
     """Say what the person did, such as `confirmed the cause`."""
     if label.confirms_model:
         return "confirmed the model's conclusion"
     verb = "confirmed" if label.confirms else "stated" if label.occasion else "corrected"
     return f"{verb} the cause"
-
-
-def _stated_words(stated: StatedFault) -> str:
-    is_known = stated.fault != "unknown"
-    if stated.link_to is None:
-        return describe_service_fault(stated.fault, stated.service) if is_known else f"a fault in {stated.service}"
-    kind = f" ({text.format_identifier(stated.fault)})" if is_known else ""
-    return f"a fault in the link between {stated.service} and {stated.link_to}{kind}"
 
 
 def format_cause_title(fault: FaultKind, service: str) -> str:

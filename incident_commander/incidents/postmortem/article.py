@@ -7,11 +7,11 @@ from incident_commander.core.diagnosis.memory import Correction
 from incident_commander.core.event import Event
 from incident_commander.core.incident import Incident
 from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts.label_texts import describe_service_fault
 from incident_commander.core.times import compute_incident_times
 from incident_commander.diagnosis.learning.similar_incidents import list_incident_symptoms
 
 from ..event_text import describe_ledger_event
-from ..event_text.words import describe_service_fault
 from . import (
     escape_markdown,
     write_confidentiality_note,

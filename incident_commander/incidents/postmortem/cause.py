@@ -14,6 +14,7 @@ from incident_commander.core.texts.diagnosis_texts import (
     has_finding,
 )
 from incident_commander.core.texts.fault_texts import format_hypothesis_phrase
+from incident_commander.core.texts.label_texts import describe_cause_label
 from incident_commander.core.texts.missing_data import describe_missing_data
 from incident_commander.core.texts.model_texts import (
     describe_checks_agreement,
@@ -26,7 +27,7 @@ from incident_commander.core.texts.model_texts import (
 from incident_commander.core.texts.stored_reasons import lacks_source
 from incident_commander.core.texts.titles import format_diagnosis_title
 
-from ..event_text.words import describe_cause_label, describe_label_action
+from ..event_text.words import describe_label_action
 from .markdown import escape_markdown, escape_markdown_sentence
 
 _MAX_EVIDENCE = 3

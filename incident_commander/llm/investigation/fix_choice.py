@@ -27,6 +27,7 @@ from incident_commander.core.llm.investigation import (
     ModelInvestigation,
     SuggestedCause,
 )
+from incident_commander.core.texts.proposal_texts import FIX_BLOCKED
 from incident_commander.core.texts.wording import add_full_stop, describe_plan, format_clause_as_sentence
 
 from ..prompts import load_request_text
@@ -43,7 +44,6 @@ CheckFix = Callable[[Plan], Awaitable[str]]
 MAX_OFFERED_ACTIONS = 3
 """How many actions a person is offered for one cause, so that the choice stays quick."""
 NO_EVIDENCE = "No cited metric, object state or change shows this fault in the action's target."
-BLOCKED = "The configuration does not allow this fix yet."
 _FACTS = "measured facts"
 _ONLY_LATER = "This was already tried, so it can only follow another action:"
 _SEVERAL_ACTIONS = re.compile(r"\W*A\d+(?:\W+(?:(?:then|and)\W+)*A\d+)+\W*", re.IGNORECASE)
@@ -228,7 +228,7 @@ class _Choice:
         self.has_wanted_action |= form.action != "NONE"
         if blocked := self._blocked.get(form.action):
             reject_invented_evidence(shown.check((), reason))
-            self._fix = ModelFix(plan=blocked.plan, reason=reason, withheld=f"{BLOCKED} {blocked.blocked_by}")
+            self._fix = ModelFix(plan=blocked.plan, reason=reason, withheld=f"{FIX_BLOCKED} {blocked.blocked_by}")
             return reason
         labels = self._read_labels(form)
         values = {

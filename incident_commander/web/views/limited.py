@@ -22,17 +22,13 @@ from incident_commander.core.llm.investigation import (
 from incident_commander.core.llm.model_text import STEP_TITLES
 from incident_commander.core.llm.opinion import build_model_opinion
 from incident_commander.core.record import IncidentRecord
-from incident_commander.core.texts.model_texts import prepare_opinion_for_message, remove_untrusted_name
+from incident_commander.core.texts.model_texts import WITHHELD, prepare_opinion_for_message, remove_untrusted_name
 from incident_commander.diagnosis.call_graph import find_service_names_in_text
 
 Within = Sequence[str] | None
 """The services that a reader may see, in lower case; None for all."""
 J = TypeVar("J", bound=ServiceJudgement)
 
-WITHHELD = (
-    "The model's output can contain data from any service, so it is shown only to people who have access to all "
-    "services."
-)
 SIGN_IN = "The model's output can quote configuration files, so it is shown only to people who are signed in."
 
 

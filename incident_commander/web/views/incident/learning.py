@@ -8,10 +8,11 @@ from incident_commander.core.diagnosis.labels import CauseLabel, LearnedWeight, 
 from incident_commander.core.diagnosis.stated_faults import find_diagnosed_fault, list_concluded_faults
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.label_texts import describe_cause_label
 from incident_commander.core.texts.model_texts import UNNAMED
 from incident_commander.diagnosis.learning.local_weights import MAX_RULES
 from incident_commander.incidents.event_text.base import capitalise_prose
-from incident_commander.incidents.event_text.words import describe_cause_label, describe_label_action
+from incident_commander.incidents.event_text.words import describe_label_action
 
 from ..local_times import Verbatim
 from ..pages.address import build_incident_href

@@ -35,6 +35,7 @@ class FirewallFix(HostFix):
 
 class HostRestoreFirewall(HostAction[FirewallFix]):
     name = "restore_firewall"
+    removes_cause = True
     undoes_change = True
     frees_shared_resource = True  # A change that blocks all of a host's services is attributed to the host.
     entry = ActionSpec(

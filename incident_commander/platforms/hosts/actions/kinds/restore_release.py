@@ -20,6 +20,7 @@ from ..permitted import ALL_SERVICE_KINDS, OLD_PROBE, PermittedAction, Permitted
 
 class HostRestoreRelease(PermittedAction):
     name = "restore_release"
+    removes_cause = True
     undoes_change = True
     entry = ActionSpec(
         word="restore a release",

@@ -32,6 +32,7 @@ MIN_HOST_SHARE = 0.5
 
 class HostStopProcess(PermittedAction):
     name = "stop_process"
+    removes_cause = True
     frees_shared_resource = True
     precedes_other_cure = True
     entry = ActionSpec(

@@ -14,6 +14,7 @@ from incident_commander.core.texts.diagnosis_texts import has_finding, list_quot
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.texts.missing_data import describe_missing_data
 from incident_commander.core.texts.model_texts import (
+    WITHHELD,
     format_opinion_and_agreement,
     format_opinion_title,
     list_opinion_notes,
@@ -39,7 +40,6 @@ from incident_commander.web.views.incident.alerts import (
     count_firing_alerts,
     format_day_and_time,
 )
-from incident_commander.web.views.limited import WITHHELD
 from incident_commander.web.views.local_times import BY_MODEL, VERBATIM, ModelText, Verbatim
 
 from ..address import build_incident_href

@@ -1,0 +1,22 @@
+"""Tells the story of an incident: what is broken, why, how far the fix is, and what a person should do.
+
+The story is a pure function of the ledger. Every page, message and report prints it, so they cannot contradict each
+other. It is only for display: the policy and the API's other fields use the verdict of the diagnosis.
+"""
+
+from .building import STORY_EVENTS, build_message_story, build_story
+from .model import Certainty, FixState, RemedyPlace, Story, StoryCause, StoryCheck, StoryFix, StoryStep
+
+__all__ = [
+    "STORY_EVENTS",
+    "Certainty",
+    "FixState",
+    "RemedyPlace",
+    "Story",
+    "StoryCause",
+    "StoryCheck",
+    "StoryFix",
+    "StoryStep",
+    "build_message_story",
+    "build_story",
+]

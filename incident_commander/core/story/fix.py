@@ -1,0 +1,149 @@
+"""Says how far the fix of an incident is."""
+
+from collections.abc import Iterator
+
+from ..event import Event
+from ..fixes.approval_options import list_shown_options
+from ..fixes.attempts import list_attempts
+from ..fixes.plan import Plan
+from ..record import IncidentRecord
+from ..texts import wording as text
+from ..texts.proposal_texts import describe_fix_options
+from .approval import Approval, find_approval, find_pending_approval
+from .fix_run import FixRun
+from .model import FIX_LABELS, FixState, StoryCause, StoryCheck, StoryFix
+from .obstacles import explain_missing_fix, find_blocked_fix, is_model_working, read_status_reason
+
+_SUMMARIES: dict[FixState, str] = {
+    "blocked": "This fix has not run: {fix}.",
+    "approve": "This fix is waiting for approval: {fix}.",
+    "approved": "This fix is starting: {fix}.",
+    "running": "This fix is running: {fix}.",
+    "recovering": "This fix was applied, and the recovery is being checked: {fix}.",
+    "fixed": "This fix worked: {fix}.",
+    "undoing": "This fix did not work, and is being undone: {fix}.",
+    "undone": "This fix did not work, and was undone: {fix}.",
+    "failed": "This fix failed: {fix}.",
+    "unproven": "It is not known whether this fix worked: {fix}.",
+}
+
+
+def build_fix(record: IncidentRecord, run: FixRun | None, cause: StoryCause) -> StoryFix:
+    """Return the fix that matters now: one that is under way or offered, or else the last one, or why there is none."""
+    fix = _choose_fix(record, run, cause)
+    current = run if run is not None and run.plan.digest == fix.plan and fix.state == run.state else None
+    summary = fix.summary or _SUMMARIES[fix.state].format(fix=fix.description)
+    if fix.approved_by:
+        summary = f"{summary} {fix.approved_by} approved it."
+    earlier = _describe_earlier_fixes(current.before if current else record)
+    return fix.updated({"label": FIX_LABELS[fix.state], "summary": summary, "earlier": tuple(earlier)})
+
+
+def _choose_fix(record: IncidentRecord, run: FixRun | None, cause: StoryCause) -> StoryFix:
+    if run is not None and run.is_active:
+        return _build_from_run(run)
+    if record.incident.ended_at is not None and record.incident.status != "escalated":
+        return _build_from_run(run) if run and not run.was_dry_run else _build_ending(record)
+    if approval := find_pending_approval(record):
+        return _add_approval(_name_fix("approved", approval.plan), approval)
+    if list_shown_options(record):
+        return _build_request(record)
+    return _explain_wait(record, run, cause)
+
+
+def _explain_wait(record: IncidentRecord, run: FixRun | None, cause: StoryCause) -> StoryFix:
+    """Return the fix of an open incident in which nothing is running or waiting for approval."""
+    needs_person = record.incident.status == "escalated"
+    if needs_person and (blocked := find_blocked_fix(record, run)):
+        return blocked
+    if run is not None:
+        return _build_from_run(run)
+    if is_model_working(record):
+        return StoryFix(state="investigating", summary="The model is looking for the cause and a fix.")
+    if needs_person:
+        return explain_missing_fix(record, cause)
+    has_begun = record.incident.stage is not None or record.diagnosis is not None
+    summary = "The agents are investigating." if has_begun else "The investigation has not started yet."
+    return StoryFix(state="investigating", summary=summary)
+
+
+def _name_fix(state: FixState, plan: Plan) -> StoryFix:
+    return StoryFix(state=state, description=text.describe_plan(plan), plan=plan.digest)
+
+
+def _add_approval(fix: StoryFix, approval: Approval | None) -> StoryFix:
+    if approval is None:
+        return fix
+    return fix.updated({"approved_by": text.format_as_one_line(approval.by, 60), "approved_at": approval.at})
+
+
+def _build_request(record: IncidentRecord) -> StoryFix:
+    options = list_shown_options(record)
+    expires_at = min(option.request.expires_at for option in options)
+    if len(options) == 1:
+        return _name_fix("approve", options[0].plan).updated({"expires_at": expires_at})
+    summary = f"One of two fixes can be approved. {describe_fix_options(options)}"
+    return StoryFix(state="approve", summary=summary, expires_at=expires_at)
+
+
+def _build_from_run(run: FixRun) -> StoryFix:
+    fix = _add_approval(_name_fix(run.state, run.plan), find_approval(run))
+    if run.was_dry_run:
+        return fix.updated({"reason": _explain_result(run), "remedy_place": "fixes"})
+    return fix.updated({"reason": _explain_result(run), "checks": tuple(_list_checks(run))})
+
+
+def _explain_result(run: FixRun) -> str:
+    """Return why a fix is being undone, or why it did not end the incident."""
+    if run.state == "undoing":
+        return read_status_reason(run.since.of_kind("rollback.requested")[0])
+    if run.state == "fixed" or run.ending is None:
+        return ""
+    return read_status_reason(run.ending)
+
+
+def _list_checks(run: FixRun) -> Iterator[StoryCheck]:
+    results = {outcome.check.content_digest(): outcome for outcome in run.since.check_outcomes}
+    checks = {check.content_digest(): check for check in run.before.checks or run.plan.checks}
+    # An alert that the fix has caused is judged without having been registered.
+    checks |= {key: outcome.check for key, outcome in results.items()}
+    for key, check in checks.items():
+        condition = text.describe_check_condition(check)
+        if key in results:
+            yield StoryCheck(condition=condition, state="passed" if results[key].met else "failed")
+        else:
+            is_waiting = run.state in ("running", "recovering")
+            yield StoryCheck(condition=condition, state="waiting" if is_waiting else "skipped")
+
+
+def _build_ending(record: IncidentRecord) -> StoryFix:
+    """Describe an incident that has ended without a fix of ours."""
+    change = record.latest("incident.status_changed")
+    if change is None or record.coded_status_reason.code == "closed_by_person":
+        summary = _describe_closing(record, change) if change else "The incident has ended."
+    elif record.coded_status_reason.successor:
+        summary = "The alerts were moved to another incident."
+    else:
+        summary = read_status_reason(change)
+    return StoryFix(state="not_needed", summary=summary)
+
+
+def _describe_closing(record: IncidentRecord, change: Event) -> str:
+    verb = "resolved" if record.incident.fixed_by_hand else "closed"
+    closure = {"false_alarm": " as a false alarm", "duplicate": " as a duplicate"}.get(
+        str(change.payload.get("closure")), ""
+    )
+    comment = text.format_clause_as_sentence(text.format_as_one_line(record.coded_status_reason.comment, 400))
+    return text.join_sentences(f"{text.format_as_one_line(change.actor, 60)} {verb} the incident{closure}.", comment)
+
+
+def _describe_earlier_fixes(record: IncidentRecord) -> Iterator[str]:
+    attempts = list_attempts(record)
+    for attempt, following in zip(attempts, (*attempts[1:], None), strict=False):
+        if following is not None and following.earlier_steps:
+            continue  # The last step stands for the whole fix.
+        fix = text.describe_actions(attempt.steps)
+        if attempt.unmet:
+            yield f"An earlier fix did not work: {fix}."
+        else:
+            yield f"An earlier fix was applied, but the problem remained or came back: {fix}."

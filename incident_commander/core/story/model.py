@@ -1,0 +1,118 @@
+"""Defines the story of an incident. Its texts contain untrusted input, such as names, and are not escaped."""
+
+from typing import Literal
+
+from ..base import Digest, ServiceName, UtcDatetime, Value
+from ..diagnosis.findings import FaultKind
+
+Certainty = Literal["suspected", "likely", "confirmed"]
+"""How certain a cause is.
+
+It is `confirmed` only if a person has confirmed it, or if a verified fix undid that very cause. It is `likely` if the
+built-in checks have proof, or if a model is confident and its citations held. A lead is `suspected`.
+"""
+FixState = Literal[
+    "investigating", "blocked", "approve", "approved", "running", "recovering", "fixed",
+    "undoing", "undone", "failed", "unproven", "not_needed",
+]  # fmt: skip
+"""How far the fix is.
+
+In the state `blocked`, no fix can run until a person does something. A fix has `failed` if it could not be applied, or
+did not help and is still in place. It is `unproven` if it was applied, but is not known to have ended the incident. A
+fix is `not_needed` if the incident ended without one.
+"""
+RemedyPlace = Literal["metrics", "fixes", "trust", "silences", "why"]
+"""The page on which a person can remove an obstacle, or read more about it."""
+
+FIX_LABELS: dict[FixState, str] = {
+    "investigating": "Investigating",
+    "blocked": "Not fixed",
+    "approve": "Waiting for approval",
+    "approved": "Starting the fix",
+    "running": "Fixing",
+    "recovering": "Recovering",
+    "fixed": "Fixed",
+    "undoing": "Undoing the fix",
+    "undone": "Fix undone",
+    "failed": "Fix failed",
+    "unproven": "Fix not confirmed",
+    "not_needed": "Ended without a fix",
+}
+IN_PROGRESS: tuple[FixState, ...] = ("approved", "running", "recovering", "undoing")
+"""The states in which a fix is under way, and needs nothing from a person."""
+
+
+class StoryCause(Value):
+    """The cause of an incident, as far as it is known.
+
+    Attributes:
+        headline: The certainty and the title in one sentence, or a sentence that says that the cause is not known.
+        certainty: None if there is not even a lead.
+        title: The cause as a clause or a phrase, without a full stop.
+        found_by: Who found the cause. It is `both` if the built-in checks agree with the model.
+        basis: Says who found or confirmed the cause. Always show it with the title, which may be a model's own words.
+        disagreement: One sentence, if the model and the built-in checks contradict each other.
+        service, fault: The component and the kind of fault, by which the causes of incidents can be compared.
+    """
+
+    headline: str = ""
+    certainty: Certainty | None = None
+    title: str = ""
+    found_by: Literal["checks", "model", "both", "person"] | None = None
+    basis: str = ""
+    disagreement: str = ""
+    service: ServiceName | None = None
+    fault: FaultKind | None = None
+
+
+class StoryCheck(Value):
+    """A condition that shows whether a fix has worked. It is `skipped` if the fix ended before it was decided."""
+
+    condition: str
+    state: Literal["waiting", "passed", "failed", "skipped"]
+
+
+class StoryFix(Value):
+    """The fix of an incident.
+
+    Attributes:
+        label: The state in a few words.
+        summary: The state in whole sentences, which name the fix and who approved it.
+        description: What the fix does, as an imperative. It is empty if no fix is known, or if there is a choice.
+        plan: The digest of the fix's plan.
+        reason: Why the fix is blocked or did not work, or how the incident ended without one.
+        remedy_place: Where a person can remove the obstacle in `reason`.
+        approved_by, approved_at: Who approved or ordered the fix, and when. They are empty if it ran automatically.
+        expires_at: When the request for approval expires.
+        earlier: A sentence about each fix that was applied before this one.
+    """
+
+    state: FixState = "investigating"
+    label: str = ""
+    summary: str = ""
+    description: str = ""
+    plan: Digest | None = None
+    reason: str = ""
+    remedy_place: RemedyPlace | None = None
+    approved_by: str = ""
+    approved_at: UtcDatetime | None = None
+    expires_at: UtcDatetime | None = None
+    checks: tuple[StoryCheck, ...] = ()
+    earlier: tuple[str, ...] = ()
+
+
+class StoryStep(Value):
+    """The one thing that a person should do now. The kind `act` means that the problem is theirs to solve."""
+
+    kind: Literal["acknowledge", "approve", "act", "wait", "none"] = "wait"
+    text: str = ""
+
+
+class Story(Value):
+    """The one account of an incident. `problem` says what is broken."""
+
+    problem: str = ""
+    is_over: bool = False
+    cause: StoryCause = StoryCause()
+    fix: StoryFix = StoryFix()
+    next_step: StoryStep = StoryStep()

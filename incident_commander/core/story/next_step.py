@@ -1,0 +1,76 @@
+"""Chooses the one thing that a person should do about an incident."""
+
+from ..alert import DECLARED_SOURCE, URGENT
+from ..incident import Incident
+from ..record import IncidentRecord
+from ..texts.diagnosis_texts import CHECK_THE_ALERT
+from ..texts.stored_reasons import read_next_question
+from ..texts.wording import add_full_stop, format_as_one_line
+from .model import IN_PROGRESS, StoryCause, StoryFix, StoryStep
+
+MAX_STEP_CHARACTERS = 1200
+"""A limit for absurd input only. A next step that is cut short cannot be followed."""
+_FIND_ANOTHER_FIX = "Check the evidence, and look for another fix."
+
+
+def choose_next_step(record: IncidentRecord, cause: StoryCause, fix: StoryFix) -> StoryStep:
+    """Return the next step for whoever reads the story."""
+    incident = record.incident
+    if incident.ended_at is not None:
+        return _choose_after_end(incident)
+    if fix.state == "approve":
+        choice = "Approve or deny the fix." if fix.plan else "Approve one of the two fixes, or deny them."
+        return StoryStep(kind="approve", text=choice)
+    if incident.status == "escalated" and fix.state not in IN_PROGRESS:
+        advice = format_as_one_line(_advise_person(record, cause, fix), MAX_STEP_CHARACTERS)
+        return StoryStep(kind="act", text=add_full_stop(advice))
+    if incident.severity in URGENT and not incident.taken_by and incident.traits.staffed:
+        return StoryStep(kind="acknowledge", text="Acknowledge the incident so that it is not escalated further.")
+    if fix.state in IN_PROGRESS:
+        return StoryStep(kind="wait", text="Wait for the result. Nothing is needed from you now.")
+    return StoryStep(kind="wait", text="Nothing is needed from you yet.")
+
+
+def _choose_after_end(incident: Incident) -> StoryStep:
+    if incident.silenced_until:
+        return StoryStep(kind="act", text="Check that the alerts stop firing. If they do not, the incident reopens.")
+    if incident.status == "escalated":
+        advice = incident.risk.advice if incident.risk else "In a real incident, a person would take over."
+        return StoryStep(kind="act", text=advice)
+    return StoryStep(kind="none", text="Nothing is needed from you.")
+
+
+def _advise_person(record: IncidentRecord, cause: StoryCause, fix: StoryFix) -> str:
+    if record.incident.risk:
+        return record.incident.risk.advice
+    if fix.state == "unproven":
+        return "Check whether the service has recovered, and resolve the incident if it has."
+    if fix.state == "failed" and not any(check.state == "failed" for check in fix.checks):
+        return "Find out why the fix failed before you try it again."
+    if fix.state in ("failed", "undone") or _was_denied(record, fix):
+        return _FIND_ANOTHER_FIX
+    if fix.plan is not None and fix.remedy_place in ("fixes", "trust"):
+        return "Apply this fix by hand, or change the setting that blocks it."
+    if fix.plan is not None:
+        return "Check the evidence, and apply this fix yourself if you agree with it."
+    return _suggest_next_look(record, cause)
+
+
+def _was_denied(record: IncidentRecord, fix: StoryFix) -> bool:
+    return any(answer.answer == "denied" and answer.plan == fix.plan for answer in record.approvals if fix.plan)
+
+
+def _suggest_next_look(record: IncidentRecord, cause: StoryCause) -> str:
+    """Return the advice of the built-in checks, unless the story tells another cause than theirs."""
+    diagnosis = record.diagnosis
+    if cause.found_by == "person":
+        return "Fix the cause by hand."
+    if cause.found_by == "model" and (cause.disagreement or diagnosis is None or diagnosis.cause is None):
+        return "Check the model's evidence, and fix the cause by hand if you agree with it."
+    if diagnosis is not None and diagnosis.defect is not None:
+        return diagnosis.defect.fix
+    if question := diagnosis and read_next_question(diagnosis):
+        return question
+    if record.incident.sources == (DECLARED_SOURCE,):
+        return "Check recent deployments, and ask the person who declared the incident what they saw."
+    return CHECK_THE_ALERT

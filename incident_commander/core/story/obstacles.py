@@ -1,0 +1,214 @@
+"""Gives the true reason why no fix is running in an incident that needs a person."""
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from ..base import Digest
+from ..diagnosis.findings import Defect
+from ..event import Event
+from ..fixes.plan import TRUST_RULE, ApprovalAnswer, Authorisation, Plan
+from ..fixes.steps import has_all_steps_of
+from ..llm.proposals import find_proposal
+from ..record import IncidentRecord
+from ..texts import wording as text
+from ..texts.model_texts import WITHHELD
+from ..texts.proposal_texts import FIX_BLOCKED, FIX_NOT_ALLOWED
+from ..texts.stored_reasons import lacks_source, read_event_reason
+from .approval import find_stop, find_unused_approval
+from .fix_run import FixRun, find_plan
+from .model import RemedyPlace, StoryCause, StoryFix
+
+MAX_REASON_CHARACTERS = 1200
+"""A limit for absurd input only. A list of settings that is cut short cannot be followed."""
+
+
+class _Obstacle(NamedTuple):
+    """Why a certain fix did not run, and the event that says so. Only its reason names the fix if `plan` is None."""
+
+    event: Event
+    plan: Plan | None
+    reason: str
+    place: RemedyPlace = "why"
+
+
+def find_blocked_fix(record: IncidentRecord, run: FixRun | None) -> StoryFix | None:
+    """Return the newest fix that is known but did not run. The fix of `run`, which was tried, is not one."""
+    start = run.request if run else record.reopened
+    obstacles = [
+        obstacle
+        for obstacle in (*_list_agents_obstacles(record), *_list_model_obstacles(record), *_list_answers(record))
+        if (start is None or obstacle.event.sequence > start.sequence) and not _was_tried(obstacle.plan, run)
+    ]
+    if not obstacles:
+        return None
+    newest = max(obstacles, key=lambda obstacle: obstacle.event.sequence)
+    if newest.plan is None:
+        return _build_without_fix(newest.reason, newest.place)
+    return StoryFix(
+        state="blocked",
+        description=text.describe_plan(newest.plan),
+        plan=newest.plan.digest,
+        reason=_format_reason(newest.reason),
+        remedy_place=newest.place,
+    )
+
+
+def explain_missing_fix(record: IncidentRecord, cause: StoryCause) -> StoryFix:
+    """Say why no fix was found for the cause that the story tells."""
+    change = record.latest("incident.status_changed")
+    code = record.coded_status_reason.code
+    if change is not None and code == "response_failed":
+        return _build_without_fix(read_status_reason(change), None)
+    if cause.certainty in ("likely", "confirmed") and cause.found_by in ("model", "both"):
+        return _explain_without_model_fix(record)
+    if record.diagnosis is not None and record.diagnosis.cause is not None:
+        return _explain_without_agents_fix(record, record.diagnosis.defect)
+    if code == "no_telemetry":
+        return _build_without_fix("No metrics were connected, so the cause could not be investigated.", "metrics")
+    return _explain_without_cause(record, cause)
+
+
+def is_model_working(record: IncidentRecord) -> bool:
+    """Return whether a model is investigating, or its fix is being checked before approval is requested."""
+    newest = record.model_investigations[-1] if record.model_investigations else None
+    if newest is None or record.incident.ended_at is not None:
+        return False
+    if not newest.ended:
+        return True
+    proposal = find_proposal(record.standing_investigation)
+    decisions = record.of_kind("approval.requested", "proposal.refused", "action.requested")
+    finished = record.of_kind("model.finished")
+    is_decided = bool(decisions and finished) and decisions[-1].sequence > finished[-1].sequence
+    return proposal is not None and not is_decided and record.incident.traits.followed_up
+
+
+def read_status_reason(event: Event) -> str:
+    """Return the reason of an event as sentences on one line."""
+    return _format_reason(read_event_reason(event))
+
+
+def _format_reason(reason: str) -> str:
+    return text.add_full_stop(text.format_as_one_line(reason, MAX_REASON_CHARACTERS))
+
+
+def _was_tried(plan: Plan | None, run: FixRun | None) -> bool:
+    return plan is not None and run is not None and has_all_steps_of(run.plan, plan)
+
+
+def _build_without_fix(reason: str, place: RemedyPlace | None) -> StoryFix:
+    return StoryFix(state="blocked", summary="No fix has run.", reason=_format_reason(reason), remedy_place=place)
+
+
+def _list_agents_obstacles(record: IncidentRecord) -> Iterator[_Obstacle]:
+    """Yield what stopped the fix of the agents' newest vote, or a fix that they were not allowed to propose."""
+    escalations = [event for event in record.of_kind("incident.status_changed") if event.payload["to"] == "escalated"]
+    if escalations and read_event_reason(escalations[-1]).startswith(FIX_NOT_ALLOWED):
+        yield _Obstacle(escalations[-1], None, read_event_reason(escalations[-1]), "fixes")
+        return
+    vote, plan = record.latest("quorum.reached", "quorum.failed"), record.voted_plan
+    if vote is None or plan is None or plan.action is None:
+        return
+    since_vote = IncidentRecord(record.incident, tuple(e for e in record.events if e.sequence > vote.sequence))
+    decision = next(iter(since_vote.of_kind("authorisation.decided")), None)
+    if decision is not None and decision.payload.get("plan") == plan.digest:
+        authorisation = Authorisation.model_validate(decision.payload["authorisation"])
+        if authorisation.decision == "deny":
+            yield _explain_denial(decision, plan, authorisation)
+            return
+    stop = next((event for event in escalations if event.sequence > vote.sequence), None)
+    # Without a cause, a majority for a fix is only a guess, and not the reason why nothing was done.
+    is_guess = decision is None and (record.diagnosis is None or record.diagnosis.cause is None)
+    if stop is not None and not is_guess and since_vote.latest("approval.requested") is None:
+        is_silenced = stop.payload.get("reason_code") == "silenced"
+        yield _Obstacle(stop, plan, read_event_reason(stop), "silences" if is_silenced else "why")
+
+
+def _explain_denial(event: Event, plan: Plan, authorisation: Authorisation) -> _Obstacle:
+    if authorisation.rule == "kill-switch":
+        reason = "The kill switch has stopped all fixes. This one is tried again when an approver turns the switch off."
+        return _Obstacle(event, plan, reason)
+    reason = text.format_clause_as_sentence(authorisation.reason)
+    return _Obstacle(event, plan, reason, "trust" if authorisation.rule == TRUST_RULE else "fixes")
+
+
+def _list_model_obstacles(record: IncidentRecord) -> Iterator[_Obstacle]:
+    """Yield what stopped the fix that the model has chosen."""
+    investigation = record.standing_investigation
+    if investigation is None or investigation.fix is None:
+        return
+    fix, proposal = investigation.fix, find_proposal(investigation)
+    if proposal is None:
+        finished = [
+            event for event in record.of_kind("model.finished") if event.payload["number"] == investigation.number
+        ]
+        yield _Obstacle(
+            finished[-1], fix.plan, fix.withheld, "fixes" if fix.withheld.startswith(FIX_BLOCKED) else "why"
+        )
+        return
+    for event in record.of_kind("proposal.refused"):
+        if event.payload["plan"] == proposal.plan.digest:
+            yield _Obstacle(event, proposal.plan, read_event_reason(event))
+
+
+def _list_answers(record: IncidentRecord) -> Iterator[_Obstacle]:
+    """Yield the fixes that were denied, were not answered in time, or were approved but could not start."""
+    for event in record.of_kind("approval.answered"):
+        answer = ApprovalAnswer.model_validate(event.payload)
+        plan = find_plan(record, answer.plan or _find_requested_plan(record, event))
+        comment = text.format_clause_as_sentence(answer.reason)
+        if plan is not None and answer.answer == "denied":
+            denial = f"{text.format_as_one_line(answer.by, 60)} denied it."
+            yield _Obstacle(event, plan, text.join_sentences(denial, comment and f"Their reason: {comment}"))
+        elif plan is not None and answer.answer == "expired":
+            yield _Obstacle(event, plan, text.join_sentences("The request for approval has ended.", comment))
+    approval = find_unused_approval(record)
+    if approval is not None and (stop := find_stop(record, approval)):
+        approved = f"{text.format_as_one_line(approval.by, 60)} approved it, but it could not start."
+        yield _Obstacle(stop, approval.plan, text.join_sentences(approved, read_event_reason(stop)))
+
+
+def _find_requested_plan(record: IncidentRecord, answer: Event) -> Digest | None:
+    """Return the plan of the last request before an answer. Early versions did not store it with the answer."""
+    requests = [event for event in record.of_kind("approval.requested") if event.sequence < answer.sequence]
+    return Digest(str(requests[-1].payload["plan"])) if requests else None
+
+
+def _explain_without_model_fix(record: IncidentRecord) -> StoryFix:
+    investigation = record.standing_investigation
+    if investigation is None or investigation.conclusion is None or investigation.conclusion.explanation == WITHHELD:
+        return _build_without_fix("No fix is ready to be approved.", "why")  # This reader may not see the model's fix.
+    if investigation.declined_fixes:
+        return _build_without_fix("The model advises against all the fixes that are available.", "why")
+    if investigation.possible_fixes:
+        return _build_without_fix("The model did not choose one of the available fixes.", "why")
+    return _build_without_fix("None of the fixes that are set up fits this cause and its evidence.", "fixes")
+
+
+def _explain_without_agents_fix(record: IncidentRecord, defect: Defect | None) -> StoryFix:
+    if any(plan.action for plan in record.plans):
+        if record.voted_plan is None:
+            return _build_without_fix("The agents did not agree on a fix.", "why")
+        return _build_without_fix("The agents expect none of the available fixes to help.", "why")
+    if defect is not None and not _may_have_fix(defect):
+        return _build_without_fix("There is no automatic fix for this kind of cause.", None)
+    return _build_without_fix("None of the fixes that are set up fits this cause.", "fixes")
+
+
+def _may_have_fix(defect: Defect) -> bool:
+    """Return whether an action could fix a defect, if more actions were set up."""
+    if defect.host:
+        return bool(defect.cures) or defect.fault in ("service_down", "bad_config")
+    return not defect.account and bool(defect.rollout or defect.fault in ("out_of_memory", "node_failure"))
+
+
+def _explain_without_cause(record: IncidentRecord, cause: StoryCause) -> StoryFix:
+    if cause.certainty == "confirmed":
+        return _build_without_fix("No fix was proposed for the cause that a person stated.", "why")
+    gaps = record.diagnosis.gaps if record.diagnosis else ()
+    unread = next((gap for gap in gaps if gap.signal == "metrics" and not lacks_source(gap)), None)
+    if unread is not None and cause.certainty is None:
+        reason = text.format_clause_as_sentence(text.format_as_one_line(unread.reason, 300))
+        return _build_without_fix(f"The metrics could not all be read. {reason}", "metrics")
+    if cause.certainty is None:
+        return _build_without_fix("A fix is only proposed for a known cause.", "why")
+    return _build_without_fix("The evidence for this cause is too weak to propose a fix.", "why")
