@@ -26,6 +26,7 @@ _SUMMARIES: dict[FixState, str] = {
     "failed": "This fix failed: {fix}.",
     "unproven": "It is not known whether this fix worked: {fix}.",
 }
+_CLOSURES = {"false_alarm": " as a false alarm", "duplicate": " as a duplicate"}
 
 
 def build_fix(record: IncidentRecord, run: FixRun | None, cause: StoryCause) -> StoryFix:
@@ -40,6 +41,8 @@ def build_fix(record: IncidentRecord, run: FixRun | None, cause: StoryCause) -> 
 
 
 def _choose_fix(record: IncidentRecord, run: FixRun | None, cause: StoryCause) -> StoryFix:
+    if record.coded_status_reason.successor:
+        return StoryFix(state="merged", summary="The alerts were moved to another incident.")
     if run is not None and run.is_active:
         return _build_from_run(run)
     if record.incident.ended_at is not None and record.incident.status != "escalated":
@@ -119,20 +122,16 @@ def _list_checks(run: FixRun) -> Iterator[StoryCheck]:
 def _build_ending(record: IncidentRecord) -> StoryFix:
     """Describe an incident that has ended without a fix of ours."""
     change = record.latest("incident.status_changed")
-    if change is None or record.coded_status_reason.code == "closed_by_person":
-        summary = _describe_closing(record, change) if change else "The incident has ended."
-    elif record.coded_status_reason.successor:
-        summary = "The alerts were moved to another incident."
-    else:
-        summary = read_status_reason(change)
-    return StoryFix(state="not_needed", summary=summary)
+    if change is None:
+        return StoryFix(state="not_needed", summary="The incident has ended.")
+    if record.coded_status_reason.code == "closed_by_person":
+        return StoryFix(state="not_needed", summary=_describe_closing(record, change))
+    return StoryFix(state="not_needed", summary=read_status_reason(change))
 
 
 def _describe_closing(record: IncidentRecord, change: Event) -> str:
     verb = "resolved" if record.incident.fixed_by_hand else "closed"
-    closure = {"false_alarm": " as a false alarm", "duplicate": " as a duplicate"}.get(
-        str(change.payload.get("closure")), ""
-    )
+    closure = _CLOSURES.get(str(change.payload.get("closure")), "")
     comment = text.format_clause_as_sentence(text.format_as_one_line(record.coded_status_reason.comment, 400))
     return text.join_sentences(f"{text.format_as_one_line(change.actor, 60)} {verb} the incident{closure}.", comment)
 

@@ -13,13 +13,13 @@ built-in checks have proof, or if a model is confident and its citations held. A
 """
 FixState = Literal[
     "investigating", "blocked", "approve", "approved", "running", "recovering", "fixed",
-    "undoing", "undone", "failed", "unproven", "not_needed",
+    "undoing", "undone", "failed", "unproven", "not_needed", "merged",
 ]  # fmt: skip
 """How far the fix is.
 
 In the state `blocked`, no fix can run until a person does something. A fix has `failed` if it could not be applied, or
 did not help and is still in place. It is `unproven` if it was applied, but is not known to have ended the incident. A
-fix is `not_needed` if the incident ended without one.
+fix is `not_needed` if the incident ended without one. If it was `merged`, its story continues in another incident.
 """
 RemedyPlace = Literal["metrics", "fixes", "trust", "silences", "why"]
 """The page on which a person can remove an obstacle, or read more about it."""
@@ -37,6 +37,7 @@ FIX_LABELS: dict[FixState, str] = {
     "failed": "Fix failed",
     "unproven": "Fix not confirmed",
     "not_needed": "Ended without a fix",
+    "merged": "Merged",
 }
 IN_PROGRESS: tuple[FixState, ...] = ("approved", "running", "recovering", "undoing")
 """The states in which a fix is under way, and needs nothing from a person."""

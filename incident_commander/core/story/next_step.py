@@ -16,6 +16,8 @@ _FIND_ANOTHER_FIX = "Check the evidence, and look for another fix."
 def choose_next_step(record: IncidentRecord, cause: StoryCause, fix: StoryFix) -> StoryStep:
     """Return the next step for whoever reads the story."""
     incident = record.incident
+    if fix.state == "merged":
+        return StoryStep(kind="none", text="Follow the incident that has the alerts now.")
     if incident.ended_at is not None:
         return _choose_after_end(incident)
     if fix.state == "approve":

@@ -9,6 +9,7 @@ from ..event import Event
 from ..fixes.plan import TRUST_RULE, ApprovalAnswer, Authorisation, Plan
 from ..fixes.steps import has_all_steps_of
 from ..llm.proposals import find_proposal
+from ..reason_codes import read_coded_reason
 from ..record import IncidentRecord
 from ..texts import wording as text
 from ..texts.model_texts import WITHHELD
@@ -116,11 +117,20 @@ def _list_agents_obstacles(record: IncidentRecord) -> Iterator[_Obstacle]:
             yield _explain_denial(decision, plan, authorisation)
             return
     stop = next((event for event in escalations if event.sequence > vote.sequence), None)
-    # Without a cause, a majority for a fix is only a guess, and not the reason why nothing was done.
-    is_guess = decision is None and (record.diagnosis is None or record.diagnosis.cause is None)
-    if stop is not None and not is_guess and since_vote.latest("approval.requested") is None:
-        is_silenced = stop.payload.get("reason_code") == "silenced"
+    if stop is None or since_vote.latest("approval.requested"):
+        return
+    is_silenced = read_coded_reason(stop.kind, stop.payload).code == "silenced"
+    if decision is not None or is_silenced or _is_for_cause(record, vote, plan):
         yield _Obstacle(stop, plan, read_event_reason(stop), "silences" if is_silenced else "why")
+
+
+def _is_for_cause(record: IncidentRecord, vote: Event, plan: Plan) -> bool:
+    """Return whether the agents voted for a fix of a known cause. Any other majority is only a guess."""
+    earlier = tuple(event for event in record.of_kind("diagnosis.made") if event.sequence < vote.sequence)
+    diagnosis = IncidentRecord(record.incident, earlier).diagnosis
+    if diagnosis is None or (cause := diagnosis.cause) is None:
+        return False
+    return plan.cure is not None or (plan.addresses == cause.fault and cause.service == plan.actions[0].target)
 
 
 def _explain_denial(event: Event, plan: Plan, authorisation: Authorisation) -> _Obstacle:
@@ -138,12 +148,9 @@ def _list_model_obstacles(record: IncidentRecord) -> Iterator[_Obstacle]:
         return
     fix, proposal = investigation.fix, find_proposal(investigation)
     if proposal is None:
-        finished = [
-            event for event in record.of_kind("model.finished") if event.payload["number"] == investigation.number
-        ]
-        yield _Obstacle(
-            finished[-1], fix.plan, fix.withheld, "fixes" if fix.withheld.startswith(FIX_BLOCKED) else "why"
-        )
+        finished = {event.payload["number"]: event for event in record.of_kind("model.finished")}
+        place: RemedyPlace = "fixes" if fix.withheld.startswith(FIX_BLOCKED) else "why"
+        yield _Obstacle(finished[investigation.number], fix.plan, fix.withheld, place)
         return
     for event in record.of_kind("proposal.refused"):
         if event.payload["plan"] == proposal.plan.digest:

@@ -32,6 +32,8 @@ def find_plan_refusal(plan: Plan, found: Diagnosis | None, record: IncidentRecor
         return f"The agents took no action and notified a person: {describe_failing_service(found.place)}."
     if plan.action is None:
         return "The agents decided to take no action and to notify a person."
+    if not diagnosis.justifies_plan(found, plan) and found is not None and found.cause is not None:
+        return "The fix was not run, because it is unlikely to remove the cause."
     if not diagnosis.justifies_plan(found, plan):
         return "No action was taken, because the root cause is uncertain."
     if plan.cure is not None and not plan.checks:
