@@ -86,6 +86,12 @@ _SIMULATED = select(col(IncidentRow.id)).where(
     col(IncidentRow.id).in_(_INCIDENTS), col(IncidentRow.practice_run).is_not(None)
 )
 _DIAGNOSES = select(*_COLUMNS).where(_TABLE.c.incident_id.in_(_INCIDENTS), _TABLE.c.kind == "diagnosis.made")
+_NEWEST_OF_KINDS = (
+    select(func.max(_TABLE.c.sequence))
+    .where(_TABLE.c.incident_id.in_(_INCIDENTS), _TABLE.c.kind.in_(bindparam("kinds", expanding=True)))
+    .group_by(_TABLE.c.incident_id)
+)
+_NEWEST_HASHES = select(_TABLE.c.incident_id, _TABLE.c.hash).where(_TABLE.c.sequence.in_(_NEWEST_OF_KINDS))
 _SAME = ("incident_id", "kind", "actor", "clock", "payload")
 """The fields that must match when an event has the same key as a stored one."""
 _log = logging.getLogger(__name__)
@@ -195,6 +201,14 @@ class Ledger:
             _TABLE.c.incident_id.in_(list(incidents)), _TABLE.c.kind == kind
         )
         return await self._read(select(*_COLUMNS).where(_TABLE.c.sequence.in_(own.group_by(_TABLE.c.incident_id))))
+
+    async def find_newest_hashes(
+        self, incidents: Collection[IncidentId], kinds: Sequence[EventKind]
+    ) -> dict[IncidentId, Digest]:
+        """Return the hash of the newest event of these kinds for each of up to a few hundred incidents."""
+        await self.flush()
+        rows = await self._session.execute(_NEWEST_HASHES, {"incidents": list(incidents), "kinds": list(kinds)})
+        return {row.incident_id: row.hash for row in rows}
 
     async def page_of_incident(self, incident_id: IncidentId, after: int, limit: int) -> tuple[Event, ...]:
         """Return at most `limit` events of an incident after a sequence number, oldest first, including all alert
