@@ -3,7 +3,7 @@
 import pytest
 
 from incident_commander.web.ui.transparency.address import TABS as RECORDING_TABS
-from incident_commander.web.views.pages.address import PATHS, TABS
+from incident_commander.web.views.pages.address import INCIDENT_VIEWS, PATHS, TABS
 
 pytestmark = pytest.mark.e2e
 
@@ -14,7 +14,7 @@ FIRST_SCREENS = ["/", "/demo", "/transparency", RECORDED, *PATHS.values()]
 OTHERS = [
     "/ops/setup",
     "/ops/incidents/unknown",
-    *(f"{RECORDED}?tab={tab}" for tab in list(TABS["incident"])[1:]),
+    *(f"{RECORDED}?tab={tab}" for tab in list(INCIDENT_VIEWS)[1:]),
     *(f"/ops/settings?tab={tab}" for tab in list(TABS["settings"])[1:]),
     *(f"/transparency?tab={tab}" for tab in RECORDING_TABS[1:]),
 ]

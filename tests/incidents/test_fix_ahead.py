@@ -163,9 +163,7 @@ async def test_a_leak_is_fixed_once_after_approval_and_never_counts_as_an_incide
             history.add(event)
         assert (history.incidents, await unit.incidents.all(), await unit.incidents.count()) == ({}, (), 0)
     data = await IncidentData.of_stored(fix, at.database, at)
-    tabs = {
-        tab: build_incident_tab(data, tab, load_quorum_rule()) for tab in ("now", "evidence", "decision", "timeline")
-    }
+    tabs = {tab: build_incident_tab(data, tab, load_quorum_rule()) for tab in ("now", "why", "timeline")}
     assert (build_incident_header(data, NOW).head.state, tabs["now"].answers.needed) == (
         "Fixed ahead of time",
         "No action is needed.",

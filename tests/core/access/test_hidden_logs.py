@@ -22,7 +22,7 @@ from incident_commander.incidents.summaries.storage import store_summary
 from incident_commander.web.ui.live import Broadcaster
 from incident_commander.web.ui.operator import CALLER, build_allowed_address
 from incident_commander.web.views.incident.conversations import Asker
-from incident_commander.web.views.pages.address import INCIDENTS, PATHS, TABS
+from incident_commander.web.views.pages.address import INCIDENT_VIEWS, INCIDENTS, PATHS, TABS
 from incident_commander.web.views.pages.loading import Pages
 from incident_commander.web.views.recording.folder import RecordingsFolder
 from tests.incidents import serving
@@ -126,7 +126,8 @@ async def read_tools(team, headers, incident):
 async def read_pages(live, sockets, who, incident):
     CALLER.set(who)
     pages = {**PATHS, "incident": INCIDENTS + incident}
-    queries = [(path, {"tab": tab}) for page, path in pages.items() for tab in TABS.get(page, ("",))]
+    views = {**TABS, "incident": INCIDENT_VIEWS}
+    queries = [(path, {"tab": tab}) for page, path in pages.items() for tab in views.get(page, ("",))]
     queries += [(pages["incident"], {"tab": "investigate", "more": "logs,facts,changes"}), ("/ops", {"risks": "20"})]
     for path, query in queries:
         if address := build_allowed_address(path, query):

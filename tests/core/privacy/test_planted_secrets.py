@@ -21,7 +21,7 @@ from incident_commander.incidents.stage_context import load_record
 from incident_commander.incidents.summaries.storage import load_summary
 from incident_commander.llm.chat import ToolUse
 from incident_commander.server.operating.backup import write_backup
-from incident_commander.web.views.pages.address import TABS, PageAddress
+from incident_commander.web.views.pages.address import INCIDENT_VIEWS, PageAddress
 from incident_commander.web.views.pages.loading import Pages
 from tests.incidents.model.test_model_investigations import investigated
 from tests.incidents.serving import commander, first, handed_over
@@ -70,7 +70,7 @@ class Places:
             assert '"isError":true' not in answer.raise_for_status().text, answer.text
             self.add("MCP", answer.text)
         pages = Pages(self.serving.operations, None)
-        for tab in TABS["incident"]:
+        for tab in INCIDENT_VIEWS:
             self.add(f"Tab: {tab}", await pages.page(PageAddress("incident", incident, tab, is_signed_in=True)))
         environment = await self.serving.operations.environments.environment(None)
         case = await collect_incident_case(await load_record(database, incident), environment)

@@ -19,7 +19,7 @@ from incident_commander.incidents.backtest.past import BacktestStopped
 from incident_commander.incidents.backtest.service import import_outcome_sheet, load_backtest_report
 from incident_commander.incidents.backtest.teaching import create_backtest_labels
 from incident_commander.incidents.learning.service import Learning
-from incident_commander.web.views.pages.address import TABS
+from incident_commander.web.views.pages.address import INCIDENT_VIEWS
 from incident_commander.web.views.pages.incident.data import IncidentData
 from incident_commander.web.views.pages.incident.page import build_incident_header, build_incident_tab
 from tests.core.store.databases import opened
@@ -83,10 +83,10 @@ async def test_a_row_opens_as_an_incident_up_to_its_decision(replayed) -> None:
     (episode,) = backtest.episodes
     data = await IncidentData.of_backtest(f"backtest-{backtest.id}-{episode.name}", backtests)
     assert build_incident_header(data, at(0)).about.kind == "backtest"
-    tabs = {tab: build_incident_tab(data, tab, load_quorum_rule()) for tab in TABS["incident"]}
+    tabs = {tab: build_incident_tab(data, tab, load_quorum_rule()) for tab in INCIDENT_VIEWS}
     assert tabs["now"].plots
-    assert tabs["evidence"].hypotheses[0].service == "orders"
-    assert tabs["decision"].action.text.startswith("Roll back orders")
+    assert tabs["why"].hypotheses[0].service == "orders"
+    assert tabs["why"].action.text.startswith("Roll back orders")
     assert max(each.occurred_at for each in data.record.events) == episode.at
     for name in (f"backtest-{backtest.id}-inc-0-1", "backtest-..-x", "backtest-nothing"):
         with pytest.raises(UnknownBacktest):

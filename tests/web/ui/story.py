@@ -29,7 +29,7 @@ from incident_commander.llm.services import list_ai_service_states
 from incident_commander.web.views.ai import AiState, build_ai_view
 from incident_commander.web.views.board import build_agent_statistics_row, build_figure_row
 from incident_commander.web.views.ops import OpsView
-from incident_commander.web.views.pages.address import TABS
+from incident_commander.web.views.pages.address import INCIDENT_VIEWS
 from incident_commander.web.views.pages.incident.data import IncidentData
 from incident_commander.web.views.pages.incident.page import build_incident_header, build_incident_tab
 from incident_commander.web.views.results import TrendRow
@@ -316,6 +316,6 @@ def all_tabs(happened, alerts=(), shown=None) -> OpsView:
     subject = shown or incident()
     data = IncidentData(subject.id, IncidentRecord(subject, tuple(happened)), alerts, Snapshot(), "working")
     found = build_incident_header(data, at(300))
-    for tab in TABS["incident"]:
+    for tab in INCIDENT_VIEWS:
         found |= build_incident_tab(data, tab, RULE)
     return found

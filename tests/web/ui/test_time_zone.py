@@ -16,7 +16,7 @@ from incident_commander.web.ui.live import Broadcaster
 from incident_commander.web.ui.on_call.times import localise_shift_times
 from incident_commander.web.ui.operator import run_control
 from incident_commander.web.views.local_times import localise_view_times
-from incident_commander.web.views.pages.address import TABS, PageAddress
+from incident_commander.web.views.pages.address import INCIDENT_VIEWS, PageAddress
 from incident_commander.web.views.pages.loading import Pages
 from tests.core.access.team import team_in
 from tests.running import REPOSITORY
@@ -62,7 +62,7 @@ async def test_an_alerts_own_words_are_shown_unchanged_on_every_tab(team):
     incident = await fire(team, alert("Slow", "shop", annotations={"summary": WRITTEN}))
     pages = Pages(team.commander.operations, None)
     with use_reader_zone(KOLKATA):
-        views = [await pages.page(PageAddress("incident", incident, tab)) for tab in TABS["incident"]]
+        views = [await pages.page(PageAddress("incident", incident, tab)) for tab in INCIDENT_VIEWS]
         shown = str(
             localise_view_times([*views, await pages.page(PageAddress("list")), await pages.dashboard()], get_utc_now())
         )

@@ -123,7 +123,7 @@ def test_the_dashboard_and_the_timeline_say_what_is_wrong():
 
 
 def test_the_evidence_tab_keeps_the_fix_and_lists_the_side_notes():
-    page = build_incident_tab(data_of(status="closed"), "evidence", story.RULE)
+    page = build_incident_tab(data_of(status="closed"), "why", story.RULE)
     cause = page.hypotheses[0]
     assert (cause.evidence[0].signal, page.gaps[0].signal) == ("Kubernetes", "Kubernetes")
     assert (cause.evidence[0].what, cause.defect.command) == (SELECTOR.what, SELECTOR.command)
@@ -207,7 +207,7 @@ async def test_the_list_shows_the_newest_defect_and_a_limited_role_sees_only_its
             assert not any(said in limited for said in ("payroll", "storefront"))
             assert all(said in limited for said in (SELECTOR.fix, OWN_NOTE.what))
         pages = Pages(team.commander.operations, RecordingsFolder(tmp_path))
-        for tab in ("now", "evidence", "timeline", "postmortem"):
+        for tab in ("now", "why", "timeline", "postmortem"):
             address = replace(PageAddress.of(f"/ops/incidents/{key}", {"tab": tab}), within=("cart",))
             shown = (await pages.page(address)).model_dump_json()
             assert "has no endpoints" in shown

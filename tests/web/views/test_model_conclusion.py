@@ -14,7 +14,7 @@ from incident_commander.web.views.limited import redact_record
 from incident_commander.web.views.model.progress import describe_recent_steps
 from incident_commander.web.views.model.suggestions import build_suggestions_view
 from incident_commander.web.views.model.trace import build_model_trace_rows, explain_missing_model_trace
-from incident_commander.web.views.pages.address import TABS, PageAddress
+from incident_commander.web.views.pages.address import INCIDENT_VIEWS, PageAddress
 from incident_commander.web.views.pages.loading import Pages
 from incident_commander.web.views.reports.public_postmortem import draft_public_postmortem
 from tests.conclusions import (
@@ -210,9 +210,7 @@ async def test_limited_roles_and_visitors_see_the_outcome_but_nothing_that_the_m
                 (await client.get(at + path)).raise_for_status().text for path in ("", "/timeline", "/postmortem/file")
             ]
             answers.append((await client.get("/api/incidents")).text)
-            views = [
-                await pages.page(PageAddress("incident", incident, tab, within=within)) for tab in TABS["incident"]
-            ]
+            views = [await pages.page(PageAddress("incident", incident, tab, within=within)) for tab in INCIDENT_VIEWS]
             views += [await pages.page(PageAddress("list", within=within)), await pages.dashboard(within)]
             return "".join((*answers, *(view.model_dump_json() for view in views)))
 

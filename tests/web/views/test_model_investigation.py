@@ -33,7 +33,7 @@ from incident_commander.web.views.limited import redact_record
 from incident_commander.web.views.model.progress import INCIDENT_ENDED, SILENT
 from incident_commander.web.views.model.suggestions import build_suggestions_view
 from incident_commander.web.views.model.trace import build_model_trace_rows, explain_missing_model_trace
-from incident_commander.web.views.pages.address import TABS, PageAddress
+from incident_commander.web.views.pages.address import INCIDENT_VIEWS, PageAddress
 from incident_commander.web.views.pages.loading import Pages
 from incident_commander.web.views.recording.services import build_ai_services_view
 from tests.core.access.team import team_in
@@ -245,9 +245,7 @@ async def test_limited_roles_and_visitors_see_nothing_that_the_model_read_of_oth
 
         async def everything(client, within):
             answers = [(await client.get(at + path)).raise_for_status().text for path in ("", "/timeline")]
-            views = [
-                await pages.page(PageAddress("incident", incident, tab, within=within)) for tab in TABS["incident"]
-            ]
+            views = [await pages.page(PageAddress("incident", incident, tab, within=within)) for tab in INCIDENT_VIEWS]
             return "".join((*answers, *(view.model_dump_json() for view in views)))
 
         whole = (await team.operator.get(at)).json()["model_investigations"]

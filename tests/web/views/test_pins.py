@@ -16,7 +16,7 @@ from incident_commander.core.texts.reader_zone import use_reader_zone
 from incident_commander.incidents.people.pins import MAX_PINS
 from incident_commander.incidents.summaries.storage import store_summary
 from incident_commander.web.ui.ops.incident.commands import run_incident_command
-from incident_commander.web.views.pages.address import TABS, PageAddress
+from incident_commander.web.views.pages.address import INCIDENT_VIEWS, PageAddress
 from incident_commander.web.views.pages.loading import Pages
 from tests.core.access.team import team_in
 
@@ -171,7 +171,7 @@ async def test_a_pin_reaches_neither_the_incidents_events_nor_a_visitor_nor_the_
     await cart.run("pin", "log")
     assert (await operator.get(f"{cart.api}/timeline")).json() == ledger
 
-    seen = [(await cart.tab(tab, (), item="log")).model_dump_json() for tab in TABS["incident"]]
+    seen = [(await cart.tab(tab, (), item="log")).model_dump_json() for tab in INCIDENT_VIEWS]
     seen += [(await visitor.get(cart.api + path)).raise_for_status().text for path in ("", "/postmortem/file")]
     seen.append((await cart.tab("postmortem", audience="public")).postmortem.model_dump_json())
     seen.append((await operator.get(f"{cart.api}/postmortem/file?audience=public")).raise_for_status().text)

@@ -29,15 +29,16 @@ The prefix is followed by the backtest's ID and the name of an episode.
 """
 
 TABS: dict[Page, dict[str, str]] = {
-    "incident": {
-        "now": "Now", "investigate": "Investigate", "evidence": "Evidence", "model": "Model", "decision": "Decision",
-        "timeline": "Timeline", "postmortem": "Postmortem", "what-if": "What if",
-    },
+    "incident": {"now": "Now", "investigate": "Investigate", "timeline": "Timeline", "postmortem": "Postmortem"},
     "insights": {"results": "Results", "report": "Report"},
     "settings": {
         "trust": "Allowed fixes", "dry-runs": "Dry runs", "agents": "Agents", "memory": "Memory", "ai": "AI services",
     },
 }  # fmt: skip
+INCIDENT_VIEWS = (*TABS["incident"], "why")
+"""Everything that an incident's page can show. "Why?" is reached by a link, and has no place among the tabs."""
+WHY_PARTS = ("evidence", "model", "decision", "what-if")
+"""The values of `tab` that open "Why?" at one of its parts. The browser scrolls there, so all share one address."""
 PERIODS = {"hour": timedelta(hours=1), "day": timedelta(1), "week": timedelta(7), "month": timedelta(30)}
 OF_PERIOD = ("results", "report")
 """The tabs of the Insights page that show a reporting period."""
@@ -92,8 +93,7 @@ class PageAddress:
         page: Page = next((page for page, known in PATHS.items() if known == path), "other")
         if path.startswith(INCIDENTS):
             page = "incident"
-        tabs = TABS.get(page, {})
-        tab = query["tab"] if query.get("tab") in tabs else next(iter(tabs), "")
+        tab = _choose_tab(page, query.get("tab", ""))
         if tab == "postmortem":
             return cls(page, incident, tab, _version(query))
         if tab == "investigate":
@@ -131,6 +131,13 @@ def build_incident_href(incident: str, tab: str = "") -> str:
 def is_within(incident: Incident, within: tuple[str, ...] | None) -> bool:
     """Return whether the incident involves at least one of the services that a viewer may read."""
     return within is None or any(service.lower() in within for service in incident.established_services)
+
+
+def _choose_tab(page: Page, wanted: str) -> str:
+    if page == "incident" and wanted in ("why", *WHY_PARTS):
+        return "why"
+    tabs = TABS.get(page, {})
+    return wanted if wanted in tabs else next(iter(tabs), "")
 
 
 def _filters(query: Mapping[str, str]) -> tuple[tuple[str, str], ...]:

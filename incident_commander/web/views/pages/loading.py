@@ -223,7 +223,7 @@ class Pages:
             # Without a whole summary, the diagnosis's list of what else changed says more than the clues.
             has_clues = address.tab == "investigate" or not data.summary.is_partial
             view |= OpsView(clues=build_clue_rows(data.summary, InvestigateSelection.of(address)) if has_clues else ())
-        if address.tab == "evidence":
+        if address.tab == "why":
             view |= await self._insights(data, address.within)
         has_pins = address.tab in _TABS_WITH_PINS and data.name == incident.id
         pins = await load_visible_pins(operations.database, incident.id, address.within) if has_pins else ()

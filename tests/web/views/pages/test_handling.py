@@ -82,7 +82,7 @@ async def test_500_alerts_are_all_counted_and_the_page_stays_small(team):
     (rule,) = view.rules
     assert (view.firing.title, rule.total, len(rule.instances), rule.more) == ("500 firing alerts", 500, 5, 495)
     assert len(rule.model_dump_json()) < 2000
-    assert (await page(team, incident, "evidence")).firing.more == "200 of 500 alerts are shown."
+    assert (await page(team, incident, "why")).firing.more == "200 of 500 alerts are shown."
 
 
 async def test_without_telemetry_a_question_is_answered_from_the_alerts(team):

@@ -10,7 +10,7 @@ from pydantic import BaseModel
 from incident_commander.core.base import get_utc_now
 from incident_commander.core.texts.reader_zone import use_reader_zone
 from incident_commander.web.views.local_times import VERBATIM, localise_view_times
-from incident_commander.web.views.pages.address import PATHS, RECORDING, TABS, PageAddress
+from incident_commander.web.views.pages.address import INCIDENT_VIEWS, PATHS, RECORDING, TABS, PageAddress
 from incident_commander.web.views.pages.loading import Pages
 from incident_commander.web.views.recording.folder import RecordingsFolder
 from tests.core.access.team import team_in
@@ -70,7 +70,7 @@ async def in_another_zone(read):
 async def test_every_tab_of_a_real_and_of_a_recorded_incident_is_in_the_readers_zone(team):
     pages = Pages(team.commander.operations, RecordingsFolder(REPOSITORY / "assets" / "scenarios"))
     incidents = (await team.incident("checkout"), f"{RECORDING}ddos_attack-1")
-    addresses = [PageAddress("incident", name, tab) for name in incidents for tab in TABS["incident"]]
+    addresses = [PageAddress("incident", name, tab) for name in incidents for tab in INCIDENT_VIEWS]
     addresses += [PageAddress(page, tab=tab) for page in PATHS for tab in TABS.get(page, ("",))]
     found = await in_another_zone(pages.dashboard)
     for address in addresses:

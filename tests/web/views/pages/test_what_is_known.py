@@ -37,7 +37,7 @@ def trace_of(service):
 
 def test_a_failure_to_look_comes_before_the_sources_that_are_not_connected():
     diagnosis = CONFIRMED.updated({"gaps": (NEVER_REPORTED, NO_TRACES, TIMEOUT)})
-    assert [row.signal for row in tab("evidence", diagnosis).gaps] == ["metrics", "changes", "traces"]
+    assert [row.signal for row in tab("why", diagnosis).gaps] == ["metrics", "changes", "traces"]
     assert tab("now", diagnosis).unseen == "Prometheus timed out. Not connected: changes and traces."
 
 
@@ -51,7 +51,7 @@ def test_a_failure_to_look_comes_before_the_sources_that_are_not_connected():
     ],
 )
 def test_no_changes_were_found_only_if_all_could_be_read(gaps, is_complete, start):
-    assert tab("evidence", UNKNOWN.updated({"gaps": gaps}), all_changes=is_complete).without_changes.startswith(start)
+    assert tab("why", UNKNOWN.updated({"gaps": gaps}), all_changes=is_complete).without_changes.startswith(start)
 
 
 @pytest.mark.parametrize(("gaps", "note"), [((), "no effect seen"), ((TIMEOUT,), "not fully measured")])
@@ -65,7 +65,7 @@ def test_a_lead_has_the_same_title_on_now_evidence_the_map_and_the_timeline():
     lead = found(replace(FAILING, logs=POOL_FULL))
     now = tab("now", lead, calls=FAILING.topology.calls)
     note = next(each.note for each in now.topology.nodes if each.name == "web")
-    texts = (now.answers.what, tab("evidence", lead).hypotheses[0].title, note, now.timeline[0].title)
+    texts = (now.answers.what, tab("why", lead).hypotheses[0].title, note, now.timeline[0].title)
     assert [each for each in texts if lead.title not in each.lower()] == []
 
 

@@ -26,10 +26,10 @@ from ..investigate.clues import render_clues_panel
 from ..investigate.model_steps import render_model_progress
 from ..state import LiveState
 from ..trial_mode import render_withheld_pages
+from ..why.evidence import render_changed_metrics
 from .ask import render_ask_panel
 from .firing import render_alert_links, render_firing_alerts
 from .learning import render_cause_controls
-from .panels import render_changed_metrics
 from .people import add_note
 from .responders import render_responders_panel
 from .suggestions import render_model_suggestions

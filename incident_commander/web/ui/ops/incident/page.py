@@ -5,31 +5,28 @@ import reflex as rx
 from incident_commander.web.ui.components.badges import render_chip
 from incident_commander.web.ui.components.browser import LongName, TabTitle
 from incident_commander.web.ui.components.dialogs import render_dialog_button
-from incident_commander.web.ui.components.model_trace import render_model_trace
 from incident_commander.web.ui.components.panels import (
-    render_columns,
     render_muted_text,
     render_placeholder,
     render_question,
     render_tabs,
 )
-from incident_commander.web.ui.reflex_internals import create_row_list_var
 from incident_commander.web.views.pages.address import PATHS, TABS
 
-from ..ai import render_incident_ai_answers
 from ..declaring import render_declaration_result
 from ..frame import render_hidden_notice, render_live_page, render_page_message
 from ..incident_list import render_incident_time
 from ..investigate.browser import FirstTab, OpeningTab
 from ..investigate.tab import render_investigate_tab
 from ..state import LiveState
-from . import decision, learning, panels, people, review
+from ..timeline import render_timeline_tab
+from ..why.page import render_why_view
+from . import learning, people, review
 from .approvals import render_approval_request
 from .file_diffs import render_changed_files
-from .firing import render_incident_alerts
-from .now import render_inaction_explanation, render_now_tab
+from .now import render_now_tab
 from .responders import VIEWER_IS_ASKED
-from .suggestions import render_model_suggestions, render_order_dialog
+from .suggestions import render_order_dialog
 
 _NOT_REAL = {"recording": "Recorded demo", "backtest": "Backtest (no action ran)", "fix": "Not an incident"}
 
@@ -68,14 +65,10 @@ def render_incident_page() -> rx.Component:
 
 
 def _tabs() -> rx.Component:
-    has_model = LiveState.suggestions.investigated | (LiveState.tab == "model")
-    only_if = dict.fromkeys(("investigate", "evidence", "postmortem", "what-if"), LiveState.about.kind != "fix")
+    only_if = dict.fromkeys(("investigate", "postmortem"), LiveState.about.kind != "fix")
     usual = TABS["incident"]
     orders = ({"investigate": usual["investigate"], **usual}, usual)
-    bars = (
-        render_tabs(each, LiveState.tab, "?tab=", "Parts of the incident", model=has_model, **only_if)
-        for each in orders
-    )
+    bars = (render_tabs(each, LiveState.tab, "?tab=", "Parts of the incident", **only_if) for each in orders)
     return FirstTab.create(*bars, precedence=LiveState.precedence)
 
 
@@ -131,66 +124,11 @@ def _acknowledge() -> rx.Component:
     )
 
 
-def _any(items: tuple[object, ...]) -> rx.Var[bool]:
-    return rx.Var.create(items).bool()
-
-
 def _tab() -> rx.Component:
-    blind = LiveState.about.blind
-    sees = blind.reason == ""
     shown = {
-        "evidence": (
-            "What points to the root cause, and which data is missing?",
-            rx.cond(
-                sees,
-                render_columns(
-                    [
-                        panels.render_hypotheses(),
-                        render_model_suggestions(),
-                        panels.render_changed_metrics(),
-                        decision.render_predictions_panel(),
-                        render_incident_ai_answers(),
-                    ],
-                    [
-                        render_incident_alerts(),
-                        panels.render_changes_panel(),
-                        panels.render_telemetry_gaps(),
-                        panels.render_side_notes(),
-                    ],
-                ),
-                rx.fragment(
-                    render_inaction_explanation(blind),
-                    rx.cond(_any(LiveState.hypotheses) | _any(LiveState.hints), panels.render_hypotheses()),
-                    render_model_suggestions(),
-                    rx.cond(LiveState.changes, panels.render_changes_panel()),
-                    render_incident_alerts(),
-                    panels.render_side_notes(),
-                    render_incident_ai_answers(),
-                ),
-            ),
-        ),
-        "model": (
-            "What was the model asked, what did it read, and what did it answer?",
-            render_model_trace(create_row_list_var(LiveState.model_traces), LiveState.without_trace),
-        ),
-        "decision": (
-            "Which fix was chosen, who chose it, and did it work?",
-            rx.cond(
-                sees | _any(LiveState.plans) | (LiveState.action.text != ""),
-                rx.fragment(
-                    render_columns(
-                        [decision.render_action_panel(), decision.render_plans_panel()], [decision.render_votes_panel()]
-                    ),
-                    panels.render_stages_panel(),
-                ),
-                rx.fragment(
-                    rx.el.p("The agents proposed no fix and did not vote."), render_inaction_explanation(blind)
-                ),
-            ),
-        ),
         "timeline": (
             "What happened when, and who was notified?",
-            render_columns([panels.render_incident_timeline()], [decision.render_updates_panel()]),
+            render_timeline_tab(),
         ),
         "postmortem": (
             "What can we learn from this incident?",
@@ -200,7 +138,14 @@ def _tab() -> rx.Component:
                 class_name="main-and-side",
             ),
         ),
-        "what-if": ("What did the decision depend on?", review.render_incident_what_if()),
     }
     cases = ((tab, rx.fragment(render_question(asked), content)) for tab, (asked, content) in shown.items())
-    return rx.fragment(rx.match(LiveState.tab, *cases, ("investigate", render_investigate_tab()), render_now_tab()))
+    return rx.fragment(
+        rx.match(
+            LiveState.tab,
+            *cases,
+            ("investigate", render_investigate_tab()),
+            ("why", render_why_view()),
+            render_now_tab(),
+        )
+    )

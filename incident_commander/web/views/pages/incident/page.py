@@ -11,43 +11,30 @@ from incident_commander.core.incident import SILENCE_AFTER_CLOSE, SILENCE_AFTER_
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.missing_data import describe_missing_data, describe_telemetry_gaps
-from incident_commander.core.texts.stored_reasons import lacks_source
-from incident_commander.core.texts.wording import describe_time_range
 from incident_commander.incidents.people.orders import may_be_ordered
 from incident_commander.web.views.incident.alerts import (
-    AlertsView,
-    build_alert_rows,
     build_alert_rule_rows,
     count_firing_alerts,
     format_day_and_time,
 )
 from incident_commander.web.views.incident.decision import (
-    build_action_view,
-    build_plan_rows,
-    build_quorum_view,
     build_update_rows,
-    check_rows,
 )
 from incident_commander.web.views.incident.findings import (
     DefectRow,
     EvidenceRow,
-    HypothesisRow,
     PredictionRow,
     build_changed_metric_rows,
-    build_gap_rows,
     build_hypothesis_rows,
     build_prediction_rows,
-    build_side_note_rows,
-    format_time_with_zone,
 )
 from incident_commander.web.views.incident.learning import build_cause_label_view
-from incident_commander.web.views.incident.stages import build_stage_rows
 from incident_commander.web.views.incident.timeline import TimelineRow, build_timeline_rows
 from incident_commander.web.views.model.suggestions import build_suggestions_view
-from incident_commander.web.views.model.trace import build_model_trace_rows, explain_missing_model_trace
 from incident_commander.web.views.model.work import summarise_model_work
-from incident_commander.web.views.ops import AboutView, HintRow, OpsView, RecentChangeRow
+from incident_commander.web.views.ops import AboutView, OpsView
 from incident_commander.web.views.trial_mode import build_withheld_page_rows
+from incident_commander.web.views.why.view import build_why_view
 
 from ..address import BACKTEST, RECORDING
 from ..incident_list import build_incident_row
@@ -122,42 +109,8 @@ def build_incident_tab(data: IncidentData, tab: str, rule: QuorumRule) -> OpsVie
                 unseen=_unseen(record),
                 timeline=_latest(record),
             )
-        case "evidence":
-            alerts, total = build_alert_rows(record.groupings, data.alerts), sum(data.counts.values())
-            causes = _possible_causes(data)
-            cited = (each for cause in causes for each in (*cause.evidence, *cause.against))
-            return OpsView(
-                hypotheses=causes,
-                evidence_sources=tuple(dict.fromkeys((each.kind, each.source) for each in cited)),
-                also_changed=build_changed_metric_rows(record),
-                side_notes=build_side_note_rows(record),
-                alerts=alerts,
-                firing=AlertsView(more=f"{len(alerts)} of {total:,} alerts are shown." if total > len(alerts) else ""),
-                predictions=build_prediction_rows(record),
-                gaps=build_gap_rows(record),
-                hints=tuple(HintRow(**hint.model_dump(), text=hint.text) for hint in record.hints),
-                without_changes=_without_changes(data),
-                changes=tuple(
-                    RecentChangeRow(
-                        reference=each.reference,
-                        title=f"Change to {each.service or 'an unknown service'} ({each.kind})",
-                        summary=each.summary[:300],
-                        at=describe_time_range(each.at, each.latest, format_time_with_zone).removeprefix("at "),
-                    )
-                    for each in data.snapshot.changes
-                ),
-            )
-        case "model":
-            traces = build_model_trace_rows(record, get_utc_now(), recorded=data.name.startswith(RECORDING))
-            return OpsView(model_traces=traces, without_trace=explain_missing_model_trace(record))
-        case "decision":
-            return OpsView(
-                stages=build_stage_rows(record),
-                quorum=build_quorum_view(record, rule),
-                plans=build_plan_rows(record),
-                action=build_action_view(record),
-                checks=check_rows(record),
-            )
+        case "why":
+            return build_why_view(data, rule)
         case "timeline":
             return OpsView(timeline=build_timeline_rows(record), updates=build_update_rows(record))
         case _:
@@ -179,32 +132,11 @@ def _list_offered_actions(data: IncidentData) -> tuple[str, ...]:
     return tuple(dict.fromkeys(action.name for action in actions if may_be_ordered(action, live)))
 
 
-def _possible_causes(data: IncidentData) -> tuple[HypothesisRow, ...]:
-    """Return the possible causes. If there is no telemetry, omit causes whose only evidence is a firing alert."""
-    found = build_hypothesis_rows(data.record, data.snapshot.cited or data.snapshot.traces)
-    return tuple(row for row in found if row.leading or row.change or not data.is_blind)
-
-
 def _unseen(record: IncidentRecord) -> str:
     """Return the missing data for the Key evidence panel, unless the summary of the Now tab already states it."""
     if describe_missing_data(record.diagnosis):
         return ""
     return describe_telemetry_gaps(record.diagnosis.shown_gaps if record.diagnosis else ()) or "No data is missing."
-
-
-def _without_changes(data: IncidentData) -> str:
-    """Return the text for an empty list of changes. It says that none were found only if all could be read."""
-    found = data.record.diagnosis
-    if found is None:
-        return "Changes are listed here after the diagnosis."
-    gaps = [gap for gap in found.shown_gaps if gap.signal == "changes"]
-    if not all(map(lacks_source, gaps)):
-        return "Not all deployments and other changes could be read, so it is not known whether anything changed."
-    if gaps:
-        return "No source has reported deployments or other changes, so it is not known whether anything changed."
-    if data.snapshot.all_changes:
-        return "No deployments or other changes were found around the start of this incident."
-    return "No deployments or other changes are stored for this incident."
 
 
 def _still_ahead(data: IncidentData) -> tuple[PredictionRow, ...]:

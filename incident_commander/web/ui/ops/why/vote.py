@@ -4,21 +4,18 @@ import reflex as rx
 
 from incident_commander.web.ui.components import decision
 from incident_commander.web.ui.components.dialogs import render_dialog_button
-from incident_commander.web.ui.components.help import render_help_link
 from incident_commander.web.ui.components.panels import (
     render_empty_state,
-    render_first_rows,
     render_folded_panel,
     render_panel,
     render_rows,
 )
 from incident_commander.web.ui.components.votes import render_vote, render_vote_round
-from incident_commander.web.ui.reflex_internals import create_row_list_var
-from incident_commander.web.views.incident.decision import PlanRow, UpdateRow
+from incident_commander.web.views.incident.decision import PlanRow
 
 from ..controls import render_plan_feedback_form
+from ..incident.people import IS_OPEN, IS_STORED
 from ..state import LiveState
-from .people import IS_OPEN, IS_STORED
 
 
 def render_votes_panel() -> rx.Component:
@@ -67,27 +64,4 @@ def render_predictions_panel() -> rx.Component:
             render_empty_state("No further failure is predicted."),
         ),
         name="predictions",
-    )
-
-
-def render_updates_panel() -> rx.Component:
-    """Render the updates sent to people."""
-    return render_panel(
-        "Notifications",
-        render_first_rows(
-            create_row_list_var(LiveState.updates), _update, 3, render_empty_state("No notification has been sent.")
-        ),
-        name="updates",
-        aside=render_help_link("Troubleshoot paging", "not paged", "quiet-button"),
-    )
-
-
-def _update(row: UpdateRow) -> rx.Component:
-    return rx.el.li(
-        rx.el.details(
-            rx.el.summary(rx.el.strong(row.subject), rx.el.span(row.audience, ", ", row.at, class_name="muted")),
-            rx.el.div(row.body, class_name="document", tab_index=0),
-            rx.cond(~row.failed, rx.el.p(row.delivered, class_name="row-meta")),
-        ),
-        rx.cond(row.failed, rx.el.p(row.delivered, class_name="row-meta", data_bad=True)),
     )

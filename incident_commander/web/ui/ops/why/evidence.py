@@ -6,7 +6,6 @@ from incident_commander.web.ui.components import commands
 from incident_commander.web.ui.components.badges import render_provenance
 from incident_commander.web.ui.components.charts import render_sparkline
 from incident_commander.web.ui.components.decision import render_gap
-from incident_commander.web.ui.components.operator import render_checkbox
 from incident_commander.web.ui.components.panels import (
     render_empty_state,
     render_expandable_line,
@@ -16,17 +15,14 @@ from incident_commander.web.ui.components.panels import (
     render_panel,
     render_rows,
 )
-from incident_commander.web.ui.components.timeline import render_timeline_event
-from incident_commander.web.ui.hosting.links import render_server_link
 from incident_commander.web.ui.reflex_internals import create_row_list_var
 from incident_commander.web.views.incident.findings import ChangedRow, DefectRow, EvidenceRow, HypothesisRow
 from incident_commander.web.views.incident.stages import StageRow
 from incident_commander.web.views.ops import HintRow, RecentChangeRow
 from incident_commander.web.views.pages.incident.inaction import METRICS
 
-from ..investigate.pins import render_pinned_row
+from ..incident.people import IS_OPEN, IS_REAL, render_command_button
 from ..state import LiveState
-from .people import IS_OPEN, IS_REAL, IS_STORED, add_note, render_command_button
 
 
 def render_stages_panel() -> rx.Component:
@@ -194,28 +190,4 @@ def render_telemetry_gaps() -> rx.Component:
             IS_REAL & rx.Var.create(LiveState.gaps).bool(),
             rx.el.a("Connect sources", href=METRICS, class_name="quiet-button"),
         ),
-    )
-
-
-def render_incident_timeline() -> rx.Component:
-    """Render this incident's ledger events, newest first."""
-    return render_panel(
-        "Timeline",
-        render_checkbox("Show every event"),
-        render_rows(
-            create_row_list_var(LiveState.timeline),
-            lambda row: rx.cond(row.kind == "pin", render_pinned_row(row), render_timeline_event(row)),
-            render_empty_state("Nothing has happened yet."),
-            ordered=True,
-            class_name="timeline",
-        ),
-        rx.cond(
-            IS_STORED,
-            render_muted_text(
-                "These are the newest events. ",
-                render_server_link("Open all as JSON", f"/api/incidents/{LiveState.head.id}/timeline"),
-            ),
-        ),
-        name="timeline",
-        aside=add_note(),
     )
