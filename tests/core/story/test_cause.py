@@ -1,0 +1,83 @@
+"""The story names one cause, with one word for its certainty."""
+
+import pytest
+
+from incident_commander.core.story import build_message_story
+
+from .ledgers import DATABASE, LEAD, LEAK, MODEL_TITLE, NO_ACTION, NOTHING, RELEASE, RESTART, ROLLBACK, Ledger
+
+
+def ask_model(diagnosis, plan=None, **answer):
+    return Ledger().diagnose(diagnosis).vote(NO_ACTION).start_model().finish_model(plan, **answer)
+
+
+def cure(ledger):
+    return ledger.run(ledger.answer("approved")).verify(works=True)
+
+
+@pytest.mark.parametrize(
+    ("diagnosis", "headline"),
+    [
+        (NOTHING, "The cause is not known yet."),
+        (LEAD, "Suspected: cart is overloaded."),
+        (RELEASE, "Likely: checkout fails since its last release."),
+    ],
+)
+def test_the_built_in_checks_alone_confirm_nothing(diagnosis, headline):
+    assert Ledger().diagnose(diagnosis).story.cause.headline == headline
+
+
+@pytest.mark.parametrize(("confidence", "word"), [("high", "Likely"), ("low", "Suspected")])
+def test_a_conclusion_is_labelled_as_the_models_and_finding_nothing_is_no_disagreement(confidence, word):
+    cause = ask_model(NOTHING, confidence=confidence).story.cause
+    assert (cause.headline, cause.basis, cause.disagreement) == (f"{word}: {MODEL_TITLE}.", "Found by the model.", "")
+
+
+def test_a_real_disagreement_gets_one_sentence_about_the_other_cause():
+    assert ask_model(DATABASE).story.cause.disagreement.startswith("The built-in checks point to another cause: ")
+    unsure = ask_model(DATABASE, confidence="low").story.cause
+    assert unsure.headline == "Likely: the disk of orders-db is full."
+    assert unsure.disagreement == "The model points to another cause: a bad deployment of checkout."
+
+
+def test_a_verified_rollback_confirms_the_release_as_the_cause_whatever_is_diagnosed_afterwards():
+    assert cure(Ledger().diagnose(RELEASE).vote(ROLLBACK)).story.cause.certainty == "confirmed"
+    cause = cure(ask_model(DATABASE, ROLLBACK)).diagnose(NOTHING).story.cause
+    assert (cause.headline, cause.disagreement) == (f"Confirmed: {MODEL_TITLE}.", "")
+    assert cause.basis == "Found by the model. The fix undid this cause, and the problem ended."
+
+
+def test_a_rollback_confirms_nothing_before_it_is_verified_or_after_the_problem_came_back():
+    ledger = ask_model(NOTHING, ROLLBACK)
+    assert ledger.run(ledger.answer("approved")).story.cause.certainty == "likely"
+    assert ledger.verify(works=True).reopen().story.cause.certainty != "confirmed"
+
+
+def test_a_restart_that_helps_confirms_no_cause():
+    assert cure(Ledger().diagnose(RELEASE).vote(RESTART)).story.cause.certainty == "likely"
+    assert cure(ask_model(NOTHING, RESTART)).story.cause.certainty == "likely"
+
+
+def test_a_rollback_confirms_no_leak_because_it_restarts_the_service_too():
+    assert cure(Ledger().diagnose(LEAK).vote(ROLLBACK)).story.cause.certainty == "likely"
+    assert cure(ask_model(NOTHING, ROLLBACK, fault="memory_leak")).story.cause.certainty == "likely"
+
+
+def test_a_rollback_of_another_release_confirms_nothing():
+    blamed = RELEASE.hypotheses[0].updated({"change": "6"})
+    ledger = Ledger().diagnose(RELEASE.updated({"hypotheses": (blamed,)})).vote(ROLLBACK)
+    assert cure(ledger).story.cause.certainty == "likely"
+
+
+def test_a_person_confirms_or_replaces_the_cause():
+    confirmed = ask_model(NOTHING).label("checkout", "bad_deploy", model_investigation=1).story.cause
+    assert confirmed.headline == f"Confirmed: {MODEL_TITLE}."
+    assert confirmed.basis == "Found by the model. Ben confirmed it."
+    stated = cure(ask_model(NOTHING, ROLLBACK)).label("payments", "memory_leak").story.cause
+    assert (stated.headline, stated.basis) == ("Confirmed: memory leak in payments.", "Ben stated this cause.")
+
+
+def test_a_message_has_the_models_own_words_only_if_it_may_quote_them():
+    record = ask_model(NOTHING).record
+    assert build_message_story(record, may_quote=True).cause.title == MODEL_TITLE
+    assert build_message_story(record, may_quote=False).cause.headline == "Likely: a bad deployment of checkout."

@@ -1,0 +1,80 @@
+"""The story says how far the fix is, and the true reason if there is none."""
+
+from itertools import groupby
+
+import pytest
+
+from incident_commander.core.story import build_story
+
+from .ledgers import BLOCKED, NO_ACTION, NOTHING, RELEASE, RESTART, ROLLBACK, Ledger
+
+
+def ask_model(plan=None, **answer):
+    return Ledger().diagnose(NOTHING).vote(NO_ACTION).start_model().finish_model(plan, **answer)
+
+
+def list_states(ledger):
+    return [state for state, _ in groupby(build_story(record).fix.state for record in ledger.history)]
+
+
+@pytest.mark.parametrize(("works", "ending"), [(True, ["fixed"]), (False, ["undoing", "undone"])])
+def test_a_models_fix_goes_from_the_request_to_its_result(works, ending):
+    ledger = ask_model(ROLLBACK)
+    ledger.run(ledger.answer("approved")).verify(works=works)
+    before_approval = ["investigating", "blocked", "investigating", "approve"]
+    assert list_states(ledger) == [*before_approval, "approved", "running", "recovering", *ending]
+    fix = ledger.story.fix
+    assert (fix.approved_by, [check.state for check in fix.checks]) == ("Ana", ["passed" if works else "failed"])
+
+
+def test_an_approval_shows_at_once_and_stays_during_a_new_diagnosis():
+    ledger = ask_model(ROLLBACK)
+    ledger.answer("approved")
+    fix = ledger.diagnose(NOTHING).story.fix
+    assert fix.summary == f"This fix is starting: {fix.description}. Ana approved it."
+    assert fix.description.startswith("Roll back")
+
+
+def test_an_approved_fix_that_cannot_start_says_why():
+    ledger = ask_model(ROLLBACK)
+    ledger.answer("approved")
+    fix = ledger.set_status("escalated", "The errors have already recovered.").story.fix
+    assert fix.state == "blocked"
+    assert fix.reason == "Ana approved it, but it could not start. The errors have already recovered."
+
+
+def test_a_missing_setting_stays_the_reason_although_the_agents_find_no_cause_again():
+    story = ask_model(ROLLBACK, withheld=BLOCKED).diagnose(NOTHING).vote(NO_ACTION).story
+    assert (story.fix.state, story.fix.reason, story.fix.remedy_place) == ("blocked", BLOCKED, "fixes")
+    assert story.next_step.text == "Apply this fix by hand, or change the setting that blocks it."
+
+
+def test_the_policys_refusal_and_a_persons_denial_are_given_as_the_reason():
+    refused = Ledger().diagnose(RELEASE).vote(ROLLBACK, "deny").story.fix
+    assert refused.reason == "The policy forbids it during the freeze."
+    ledger = ask_model(ROLLBACK)
+    ledger.answer("denied")
+    assert ledger.story.fix.reason == "Ana denied it. Their reason: Not during the sale."
+
+
+@pytest.mark.parametrize(("ended", "state"), [("dry_run", "blocked"), ("refused", "failed"), ("unknown", "unproven")])
+def test_an_action_that_was_not_applied_is_never_shown_as_recovering(ended, state):
+    ledger = ask_model(ROLLBACK)
+    assert ledger.run(ledger.answer("approved"), ended).story.fix.state == state
+    assert "recovering" not in list_states(ledger)
+
+
+def test_a_failed_fix_stays_in_view_until_another_is_offered():
+    ledger = Ledger().diagnose(RELEASE).vote(RESTART, "allow").verify(works=False)
+    assert ledger.diagnose(NOTHING).vote(NO_ACTION).story.fix.state == "failed"
+    fix = ledger.start_model().finish_model(ROLLBACK).story.fix
+    assert (fix.state, fix.earlier) == ("approve", ("An earlier fix did not work: Restart checkout.",))
+
+
+def test_an_incident_that_ends_without_a_fix_says_how():
+    assert ask_model(ROLLBACK).clear().story.fix.summary == "All alerts cleared before any action was taken."
+    closure = {"reason_code": "closed_by_person", "closure": "false_alarm", "comment": "a load test"}
+    closed = Ledger().set_status("closed", "", "Ben", **closure).story
+    assert closed.fix.summary == "Ben closed the incident as a false alarm. A load test."
+    merged = Ledger().set_status("closed", "", reason_code="merged", successor="inc-2").story
+    assert (merged.fix.state, merged.next_step.text) == ("merged", "Follow the incident that has the alerts now.")
