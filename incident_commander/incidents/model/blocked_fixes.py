@@ -177,6 +177,8 @@ def _explain_missing_executor(action: Action, spec: ActionSpec, telemetry: Obser
         return setting if spec.patches else ""
     resources = (resource for account in telemetry.accounts for resource in account.resources)
     is_on_aws = any(resource.service == action.target for resource in resources)
-    if is_on_aws and (spec.cure_only or (spec.on and is_supported(action, frozenset(), telemetry))):
+    # A webhook can run any general action, so elsewhere only the undo of a recorded release is worth naming.
+    is_fitting = is_on_aws or get_action_kind(action).undoes_release
+    if is_fitting and (spec.cure_only or (spec.on and is_supported(action, frozenset(), telemetry))):
         return f"List the resource of {action.target} in IC_RESOURCES_FILE, and add {action.name} to `live` there."
     return ""

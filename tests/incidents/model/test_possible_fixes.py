@@ -69,6 +69,12 @@ ON_HOST = RESTART.updated({"action": RESTART.action.updated({"hosts": (HostStep(
         (RESTART, {"offers": lambda action: False}, None),
         (RESTART, {"executor": None}, None),
         (
+            RESTART.updated({"action": RESTART.action.updated({"name": "rollback"})}),
+            {"executor": None},
+            "List the resource of core-db in IC_RESOURCES_FILE, and add rollback to `live` there. "
+            "Restart the server after you change IC_RESOURCES_FILE.",
+        ),
+        (
             ON_HOST,
             {"executor": None},
             "Set up actions in IC_HOSTS_FILE, and add restart to `live` there. "
