@@ -10,6 +10,8 @@ STATE_NAMES = {"down": "Down", "degraded": "Degraded", "ok": "Healthy", "off": "
 """The display name of each health state, worst first. A dependency that is not set up does not count as failed."""
 UNPROVEN_NAMES = {"valid": "Valid", "untested": "Not tested"}
 """The names that pages show instead of "Healthy" when no real request has confirmed that a dependency works."""
+COMPONENT_LABELS = {"ledger": "audit log", "leader": "paging server"}
+"""What pages call the components whose names in `/health` are our own terms."""
 
 
 class HealthRow(Value):

@@ -46,7 +46,7 @@ async def build_health_rows(
         events = newest[0].sequence if newest else 0
         notifying = (*await notifications.state(), *await broken_parts())
         stored = HealthRow(name="database", state="ok", detail=describe_database_url(settings.resolved_database_url()))
-        ledger = HealthRow(name="ledger", state="ok", detail=f"The ledger contains {format_count(events, 'event')}.")
+        ledger = HealthRow(name="ledger", state="ok", detail=f"It contains {format_count(events, 'event')}.")
     except (DatabaseClosed, SQLAlchemyError) as error:
         stored = HealthRow(name="database", state="down", detail=f"{type(error).__name__}: {error}"[:300])
         ledger = HealthRow(name="ledger", state="down", detail="It is stored in the database, which is down.")

@@ -174,7 +174,7 @@ def test_people_and_routes_are_edited_confirmed_undone_and_exported(own, axe):
     theirs["routes"]["routes"][0]["then"] = ["ana"]
     server.act("PUT", ROUTES, {key: theirs[key] for key in ("revision", "routes")}).raise_for_status()
     expect(press(page, "Preview")).to_contain_text("Somebody else has changed the routes")
-    expect(press(page, "Remove")).to_contain_text("Removed: route 1")
+    expect(press(page, "Remove")).to_contain_text("Removes route 1")
     press(page, "Save")
     expect(page.locator("#routes [data-route]")).to_have_count(1)
     press(page, "More")

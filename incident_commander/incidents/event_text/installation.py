@@ -53,7 +53,8 @@ def describe_installation_event(event: Event) -> EventText | None:
             return EventText(f"{event.actor} added {what}", Absence.model_validate(payload).summary)
         case "routes.changed":
             verb = "undid a change to" if payload.get("is_undo") else "changed"
-            return EventText(f"{event.actor} {verb} the on-call setup", get_payload_text(payload, "changes"))
+            detail = get_payload_text(payload, "summary") or get_payload_text(payload, "changes")
+            return EventText(f"{event.actor} {verb} the on-call setup", detail)
     return None
 
 

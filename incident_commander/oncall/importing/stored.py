@@ -65,15 +65,15 @@ class Imported(Value):
         pending = [each for each in self.overrides if each.ends_at > now]
         return [*ended, *pending, *(each for each in stored if not is_imported(each))]
 
-    def changes_since(self, before: "Imported", now: datetime) -> list[str]:
-        """Describe the differences in phrases such as `added: 3 imported overrides`."""
+    def changes_since(self, before: "Imported", now: datetime) -> list[tuple[str, str]]:
+        """List the differences, such as `("added", "3 imported overrides")`."""
         old, new = ({one.id: one for one in each.overrides if one.ends_at > now} for each in (before, self))
         overrides = list(_changes("imported override", old, new))
         if not overrides and list(old) != list(new):
-            overrides = ["changed: the order of imported overrides"]
+            overrides = [("changed", "the order of imported overrides")]
         kept = before.active & (before.heartbeats.keys() - self.heartbeats.keys())
         paused = {name: each for name, each in before.heartbeats.items() if name not in kept}
-        resumed = [f"kept: {format_count(len(kept), 'resumed heartbeat')}"] if kept else []
+        resumed = [("kept", format_count(len(kept), "resumed heartbeat"))] if kept else []
         return [*overrides, *_changes("imported heartbeat", paused, self.heartbeats), *resumed]
 
 
@@ -122,10 +122,10 @@ async def write_imported(unit: Unit, imported: Imported, now: datetime) -> None:
         await unit.values.put(_LAST_IMPORT, imported.last)
 
 
-def _changes(what: str, old: Mapping[str, object], new: Mapping[str, object]) -> Iterator[str]:
+def _changes(what: str, old: Mapping[str, object], new: Mapping[str, object]) -> Iterator[tuple[str, str]]:
     numbers = {
         "added": len(new.keys() - old.keys()),
         "changed": sum(old[key] != new[key] for key in old.keys() & new.keys()),
         "removed": len(old.keys() - new.keys()),
     }
-    yield from (f"{verb}: {format_count(number, what)}" for verb, number in numbers.items() if number)
+    yield from ((verb, format_count(number, what)) for verb, number in numbers.items() if number)

@@ -26,6 +26,7 @@ from ..duty.threads import compute_in_thread
 from ..importing.stored import Imported, Undo, read_imported, write_imported
 from ..predictions.rerouting import list_rerouting_warnings
 from ..service import Notifications
+from .differences import describe_difference
 from .documents import (
     PLACEHOLDER,
     Document,
@@ -161,9 +162,9 @@ class RoutesEditor:
             changes,
             undo.model_dump(mode="json", by_alias=True),
         )
-        await self._save(
-            by, revision, (*stored.versions, version), effect, {"changes": changes}, _ImportChange(before, after)
-        )
+        origin = [f"Imported from {after.last.tool}."] if after.last else []
+        details: JsonObject = {"changes": changes, "summary": " ".join([*origin, *effect.sentences])}
+        await self._save(by, revision, (*stored.versions, version), effect, details, _ImportChange(before, after))
 
     async def undo(
         self, by: str, revision: int, *, confirm: bool = False, confirmed: Collection[str] | None = None
@@ -269,9 +270,10 @@ class RoutesEditor:
         effect = await compute_in_thread(
             lambda: review_route_change(self.database, routing, self._file(stored), after, labels, overrides)
         )
-        described = "; ".join(filter(None, (effect.changes, *changes)))
+        described = "; ".join(filter(None, (effect.changes, *(f"{how}: {what}" for how, what in changes))))
+        sentences = (*effect.sentences, *(describe_difference(how, what) for how, what in changes))
         new_pages = await list_rerouting_warnings(self.database, routing, effect.draft) if described else ()
-        return replace(effect, changes=described, new_pages=new_pages)
+        return replace(effect, changes=described, sentences=sentences, new_pages=new_pages)
 
     async def _save(
         self,
@@ -296,7 +298,8 @@ class RoutesEditor:
                 await suppress_import_notices(unit, self._changed_schedules(versions[-1], effect), self.database.now())
             await write_routes(unit, revision + 1, sealed)
             await store_shift_notices(unit, notices)
-            payload: JsonObject = {"changes": effect.changes, **details, "revision": revision + 1}
+            payload: JsonObject = {"changes": effect.changes, "summary": " ".join(effect.sentences), **details}
+            payload["revision"] = revision + 1
             await record_manual_change(unit, INSTALLATION, "routes.changed", by, payload)
         await self.notifications.load_saved_routes()
 

@@ -14,9 +14,9 @@ from incident_commander.core.event import INSTALLATION, PAGER
 from incident_commander.core.store import Database
 from incident_commander.core.store.keys import NoneIfDamaged, ValueKey
 from incident_commander.core.store.manual_changes import record_manual_change
-from incident_commander.core.texts.messages import format_shortened_list
 
 from ..channels import BadChannel
+from .differences import Differences, compare_entries, format_differences
 from .routing import Routing
 from .routing_file import RoutingError, RoutingFile, load_routing
 from .stored import read_routes, read_routes_revision
@@ -26,7 +26,6 @@ RETURNED = (
     "IC_NOTIFY_FILE is no longer set, so the routes that were saved earlier in the editor apply again. They may be "
     "out of date. On the On call page, import the file, or check these routes and select Keep these routes."
 )
-_MAX_NAMES = 20
 
 log = logging.getLogger(__name__)
 
@@ -175,15 +174,15 @@ async def compare_routes_with_leader(database: Database, routing: Routing) -> st
     )
 
 
-def describe_route_changes(database: Database, before: RoutingFile | None, after: RoutingFile | None) -> str:
-    """Describe how two versions of the routes differ, without secrets. Return an empty string if they do not."""
+def compare_routes(database: Database, before: RoutingFile | None, after: RoutingFile | None) -> Differences:
+    """Return the entries in which two versions of the routes differ. It contains no secrets."""
     old, new = _named_entries(database, before), _named_entries(database, after)
     was, now = ([each for name, each in entries.items() if name.startswith("route ")] for entries in (old, new))
     for first, second, size in SequenceMatcher(None, was, now).get_matching_blocks():
         for offset in range(1, size + 1):  # a route that only got another number has not changed
             del old[f"route {first + offset}"], new[f"route {second + offset}"]
     old = _renumber_routes(old, _named_routes(before, old), _named_routes(after, new))
-    return "" if old == new else _changes(old, new)
+    return compare_entries(old, new)
 
 
 def _get_configured_routes(routing: Routing) -> RoutingFile | None:
@@ -229,11 +228,4 @@ def _renumber_routes(old: Mapping[str, str], before: Mapping[str, str], after: M
 
 
 def _changes(before: Mapping[str, str], now: Mapping[str, str]) -> str:
-    """Describe the changes between two versions of the file, for example `added: person cy; changed: route 2`."""
-    groups = {
-        "added": [name for name in now if name not in before],
-        "changed": [name for name in now if before.get(name, now[name]) != now[name]],
-        "removed": [name for name in before if name not in now],
-    }
-    told = "; ".join(f"{what}: {format_shortened_list(names, _MAX_NAMES)}" for what, names in groups.items() if names)
-    return told or "it is valid again, with the same routes as before"
+    return format_differences(compare_entries(before, now)) or "it is valid again, with the same routes as before"

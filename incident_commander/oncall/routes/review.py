@@ -13,6 +13,7 @@ from incident_commander.core.store import Database
 from ..channels import BadChannel
 from ..duty.backups import describe_missing_backups
 from ..duty.changes import ShiftChange, ShiftComparison
+from .differences import describe_differences, format_differences
 from .preview import (
     EscalationPreview,
     describe_delays_and_mutes,
@@ -20,7 +21,7 @@ from .preview import (
     preview_alert_routes,
     preview_escalations,
 )
-from .reloading import describe_route_changes
+from .reloading import compare_routes
 from .routing import Routing
 from .routing_file import RoutingError, RoutingFile
 from .unconnected import check_unconnected_addresses, summarise_people
@@ -51,6 +52,7 @@ class RoutesReview:
     """Everything that is known about a change before it is saved.
 
     Attributes:
+        sentences: The `changes` in words for people, such as `Adds the schedule primary.`
         changed_escalations: Those of the `escalations` whose name, conditions or steps differ from all present ones.
         risks: The effects that people and programs must confirm.
         side_effects: The effects that only people must confirm. For programs, they are warnings.
@@ -61,6 +63,7 @@ class RoutesReview:
     """
 
     changes: str
+    sentences: tuple[str, ...]
     escalations: tuple[EscalationPreview, ...]
     changed_escalations: tuple[EscalationPreview, ...]
     risks: tuple[str, ...]
@@ -74,11 +77,6 @@ class RoutesReview:
     def warnings(self) -> tuple[str, ...]:
         """What a preview warns of without asking for a confirmation, most important first."""
         return (*self.new_pages, *self.mistakes)
-
-    @property
-    def sentences(self) -> tuple[str, ...]:
-        """The `changes` as sentences, such as `Added: person ana.`"""
-        return tuple(f"{each[0].upper()}{each[1:]}." for each in self.changes.split("; ") if each)
 
     def preview(self) -> RoutesPreview:
         """Return the review as the API shows it."""
@@ -122,8 +120,10 @@ def review_route_change(
         )
     shown = preview_escalations(draft, now) if labels is None else preview_alert_routes(draft, labels, now)
     present = {(each.name, each.conditions, each.steps) for each in preview_escalations(routing, now)}
+    differences = compare_routes(database, before, after)
     return RoutesReview(
-        changes=describe_route_changes(database, before, after),
+        changes=format_differences(differences),
+        sentences=tuple(describe_differences(differences)),
         escalations=shown,
         changed_escalations=tuple(each for each in shown if (each.name, each.conditions, each.steps) not in present),
         risks=list_routing_risks(routing, draft, now) if is_changed else (),

@@ -236,7 +236,7 @@ async def test_previews_and_the_overview_are_computed_outside_the_event_loop(pag
         original = getattr(module, name)
         monkeypatch.setattr(module, name, lambda *all_: threads.append(threading.current_thread()) or original(*all_))
 
-    watch(routes_review, "describe_route_changes")
+    watch(routes_review, "compare_routes")
     watch(overview, "describe_missing_backups")
     await page.team.operator.post(f"{PATH}/preview", json={})
     await page.team.operator.get("/api/on-call")

@@ -115,7 +115,7 @@ async def test_an_undo_restores_the_earlier_import_and_keeps_what_people_added(m
     move.set_overrides(5, 7)
     move.organisation = move.organisation.updated({"heartbeats": ()})
     proposal = await move.preview()
-    assert "Removed: 1 imported heartbeat." in proposal.report.changes
+    assert "Removes 1 imported heartbeat." in proposal.report.changes
     assert not [each for each in proposal.report.to_confirm if "imported" in each]
     with pytest.raises(Unconfirmed):
         await move.importer.save("Ada", proposal, ())
@@ -225,7 +225,7 @@ async def test_a_heartbeat_is_paused_until_it_is_resumed_and_then_alerts_its_tea
     assert move.page.routing.route_for(criteria, get_utc_now()).notify == (SCHEDULE,)
     assert (await move.save()).changes == ()
     effects = (await move.page.editor.review_undo()).sentences
-    assert [each for each in effects if "heartbeat" in each] == ["Kept: 1 resumed heartbeat."]
+    assert [each for each in effects if "heartbeat" in each] == ["Keeps 1 resumed heartbeat."]
     await move.undo()
     pinged = await move.ping()
     assert (pinged["enabled"], pinged["interval"]) == (True, 90)

@@ -7,7 +7,8 @@ import sys
 import pytest
 
 from incident_commander.oncall.routes.documents import parse_routes_document
-from incident_commander.oncall.routes.reloading import Reloader, describe_route_changes
+from incident_commander.oncall.routes.differences import describe_differences, format_differences
+from incident_commander.oncall.routes.reloading import Reloader, compare_routes
 from incident_commander.oncall.routes.routing_file import load_routing
 
 from ..team import PEOPLE, team
@@ -114,4 +115,22 @@ async def test_a_named_route_that_changes_its_place_is_not_reported_as_removed_a
         return parse_routes_document({"people": people, "routes": [*named, {"notify": "ana"}]})
 
     async with team(tmp_path, TO_ANA) as shop:
-        assert describe_route_changes(shop.database, file_with(["shop:ana", "stock:ana"]), file_with(after)) == expected
+        differences = compare_routes(shop.database, file_with(["shop:ana", "stock:ana"]), file_with(after))
+    assert format_differences(differences) == expected
+
+
+def test_people_read_a_change_as_whole_sentences():
+    differences = {
+        "added": ["route 1", "route 2", "person Ana", "person Ben B.", "schedule primary"],
+        "changed": ["route 3", "route 4", "person Cy"],
+        "removed": ["route 5", "team data", "team web"],
+    }
+    assert list(describe_differences(differences)) == [
+        "Adds 2 routes.",
+        "Adds 2 people: Ana and Ben B.",
+        "Adds the schedule primary.",
+        "Changes routes 3 and 4.",
+        "Changes Cy.",
+        "Removes route 5.",
+        "Removes 2 teams: data and web.",
+    ]

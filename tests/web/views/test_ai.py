@@ -115,7 +115,7 @@ def test_what_a_memory_of_aws_was_told_is_apart_from_what_it_was_asked() -> None
 
 def test_practice_runs_and_real_incidents_are_shown_apart() -> None:
     real, practice = shown(AttributedCall(called()), AttributedCall(called(), practice=True)).worlds
-    assert (real.label, practice.label) == ("Real incidents", "Demo runs, simulated")
+    assert (real.label, practice.label) == ("Real incidents", "Demo incidents")
     assert real.summary == practice.summary == "1 call for 1 incident: $0.00035 listed"
 
 

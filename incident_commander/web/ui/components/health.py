@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 import reflex as rx
 
-from incident_commander.core.health import STATE_NAMES, UNPROVEN_NAMES, HealthRow
+from incident_commander.core.health import COMPONENT_LABELS, STATE_NAMES, UNPROVEN_NAMES, HealthRow
 
 from .panels import render_rows
 
@@ -18,7 +18,7 @@ def render_health_rows(items: Sequence[HealthRow], *, with_state: bool = True) -
         state = rx.el.span(rx.match(result, *(STATE_NAMES | UNPROVEN_NAMES).items(), ""), class_name="check-state")
         return rx.el.li(
             rx.el.span(class_name="dot", aria_hidden="true"),
-            rx.el.span(row.name, class_name="check-name"),
+            rx.el.span(rx.match(row.name, *COMPONENT_LABELS.items(), row.name), class_name="check-name"),
             rx.el.span(row.detail, " ", rx.cond(row.link != "", link), class_name="check-detail"),
             state if with_state else rx.fragment(),
             data_state=rx.cond(row.unproven == "untested", "untested", row.state),

@@ -3,8 +3,9 @@
 from collections.abc import Sequence
 
 from incident_commander.core.base import Value
-from incident_commander.core.health import STATE_NAMES, HealthRow
+from incident_commander.core.health import COMPONENT_LABELS, STATE_NAMES, HealthRow
 from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.core.texts.wording import format_count
 from incident_commander.oncall.reachability import REACHES_NOBODY
 
 MAX_NAMES = 6
@@ -33,7 +34,9 @@ class HealthSummary(Value):
 
 
 def build_health_summary(rows: Sequence[HealthRow]) -> HealthSummary:
-    names = {state: [row.name for row in rows if row.state == state] for state in STATE_NAMES}
+    names: dict[str, list[str]] = {state: [] for state in STATE_NAMES}
+    for row in rows:
+        names[row.state].append(COMPONENT_LABELS.get(row.name, row.name))
     groups = tuple(
         HealthGroup(state=state, text=STATE_NAMES[state], names=format_shortened_list(each, MAX_NAMES))
         for state, each in names.items()
@@ -43,7 +46,7 @@ def build_health_summary(rows: Sequence[HealthRow]) -> HealthSummary:
         return HealthSummary()
     failing, off = names["down"] + names["degraded"], len(names["off"])
     working = f"{off} of {len(rows)} components {('is' if off == 1 else 'are')} not set up" if off else "All parts work"
-    note = f"Check {format_shortened_list(failing, 2)}" if failing else working
+    note = f"System health has {format_count(len(failing), 'problem')}" if failing else working
     emergency = REACHES_NOBODY if any(row.detail.startswith(REACHES_NOBODY) for row in rows) else ""
     note = "See the reason" if emergency else note
     return HealthSummary(state=groups[0].state, text=groups[0].text, note=note, groups=groups, emergency=emergency)
