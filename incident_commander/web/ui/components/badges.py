@@ -6,6 +6,9 @@ from .panels import render_empty_state, render_panel
 
 __all__ = ["render_chip", "render_empty_state", "render_panel", "render_provenance"]
 
+_SOURCE_LABELS = {"practice company": "demo company", "ledger": "audit log"}
+"""What pages call the sources whose stored names are our own terms."""
+
 
 def render_chip(text: str, state: str = "", kind: str = "chip", title: str = "") -> rx.Component:
     """Render a badge with a short label. The stylesheet sets the colour based on `state`."""
@@ -14,7 +17,7 @@ def render_chip(text: str, state: str = "", kind: str = "chip", title: str = "")
 
 def render_provenance(kind: str, source: str) -> rx.Component:
     """Render a badge that shows where a figure comes from, given the kind of provenance and the source."""
-    shown = rx.cond(source == "practice company", "demo company", source)  # stored data keeps the earlier name
+    shown = rx.match(source, *_SOURCE_LABELS.items(), source)
     return rx.el.span(
         rx.el.span(kind, class_name="provenance-kind"),
         rx.cond(source != "", rx.el.span(shown, class_name="provenance-source")),

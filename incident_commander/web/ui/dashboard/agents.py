@@ -18,7 +18,7 @@ _LOOKS: dict[AgentName, tuple[str, str]] = {
     "detection": ("radar", "Detect"),
     "diagnosis": ("stethoscope", "Diagnose"),
     "prediction": ("trending-up", "Predict"),
-    "resolution": ("wrench", "Plan"),
+    "resolution": ("wrench", "Fix"),
     "verification": ("shield-check", "Verify"),
     "communication": ("megaphone", "Notify"),
 }

@@ -6,7 +6,7 @@ import reflex as rx
 
 from incident_commander.web.views.ai import AiServiceRow, AiWorldView, BudgetView, ModelRow, UsageLine
 
-from ..components.badges import render_chip, render_provenance
+from ..components.badges import render_provenance
 from ..components.insights import render_insight
 from ..components.panels import (
     render_columns,
@@ -23,9 +23,9 @@ from .state import LiveState
 def render_ai_panel() -> rx.Component:
     """Render the eight services, then the models, the usage with its budget, and the guardrails."""
     services = render_panel(
-        "AI services",
+        "Services",
         render_muted_text(
-            "The agents work without these services. A model can suggest a cause, but it cannot start an action."
+            "The agents work without these services. A model can suggest a cause, but it cannot start a fix."
         ),
         rx.el.ul(rx.foreach(LiveState.ai.services, _service), class_name="ai-services"),
         name="ai-services",
@@ -173,7 +173,6 @@ def _line(row: UsageLine) -> rx.Component:
 def _world(view: AiWorldView, *content: rx.Component) -> rx.Component:
     return rx.el.div(
         rx.el.h3(view.label),
-        rx.cond(view.world == "practice", render_chip("Demo", "simulated", "clock")),
         *content,
         class_name="ai-world",
         data_world=view.world,

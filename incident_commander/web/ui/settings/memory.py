@@ -5,7 +5,6 @@ import reflex as rx
 from incident_commander.web.views.memory import CalibrationRow, MemoryRow, MemoryView, PatternRow, ReliabilityRow
 from incident_commander.web.views.pages.address import INCIDENTS
 
-from ..components.badges import render_chip
 from ..components.operator import (
     has_viewer_right,
     render_choice_field,
@@ -45,7 +44,6 @@ def _world(view: MemoryView) -> rx.Component:
     return rx.el.section(
         rx.el.header(
             rx.el.h2(view.label),
-            rx.cond(view.world == "practice", render_chip("Demo", "simulated", "clock")),
             class_name="panel-head",
         ),
         rx.el.p(view.summary, class_name="memory-summary"),
