@@ -12,7 +12,7 @@ from ..texts.model_texts import FIX_DECLINED, format_opinion_phrase
 from ..texts.titles import NO_CAUSE_FOUND, UNCONFIRMED, format_diagnosis_title, format_hypothesis_title
 from ..texts.wording import add_full_stop, format_as_one_line, join_sentences
 from .confirmation import removes_checks_cause, removes_model_cause
-from .fix_run import FixRun
+from .fix_run import FixRun, find_newest_run
 from .model import Certainty, StoryCause
 
 MAX_TITLE_CHARACTERS = 300
@@ -40,6 +40,19 @@ def build_cause(
     return cause.updated({"disagreement": _describe_disagreement(record, cause, opinion)})
 
 
+def select_cause_events(record: IncidentRecord) -> IncidentRecord:
+    """Return the events from which the story takes its cause, so that the evidence that is shown belongs to it."""
+    run = find_newest_run(record)
+    return _select_events_before_fix(run) if record.label is None and run and run.is_verified else record
+
+
+def _select_events_before_fix(run: FixRun) -> IncidentRecord:
+    # A model that was still working when the fix began has read the data of the outage too.
+    begun = {event.payload["number"] for event in run.before.of_kind("model.started")}
+    late = (event for event in run.since.of_kind("model.finished") if event.payload["number"] in begun)
+    return IncidentRecord(run.before.incident, (*run.before.events, *late))
+
+
 def _read_opinion(record: IncidentRecord, restate: Callable[[ModelOpinion], ModelOpinion]) -> ModelOpinion | None:
     opinion = record.model_opinion
     return restate(opinion) if opinion else None
@@ -64,10 +77,7 @@ def _find_lead(diagnosis: Diagnosis) -> str:
 
 
 def _build_after_fix(run: FixRun, restate: Callable[[ModelOpinion], ModelOpinion]) -> StoryCause:
-    # A model that was still working when the fix began has read the data of the outage too.
-    begun = {event.payload["number"] for event in run.before.of_kind("model.started")}
-    late = (event for event in run.since.of_kind("model.finished") if event.payload["number"] in begun)
-    record = IncidentRecord(run.before.incident, (*run.before.events, *late))
+    record = _select_events_before_fix(run)
     diagnosis, opinion = record.diagnosis, _read_opinion(record, restate)
     is_checks_cause = diagnosis is not None and removes_checks_cause(run.plan, diagnosis)
     if opinion is not None and opinion.leads:
