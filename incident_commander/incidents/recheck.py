@@ -30,7 +30,7 @@ _INSTALLATION_CHANGES: dict[EventKind, str] = {
     "kill_switch.thrown": "The kill switch was turned on or off.",
     "trust.changed": "A trust level has changed.",
     "fault.injected": "An injected agent fault was added or removed.",
-    "agent.released": "An agent was released from quarantine.",
+    "agent.released": "A suspended agent may vote again.",
     "memory.corrected": "The memory of an earlier incident was corrected.",
     "memory.forgotten": "An earlier incident was removed from memory.",
 }

@@ -37,7 +37,7 @@ def describe_installation_event(event: Event) -> EventText | None:
         case "fault.injected":
             return EventText(f"{by} removed the injected fault from the {payload['voter']} agent", reason, "mark")
         case "agent.quarantined":
-            title = f"The {payload['voter']} agent was quarantined: {text.format_identifier(reason)}"
+            title = f"The {payload['voter']} agent was suspended: {text.format_identifier(reason)}"
             return EventText(title, get_payload_text(payload, "detail"), "warn")
         case "silence.set" | "silence.ended":
             return EventText(
@@ -71,4 +71,4 @@ def _trust_changed(event: Event, reason: str) -> EventText:
     )
     if before == after:
         return EventText(f'Track record of "{action}" updated', capitalise_prose(reason), "quiet")
-    return EventText(f'Trust in "{action}" changed from {before} to {after}', capitalise_prose(reason), "warn")
+    return EventText(f'The level of "{action}" under Allowed fixes changed from {before} to {after}', capitalise_prose(reason), "warn")

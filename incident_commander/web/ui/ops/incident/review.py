@@ -12,7 +12,6 @@ from incident_commander.web.ui.components.panels import (
     render_muted_text,
     render_panel,
     render_rows,
-    render_tabs,
 )
 from incident_commander.web.ui.components.postmortem import render_postmortem_document
 from incident_commander.web.ui.hosting.links import render_server_link
@@ -42,15 +41,21 @@ def render_postmortem_tab() -> rx.Component:
     )
     return render_panel(
         "Postmortem",
-        render_tabs(
-            {"internal": "Internal", "public": "Public"}, shown.audience, "?tab=postmortem&audience=", "Audience"
-        ),
+        _render_audiences(),
         rx.cond(shown.note != "", render_muted_text(shown.note)),
         rx.cond(shown.number != shown.revision, rx.el.p(render_chip("Earlier version", "degraded", "status"))),
         render_postmortem_document(shown.html, shown.figure, shown.html_after),
         name="postmortem",
         aside=rx.cond(shown.html != "", buttons),
     )
+
+
+def _render_audiences() -> rx.Component:
+    links = (
+        rx.el.a(label, href=f"?tab=postmortem&audience={name}", aria_current=LiveState.postmortem.audience == name)
+        for name, label in (("internal", "Internal"), ("public", "Public"))
+    )
+    return rx.el.nav(*links, class_name="statuses", aria_label="Audience")
 
 
 def render_postmortem_versions() -> rx.Component:
