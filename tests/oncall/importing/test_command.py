@@ -36,7 +36,7 @@ def test_an_import_is_saved_only_on_request_and_can_be_undone(api):
     assert "Nothing would change" in run(api, "--save")[1]
     assert CliRunner().invoke(app, ["undo"]).exit_code == 2
     assert "The last change was undone." in CliRunner().invoke(app, ["undo", "--yes"]).output
-    assert "person Person 0" in run(api)[1]
+    assert "people: Person 0" in run(api)[1]
 
 
 def test_a_pair_of_people_is_confirmed_with_an_option(api):
