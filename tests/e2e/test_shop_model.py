@@ -113,7 +113,7 @@ def test_a_models_proposal_is_approved_on_the_phone_and_verified(night, axe):
 
     review.click()
     approve = page.get_by_role("button", name="Approve as ana")
-    for shown in ("Proposed by the model", "Roll back checkout", "The diagnosis agent objects", "Approve as ana"):
+    for shown in ("Proposed by the model", "Roll back release 1.1", "The diagnosis agent objects", "Approve as ana"):
         expect(page.get_by_text(shown).first).to_be_in_viewport(ratio=1)
     assert (axe(page), events("action.requested")) == ([], [])
     approve.click()

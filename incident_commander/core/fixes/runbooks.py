@@ -111,6 +111,12 @@ def format_parameter_values(values: Mapping[str, str]) -> str:
     return " ".join(f"{name}={value}" for name, value in sorted(values.items()))
 
 
+def format_parameter_value(name: str, value: str) -> str:
+    """Return a value as a person reads it. A session's ID ends with its start time, which only the probe needs."""
+    session = re.fullmatch(r"(\d+)@\d+", value) if name == "session" else None
+    return session[1] if session else value
+
+
 def parse_parameter_values(text: object) -> dict[str, str]:
     """Read the action's argument `parameters`. A word without `=` is a name with an empty value, which is invalid."""
     pairs = (word.partition("=") for word in str(text or "").replace(",", " ").split())

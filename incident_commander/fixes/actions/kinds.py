@@ -5,9 +5,9 @@ from typing import TYPE_CHECKING, ClassVar
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Defect, DefectFix, FaultKind
 from incident_commander.core.fixes.plan import Action, Argument, Plan
-from incident_commander.core.fixes.runbooks import RunbookTerms
+from incident_commander.core.fixes.runbooks import RunbookTerms, format_parameter_value, parse_parameter_values
 from incident_commander.core.telemetry import Observations
-from incident_commander.core.texts.wording import format_aws_setting_value
+from incident_commander.core.texts.wording import format_aws_setting_value, format_identifier, join_with_and
 
 from ..agents.preference import Rating
 from ..catalogue import Catalogue
@@ -51,6 +51,14 @@ class RollbackKind(ActionKind):
     undoes_release = True
     removes_trigger = True
     changes_configuration = True
+
+    def describe(self, action: Action) -> str:
+        # A reference often repeats the name of its service, as in `checkout 1.1`.
+        release = str(action.arguments.get("reference", "")).removeprefix(f"{action.target} ")
+        if not release:
+            return super().describe(action.updated({"arguments": {"direction": action.arguments.get("direction", "")}}))
+        verb = "Roll forward to" if action.arguments.get("direction") == "forward" else self.spec.verb
+        return f"{verb} release {release} of {action.target}"
 
     def build_action(
         self, target: ServiceName, defect: Defect | None, cure: DefectFix | None, catalogue: Catalogue
@@ -220,7 +228,9 @@ class RunbookKind(ActionKind):
     def describe(self, action: Action) -> str:
         if "name" not in action.arguments:
             return super().describe(action)
-        values = f" with {action.arguments['parameters']}" if "parameters" in action.arguments else ""
+        given = parse_parameter_values(action.arguments.get("parameters"))
+        named = [f"{format_identifier(name)} {format_parameter_value(name, value)}" for name, value in given.items()]
+        values = f" with {join_with_and(named)}" if named else ""
         return f"Run the runbook {action.arguments['name']} of {action.target}{values}"
 
     def describe_details(self, action: Action, plan: Plan) -> str:

@@ -14,6 +14,7 @@ from incident_commander.core.fixes.runbooks import (
     RunbookDescription,
     RunbookParameter,
     RunbookTerms,
+    format_parameter_value,
     format_parameter_values,
 )
 from incident_commander.core.telemetry import Observations
@@ -73,7 +74,8 @@ class RunbookPlanner(RunbookKind):
         for parameter in runbook.parameters:
             for known in parameter.values:
                 if known.label and known.value == fix.values.get(parameter.name):
-                    yield f"The {parameter.name} is {known.value} ({known.label})."
+                    value = format_parameter_value(parameter.name, known.value)
+                    yield f"The {parameter.name} is {value} ({known.label})."
         if runbook.purpose:
             yield f"Its purpose: {add_full_stop(runbook.purpose)}"
 

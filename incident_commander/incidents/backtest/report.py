@@ -235,7 +235,9 @@ def _same(one: str, other: str) -> bool:
 
 def names_action(written: str, action: Action) -> bool:
     """Return whether the text describes the action, in either the current wording or that of an earlier version."""
-    return written.casefold() in (describe_action(action).casefold(), _released_text(action).casefold())
+    released = _released_text(action)
+    wordings = describe_action(action), released, released.replace("(reference ", "(deployment ")
+    return written.casefold() in map(str.casefold, wordings)
 
 
 def _released_text(action: Action) -> str:

@@ -13,6 +13,7 @@ from incident_commander.fixes.catalogue import load_catalogue
 
 from .episodes import Episode
 from .outcomes import BEFORE_PAGE, NOBODY, EpisodeOutcome, Fix, Rating, match_outcomes
+from .report import names_action
 
 T = TypeVar("T")
 
@@ -44,12 +45,14 @@ def build_outcome_sheet(episodes: Sequence[Episode], stated: Sequence[EpisodeOut
         *((None, each) for each in unmatched),
     ):
         said = outcome or EpisodeOutcome(source="person")
-        action = describe_action(episode.action) if episode and episode.action else ""
+        proposed = episode.action if episode else None
+        action = describe_action(proposed) if proposed else ""
+        is_same = not said.rated or (proposed is not None and names_action(said.rated, proposed))
         rows.append(
             (
                 *((episode.name, episode.paged_at, episode.title) if episode else (said.episode, said.paged_at, "")),
                 *(said.cause_service, " or ".join(said.cause_kinds), said.fix, said.fix_service, said.fixed_at),
-                *(action, said.rating if said.rated in ("", action) else None, said.note),
+                *(action, said.rating if is_same else None, said.note),
             )
         )
     return write_sheet([column.name for column in _COLUMNS], rows)

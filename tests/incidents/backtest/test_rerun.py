@@ -86,7 +86,7 @@ async def test_a_row_opens_as_an_incident_up_to_its_decision(replayed) -> None:
     tabs = {tab: build_incident_tab(data, tab, load_quorum_rule()) for tab in INCIDENT_VIEWS}
     assert tabs["now"].plots
     assert tabs["why"].hypotheses[0].service == "orders"
-    assert tabs["why"].action.text.startswith("Roll back orders")
+    assert tabs["why"].action.text.startswith("Roll back release")
     assert max(each.occurred_at for each in data.record.events) == episode.at
     for name in (f"backtest-{backtest.id}-inc-0-1", "backtest-..-x", "backtest-nothing"):
         with pytest.raises(UnknownBacktest):

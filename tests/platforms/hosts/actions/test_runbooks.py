@@ -79,14 +79,14 @@ RENEWAL = shipped("renew-certificate", {"value": "other"}, {"value": "site", "en
 @pytest.mark.parametrize(
     ("state", "fix"),
     [
-        (locked(71), "end-blocking-session of app with session=71@9"),
+        (locked(71), "end-blocking-session of app with session 71"),
         (
             with_runbooks(RENEWAL, report={"certificates": [CERTIFICATE]}),
-            "renew-certificate of app with certificate=site",
+            "renew-certificate of app with certificate site",
         ),
         (
             with_runbooks(shipped("rotate-logs", {"value": "app", "ends": [LOG]}), report={"disks": [DISK]}),
-            "rotate-logs of app with configuration=app",
+            "rotate-logs of app with configuration app",
         ),
         (leaking(OWN | {"name": "close", "propose": True, "fixes": ["resource_leak"]}), "close of app"),
     ],
@@ -122,15 +122,15 @@ def test_a_model_is_offered_each_blocking_session_whether_it_blames_the_service_
     fixes = runbooks_in(offered(locked(71, 72, is_inferred=True), component, "lock_contention"))
     assert [fix.action.arguments["parameters"] for fix in fixes] == ["session=71@9", "session=72@9"]
     assert fixes[0].plan.warnings[0].startswith("The session's uncommitted work is lost")
-    assert "The session is 71@9 (user backup)." in fixes[0].description
+    assert "The session is 71 (user backup)." in fixes[0].description
 
 
 def test_a_model_chooses_a_value_and_the_undo_gets_it_too():
     state = leaking(RESIZE | {"fixes": ["resource_leak"]}, SHRINK)
     (example,) = runbooks_in(offered(state, "app", "resource_leak"))
     (fix,) = runbooks_in(offered(state, "app", "resource_leak", {example.key: {"size": 20.0}}))
-    assert describe_action(fix.action) == "Run the runbook resize of app with size=20 on app-1"
-    assert describe_action(fix.plan.undo) == "Run the runbook shrink of app with size=20 on app-1"
+    assert describe_action(fix.action) == "Run the runbook resize of app with size 20 on app-1"
+    assert describe_action(fix.plan.undo) == "Run the runbook shrink of app with size 20 on app-1"
     assert CATALOGUE.takes_back(fix.plan)
     for size, reason in ((20.5, "whole number"), (45, "could not be undone")):
         with pytest.raises(FixRefused, match=reason):
