@@ -24,7 +24,8 @@ Payloads, by event kind (`reason_codes.py` describes the fields that accompany a
   `quorum.reached` and `quorum.failed`: Tally; `agent.quarantined`: Quarantined; `agent.released`: Released. For real
   incidents, the last two are events of the installation. A demo incident holds its own `agent.quarantined` events.
 - `round.opened`: Round; `plan.edited`: `{plan: Plan, edited: Digest, by, reason}`
-- `authorisation.decided`: `{plan: Digest, authorisation: Authorisation}`;
+- `authorisation.decided`: `{plan: Digest, authorisation: Authorisation}`, plus `approved_by` if a person has already
+  given the approval that it requires;
   `approval.requested`: ApprovalRequest; `approval.answered`: ApprovalAnswer;
   `proposal.refused`: `{plan: Digest, fix, reason}`, where `fix` describes the action
 - `checks.registered`: `{plan: Digest, checks: [Check], before: [float | null]}`, where `before` holds each metric's
@@ -163,6 +164,20 @@ class IncidentRecord:
             if event.kind == "round.opened" and event.payload["why"] == "renewed"
         )
         return IncidentRecord(self.incident, self.events[began:])
+
+    @cached_property
+    def newest_analysis(self) -> "IncidentRecord":
+        """Like `newest_investigation`, but it reaches back past those that ran an order without making a diagnosis."""
+        renewals = (event.sequence for event in self.of_kind("round.opened") if event.payload["why"] == "renewed")
+        kinds: set[EventKind] = set()
+        starts = set(renewals)
+        for place, event in reversed(tuple(enumerate(self.events))):
+            kinds.add(event.kind)
+            if event.sequence in starts:
+                if "diagnosis.made" in kinds or "order.accepted" not in kinds:
+                    return IncidentRecord(self.incident, self.events[place:])
+                kinds.clear()
+        return self
 
     @cached_property
     def newest_fix(self) -> "IncidentRecord":
@@ -345,6 +360,10 @@ class IncidentRecord:
         last = self.latest("order.given", "order.accepted", "action.requested")
         order = Order.model_validate(last.payload) if last and last.kind == "order.given" else None
         return order if order and now < order.expires_at else None
+
+    def is_following_order(self, now: datetime) -> bool:
+        """Return whether the newest investigation has an order to run, so that it has nothing left to analyse."""
+        return self.waiting_order(now) is not None or self.newest_investigation.latest("order.accepted") is not None
 
     @property
     def is_between_investigations(self) -> bool:

@@ -11,6 +11,7 @@ from typing import NamedTuple
 from incident_commander.core.base import IncidentId
 from incident_commander.core.event import Event, NewEvent
 from incident_commander.core.fixes.ballot import Round
+from incident_commander.core.fixes.manual import ORDER_RUNNER, Order
 from incident_commander.core.incident import Incident, Stage
 from incident_commander.core.reason_codes import ReasonCode, read_coded_reason
 from incident_commander.core.record import IncidentRecord, reopens_incident
@@ -307,26 +308,59 @@ class FollowUp:
     async def _begin(
         self, incident_id: IncidentId, newest: LatestInvestigation, reason: str, code: ReasonCode = ""
     ) -> None:
-        round = newest.newest_round + 1
-        async with self._database.write() as unit:
-            await unit.ledger.append_once(
-                NewEvent(
-                    key=f"{incident_id}/investigation/{round}",
-                    incident_id=incident_id,
-                    kind="round.opened",
-                    actor="response",
-                    clock="wall",
-                    occurred_at=self._database.now(),
-                    payload=Round(round=round, why="renewed", reason=reason, reason_code=code).model_dump(mode="json"),
-                )
-            )
-        await self._ensure(incident_id, round)
+        opened = Round(round=newest.newest_round + 1, why="renewed", reason=reason, reason_code=code)
+        await _open_investigation(self._database, incident_id, opened)
+        await self._ensure(incident_id, opened.round)
 
     async def _ensure(self, incident_id: IncidentId, round: int) -> None:
         """Start an investigation, unless this process already started it within the last minute."""
         if self._started.get(incident_id) != round:
             await self._respond(incident_id, round)
             self._started[incident_id] = round
+
+
+async def open_round_for_order(database: Database, incident_id: IncidentId) -> int | None:
+    """Return the first round of the investigation that will run a waiting order, or None if no order is waiting.
+
+    That is the unfinished investigation if there is one. Otherwise, a new one is opened.
+    """
+    async with database.read() as unit:
+        incident, newest = await unit.incidents.get(incident_id), await _newest(unit, incident_id)
+        # An investigation that has ended without accepting the order has failed, and must not be repeated in a loop.
+        order = await _read_waiting_order(unit, incident, database.now(), newest.began_at if newest.finished else None)
+    if order is None:
+        return None
+    if not newest.finished:
+        return newest.round
+    opened = Round(round=newest.newest_round + 1, why="renewed", reason=order.announcement)
+    await _open_investigation(database, incident_id, opened)
+    return opened.round
+
+
+async def _open_investigation(database: Database, incident_id: IncidentId, opened: Round) -> None:
+    """Record the start of another investigation, unless its round has already been opened."""
+    async with database.write() as unit:
+        incident, now = await unit.incidents.get(incident_id), database.now()
+        runs_order = incident.ended_at is None and await _read_waiting_order(unit, incident, now) is not None
+        await unit.ledger.append_once(
+            NewEvent(
+                key=f"{incident_id}/investigation/{opened.round}",
+                incident_id=incident_id,
+                kind="round.opened",
+                actor=ORDER_RUNNER if runs_order else "response",
+                clock="wall",
+                occurred_at=now,
+                payload=opened.model_dump(mode="json"),
+            )
+        )
+
+
+async def _read_waiting_order(
+    unit: Unit, incident: Incident, now: datetime, given_after: datetime | None = None
+) -> Order | None:
+    events = await unit.ledger.newest_of(incident.id, ("order.given", "order.accepted", "action.requested"), 1)
+    order = IncidentRecord(incident, events).waiting_order(now)
+    return order if order and (given_after is None or events[0].recorded_at > given_after) else None
 
 
 async def _newest(unit: Unit, incident_id: IncidentId) -> LatestInvestigation:
@@ -364,18 +398,30 @@ async def _why_again(
         return Due("All alerts have cleared.", now)
     if since > now + LOOK_AT_ALL_EVERY:
         return Due("The system clock was set back.", now)
-    orders = await unit.ledger.newest_of(incident.id, ("order.given", "order.accepted", "action.requested"), 1)
-    if (order := IncidentRecord(incident, orders).waiting_order(now)) and orders[0].recorded_at > since:
-        return Due(f"{order.by} ordered an action.", now)
+    if order := await _read_waiting_order(unit, incident, now, given_after=since):
+        return Due(order.announcement, now)
+    analysed_at = await _read_analysis_time(unit, incident, since)
     recent = await unit.ledger.newest_of(
         incident.id, ("alert.grouped", "investigation.requested", "incident.status_changed"), _LAST_ROUNDS
     )
-    found = [_reason_in(event, since) for event in recent if event.recorded_at > since]
+    found = [_reason_in(event, since) for event in recent if event.recorded_at > analysed_at]
     reasons = [each for each in found if each] + await _scheduled_checks(unit, incident, since, now, longest)
     reasons += await _list_checks_after_fix(unit, incident, since)
     reasons += await _list_checks_after_wait(unit, incident, since, now)
     # Of those that are due, one that always causes an investigation comes first.
     return min(reasons, key=lambda each: (max(each.at, now), each.scheduled, each.at), default=None)
+
+
+async def _read_analysis_time(unit: Unit, incident: Incident, since: datetime) -> datetime:
+    """Return the time after which alerts and requests still need an investigation. The last one began at `since`.
+
+    If it ran an order instead of making a diagnosis, then what was due before it is still due.
+    """
+    accepted = await unit.ledger.newest_of(incident.id, ("order.accepted",), 1)
+    if not accepted or accepted[0].recorded_at < since:
+        return since
+    diagnoses = await unit.ledger.newest_of(incident.id, ("diagnosis.made",), 1)
+    return min(since, diagnoses[0].recorded_at) if diagnoses else since
 
 
 async def _scheduled_checks(

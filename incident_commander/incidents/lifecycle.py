@@ -16,6 +16,7 @@ from pydantic import TypeAdapter
 
 from incident_commander.core.base import Digest, IncidentId, RunId
 from incident_commander.core.demo import WAS_RESET
+from incident_commander.core.fixes.approval_options import find_agents_option
 from incident_commander.core.fixes.plan import ApprovalAnswer
 from incident_commander.core.incident import FIX_PREFIX, Stage
 from incident_commander.core.ports import Environments
@@ -32,6 +33,7 @@ from .stage_context import Next, StageContext, load_record, open_context
 from .stages import MAX_VOTING_ROUNDS, Stages
 from .workflows.engine import Engine
 from .workflows.instruments import measure_stage, open_investigation_span
+from .workflows.interruptions import Interruptions
 from .workflows.queue import InvestigationQueue
 
 log = logging.getLogger(__name__)
@@ -49,6 +51,10 @@ _ANALYSIS: tuple[Stage, ...] = ("diagnose", "predict", "propose", "deliberate")
 
 Stages after the vote never wait, because the ballots could expire in the meantime.
 """
+
+_SKIPPED_FOR_ORDER: tuple[Stage, ...] = ("diagnose", "predict", "propose")
+"""The stages that an order makes unnecessary. Their steps remain, because the engine replays steps by position."""
+_INTERRUPTED_BY_ORDER: tuple[Stage, ...] = ("detect", *_SKIPPED_FOR_ORDER, "deliberate")
 
 MAX_TURN_SECONDS = 120.0
 """How long an investigation may occupy a slot in the queue.
@@ -104,6 +110,7 @@ class Lifecycle:
         self._practise_workflow: Callable[[str], Coroutine[None, None, None]] | None = None
         self._restarted: frozenset[str] = frozenset()
         self._turns: dict[tuple[IncidentId, int], asyncio.Event] = {}
+        self._interruptions = Interruptions()
 
     @contextlib.asynccontextmanager
     async def running(self, system_database_url: str, executor_id: str) -> AsyncIterator[None]:
@@ -143,6 +150,14 @@ class Lifecycle:
                     await asyncio.wait_for(over.wait(), MAX_TURN_SECONDS)
         finally:
             del self._turns[incident_id, round]
+
+    async def hurry_to_order(self, incident_id: IncidentId, round: int) -> None:
+        """Start an investigation that has an order to run, or else end whatever it is analysing or waiting for."""
+        self.queue.promote(incident_id)
+        self._interruptions.interrupt(incident_id)
+        await self.respond(incident_id, round)
+        if find_agents_option(await load_record(self._database, incident_id)) is not None:
+            await self.engine.send(_workflow_id(incident_id, round), "", topic="approval")
 
     async def practise(self, run: RunId) -> None:
         """Start a demo run. Starting it again has no effect."""
@@ -316,7 +331,7 @@ class Lifecycle:
         if not record.incident.traits.followed_up:
             return await explain_settled_risk(self._database, record.incident)
         if order := record.waiting_order(datetime.now(UTC)):
-            return f"{order.by} ordered a different action."
+            return order.announcement
         if record.incident.status != "awaiting_approval":
             return "The incident no longer waits for this approval."
         async with self._database.read() as unit:
@@ -358,16 +373,15 @@ class Lifecycle:
             finished = record.stage_event("stage.finished", stage, round)
             if finished is not None:
                 return TypeAdapter[Next](Next).validate_python(finished.payload["next"])
+            is_ordered = record.is_following_order(self._database.now())
+            if is_ordered and stage in _SKIPPED_FOR_ORDER and not record.stage_event("stage.started", stage, round):
+                return "go_on"
             context = await open_context(self._database, self._environments, record, stage, round, part)
             if self._pace is not None:
                 context = await self._pace(context, part)
-            if stage not in ("communicate", "learn") and await context.environment.is_shut_down():
-                following = await _close(self._database, context)
-            elif _is_cancelled(record, stage):
-                following = "stop"
-            else:
-                with measure_stage(self.tracer, incident_id, stage):
-                    following = await work(context)
+            following = await self._work(context, work, is_ordered=is_ordered)
+            if following is None:
+                return await run()
             if following == "ask":
                 await context.flush()
             else:
@@ -376,6 +390,20 @@ class Lifecycle:
 
         name = f"{stage}/{round}{part}" if round > 1 else stage + part
         return await self._durably({**options, "name": name}, run)
+
+    async def _work(self, context: StageContext, work: StageWork, *, is_ordered: bool) -> Next | None:
+        """Do a stage's work if it is still needed. Return None if an order interrupted it."""
+        incident_id, stage = context.incident.id, context.stage
+        if stage not in ("communicate", "learn") and await context.environment.is_shut_down():
+            return await _close(self._database, context)
+        if _is_cancelled(context.record, stage):
+            return "stop"
+        if is_ordered and stage in _SKIPPED_FOR_ORDER:
+            return "go_on"
+        with measure_stage(self.tracer, incident_id, stage):
+            if is_ordered or stage not in _INTERRUPTED_BY_ORDER:
+                return await work(context)
+            return await self._interruptions.run(incident_id, work(context))
 
     async def _durably(self, options: StepOptions, work: Callable[[], Awaitable[T]]) -> T:
         """Run a step and record its result. A database outage does not count against the step's attempts."""

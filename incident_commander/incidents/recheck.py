@@ -53,7 +53,7 @@ class Recheck:
         """Describe what has changed. If nothing has, refresh the plots, record the check and return an empty string."""
         database, environment = self.stages.database, await self.environments.environment(None)
         record, now = await load_record(database, incident_id), await environment.clock.now()
-        last = record.newest_investigation
+        last = record.newest_analysis
         if last.diagnosis is None or _has_failed(last):
             return "The last investigation was incomplete."
         async with database.read() as unit:
@@ -91,7 +91,7 @@ class Recheck:
         *,
         silenced: bool,
     ) -> str:
-        stages, last = self.stages, record.newest_investigation
+        stages, last = self.stages, record.newest_analysis
         found = (await obtain_agent_answer(stages.analysts, diagnosis.examine, case, reading)).value.diagnosis
         if change := _in_diagnosis(then, found):
             return change

@@ -15,6 +15,9 @@ from .plan import ApprovalAnswer, Plan
 CLOSED_BY = "closed by"
 """The prefix of the status reason when a person closed an incident."""
 
+ORDER_RUNNER = "gate"
+"""The actor of a `round.opened` that only runs an order. Workers of 0.5 would reject a new field or reason for that."""
+
 
 Closure = Literal["false_alarm", "fixed_by_hand", "duplicate"]
 HintKind = Literal["look_at", "rule_out", "ignore_change"]
@@ -154,6 +157,16 @@ class Order(Value):
     def signed(self) -> bytes:
         """The bytes that are signed."""
         return b"order " + self.model_copy(update={"signature": "", "round": 0}).canonical()
+
+    @property
+    def is_approved_proposal(self) -> bool:
+        """Whether the person approved a model's proposal. To them it is an approval, so no text calls it an order."""
+        return self.proposal is not None
+
+    @property
+    def announcement(self) -> str:
+        """A sentence that says who has decided on the fix."""
+        return f"{self.by} approved the model's fix." if self.is_approved_proposal else f"{self.by} ordered a fix."
 
     @property
     def approval(self) -> ApprovalAnswer:

@@ -26,14 +26,14 @@ def describe_ledger_event(event: Event, plans: Sequence[Plan] = ()) -> EventText
     """Describe a ledger event in plain words.
 
     Args:
-        plans: The candidate plans, which are used to show a plan's name instead of its digest in a vote.
+        plans: The candidate plans, which are used to show a plan's name instead of its digest in a vote or an approval.
     """
     described = (
         _from_template(event)
         or describe_incident_event(event)
         or describe_investigation_event(event)
         or describe_vote_event(event, plans)
-        or describe_action_event(event)
+        or describe_action_event(event, plans)
         or describe_learning_event(event)
         or describe_installation_event(event)
     )

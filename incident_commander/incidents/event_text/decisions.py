@@ -7,6 +7,7 @@ from pydantic import JsonValue
 from incident_commander.core.base import Digest
 from incident_commander.core.event import Event
 from incident_commander.core.fixes.ballot import Rejection, Round, SignedBallot, Tally
+from incident_commander.core.fixes.manual import ORDER_RUNNER
 from incident_commander.core.fixes.plan import (
     Action,
     ApprovalAnswer,
@@ -58,11 +59,13 @@ def describe_vote_event(event: Event, plans: Sequence[Plan]) -> EventText | None
     return None
 
 
-def describe_action_event(event: Event) -> EventText | None:
+def describe_action_event(event: Event, plans: Sequence[Plan]) -> EventText | None:
     """Describe an event about approving, running or verifying an action. Return None for any other event."""
     payload = event.payload
     reason = read_event_reason(event)
     match event.kind:
+        case "authorisation.decided" if approver := get_payload_text(payload, "approved_by"):
+            return EventText("Policy allows the fix", f"It has the approval of {approver}.", "good")
         case "authorisation.decided":
             decided = Authorisation.model_validate(payload["authorisation"])
             title, tone = _DECISIONS[decided.decision]
@@ -73,7 +76,7 @@ def describe_action_event(event: Event) -> EventText | None:
         case "approval.requested":
             return _approval_requested(ApprovalRequest.model_validate(payload))
         case "approval.answered":
-            return _approval_answered(ApprovalAnswer.model_validate(payload), reason)
+            return _approval_answered(ApprovalAnswer.model_validate(payload), reason, plans)
         case "checks.registered":
             return EventText(
                 f"{text.format_count(len(list_field(payload, 'checks')), 'check')} defined to verify the fix"
@@ -94,16 +97,27 @@ def _approval_requested(request: ApprovalRequest) -> EventText:
     )
 
 
-def _approval_answered(given: ApprovalAnswer, reason: str) -> EventText:
-    title = "Approval expired" if given.answer == "expired" else f"{text.format_as_label(given.answer)} by {given.by}"
+def _approval_answered(given: ApprovalAnswer, reason: str, plans: Sequence[Plan]) -> EventText:
     what = "" if given.proposal is None else " (the model's proposal)"
-    return EventText(title + what, reason, "good" if given.answer == "approved" else "warn")
+    if given.answer == "expired" and given.by != "response":  # A person chose another fix, or closed the incident.
+        return EventText(f"Approval request withdrawn{what}", reason, "quiet")
+    if given.answer == "expired":
+        return EventText(f"Approval expired{what}", reason, "warn")
+    if given.answer == "denied":
+        return EventText(f"Denied by {given.by}{what}", reason, "warn")
+    if given.proposal is not None:  # The order that is stored with it names the fix.
+        return EventText(f"Approved by {given.by}{what}", reason, "quiet")
+    plan = _plan(given.plan, plans) if given.plan else None
+    title = f"{given.by} approved: {text.describe_plan(plan)}" if plan else f"Approved by {given.by}"
+    return EventText(title, reason, "good")
 
 
 def _round_opened(event: Event, reason: str) -> EventText:
     opened = Round.model_validate(event.payload)
     if opened.why != "renewed":
         return EventText(f"Voting round {opened.round}: {ROUND_WORDS[opened.why]}", capitalise_prose(reason), "mark")
+    if event.actor == ORDER_RUNNER:
+        return EventText("Preparing to run the fix", tone="quiet")
     if read_coded_reason(event.kind, event.payload).code == "after_closing":
         return EventText("Review of the closed incident started", tone="quiet")
     return EventText("Investigated again", capitalise_prose(reason), "mark")

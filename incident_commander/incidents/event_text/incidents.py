@@ -99,7 +99,7 @@ def describe_incident_event(event: Event) -> EventText | None:
             verb = "gave" if event.kind == "hint.given" else "withdrew"
             return EventText(f"{event.actor} {verb} a hint", Hint.model_validate(payload).text, "mark")
         case "order.given":
-            return EventText(f"{by} ordered: {text.describe_plan(Order.model_validate(payload).plan)}", reason, "mark")
+            return _order_given(Order.model_validate(payload), reason)
         case kind if kind in _ALERT_CHANGES:
             return _alert(payload, *_ALERT_CHANGES[kind])
         case "update.published":
@@ -127,13 +127,20 @@ def _status_changed(event: Event, reason: str) -> EventText:
     elif payload["to"] == "escalated" and event.incident_id.startswith(FIX_PREFIX):
         title = "The risk was not fixed"
     elif payload["to"] == "open" and payload.get("from") not in ("resolved", "closed"):
-        title, tone = "Response resumed", "plain"
+        title, tone = "Response resumed", "quiet" if payload.get("from") == "awaiting_approval" else "plain"
     if until := get_payload_text(payload, "silenced_until"):
         silenced = (
             f"Its firing alerts are silenced until {text.format_utc_date_time(datetime.fromisoformat(until))} UTC."
         )
         detail = f"{text.add_full_stop(detail)} {silenced}".lstrip()
     return EventText(title, detail, tone)
+
+
+def _order_given(order: Order, reason: str) -> EventText:
+    fix = text.describe_plan(order.plan)
+    if order.is_approved_proposal:
+        return EventText(f"{order.by} approved: {fix}", reason, "good")
+    return EventText(f"{order.by} ordered: {fix}", reason, "mark")
 
 
 def _responder(request: ResponderRequest) -> EventText:

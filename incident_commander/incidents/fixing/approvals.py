@@ -30,7 +30,7 @@ from incident_commander.oncall.routes.routing import Routing
 from ..people.assignment import record_acknowledgement
 from ..proposals.answers import ProposalAnswers
 from ..stage_context import load_record
-from .pending_approval import PendingApproval, build_pending_approval, compute_warning_key
+from .pending_approval import PendingApproval, add_first_warning, build_pending_approval, compute_warning_key
 
 APPROVAL_LIFE = timedelta(minutes=15)
 """How long an approval is valid, on the incident's clock. It is limited because the situation may change."""
@@ -112,7 +112,11 @@ class CannotRunNow(NotAwaiting):
 
 
 class Approvals:
-    """Lists the approval requests that wait for a person, and delivers the answers."""
+    """Lists the approval requests that wait for a person, and delivers the answers.
+
+    Args:
+        why_blocked: Returns why no action can run on real systems now, such as a broken policy file, if that is so.
+    """
 
     def __init__(
         self,
@@ -121,7 +125,9 @@ class Approvals:
         deliver: Callable[[IncidentId, ApprovalAnswer], Awaitable[None]],
         routing: Routing | None = None,
         proposals: ProposalAnswers | None = None,
+        why_blocked: Callable[[], str] = str,
     ) -> None:
+        self._why_blocked = why_blocked
         self._proposals = proposals
         self._routing = routing or Routing(())
         self._database = database
@@ -178,12 +184,11 @@ class Approvals:
             _check_repeated(record, plan, answer)
             return
         _check_answerable(record, option, by, now, may_answer_proposal=may_answer_proposal)
-        if answer == "approved" and steps not in (None, count := len(option.plan.all_steps)):
-            raise NotAwaiting(f"this fix has {text.format_count(count, 'step')}; to approve it, set `steps` to {count}")
         despite = compute_warning_key(record, option)
-        if answer == "approved" and despite and shown not in (None, despite):
-            changed = "investigated again" if option.proposal else "disagreed with the built-in checks"
-            raise NotAwaiting(f"the model has {changed} since this request; answer the newer request")
+        if answer == "approved":
+            _check_read(option, steps, despite, shown)
+            if blocked := self._explain_block(record.incident):
+                raise CannotRunNow(blocked)
         given = ApprovalAnswer(
             answer=answer,
             by=by,
@@ -222,6 +227,9 @@ class Approvals:
         elif agents is not None and has_all_steps_of(agents.plan, proposal.plan):
             await self._deliver(incident_id, given.updated({"plan": agents.request.plan}))
 
+    def _explain_block(self, incident: Incident) -> str:
+        return text.add_full_stop(self._why_blocked()) if incident.traits.world == "live" else ""
+
     async def _acknowledge(self, incident: Incident, responder: Responder) -> None:
         services = responder.services
         may_respond = services is None or any(name.lower() in services for name in incident.established_services)
@@ -240,6 +248,9 @@ class Approvals:
             each.request.plan: await _denials(unit, incident.id, each.plan) for each in list_shown_options(record)
         }
         asked = build_pending_approval(record, self._catalogue, denials)
+        if asked is not None and (blocked := self._explain_block(incident)):
+            alternatives = tuple(add_first_warning(other, blocked) for other in asked.alternatives)
+            asked = add_first_warning(asked, blocked).updated({"alternatives": alternatives})
         if asked is None or get_current_log_access() is None or record.model_opinion is None:
             return asked
         # An answer must return the key of the model's conclusion, which depends on a name that may be hidden.
@@ -266,6 +277,15 @@ def _check_answerable(
         raise NotPermitted(
             "a model's proposal can be answered in Slack only if IC_SLACK_APPROVERS is set; use the incident's page"
         )
+
+
+def _check_read(option: ApprovalOption, steps: int | None, warning_key: str, shown: str | None) -> None:
+    """Check that an approver knows of all steps, and of what the model has since said against the fix."""
+    if steps not in (None, count := len(option.plan.all_steps)):
+        raise NotAwaiting(f"this fix has {text.format_count(count, 'step')}; to approve it, set `steps` to {count}")
+    if warning_key and shown not in (None, warning_key):
+        changed = "investigated again" if option.proposal else "disagreed with the built-in checks"
+        raise NotAwaiting(f"the model has {changed} since this request; answer the newer request")
 
 
 def _check_repeated(record: IncidentRecord, plan: Digest, answer: str) -> None:

@@ -3,6 +3,7 @@
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.fixes.approval_options import is_about
 from incident_commander.core.fixes.attempts import list_attempts
+from incident_commander.core.fixes.manual import Order
 from incident_commander.core.fixes.plan import (
     TRUST_RULE,
     Action,
@@ -108,6 +109,14 @@ def explain_policy_refusal(decided: Authorisation, plan: Plan) -> str:
     if decided.rule == TRUST_RULE and decided.trust == "observe":
         return f"The agents would have run this action: {text.describe_plan(plan)}. {decided.reason}"
     return f"The action is not allowed. {text.format_clause_as_sentence(decided.reason)}"
+
+
+def explain_lapsed_order(record: IncidentRecord) -> str:
+    """Return why an incident is escalated after its newest order has expired unused."""
+    given = record.latest("order.given")
+    if given is not None and Order.model_validate(given.payload).is_approved_proposal:
+        return "The approval expired before the fix could start."
+    return "The order expired before the action could start."
 
 
 def explain_denial_or_expiry(answer: ApprovalAnswer) -> str:

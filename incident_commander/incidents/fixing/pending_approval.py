@@ -203,11 +203,11 @@ def _describe_option(
     )
     if option.proposal:
         return _as_proposal(asked, option.proposal, record)
-    return _as_dry_run(asked, notice) if (notice := find_dry_run_notice(option.request)) else asked
+    return add_first_warning(asked, notice) if (notice := find_dry_run_notice(option.request)) else asked
 
 
-def _as_dry_run(asked: PendingApproval, notice: str) -> PendingApproval:
-    """Make the notice the first warning. The rationale ends with the warnings, for readers that show only it."""
+def add_first_warning(asked: PendingApproval, notice: str) -> PendingApproval:
+    """Make a notice the first warning. The rationale ends with the warnings, for readers that show only it."""
     purpose, warnings = asked.rationale.removesuffix(" ".join(asked.warnings)).strip(), (notice, *asked.warnings)
     reason = asked.reason.removesuffix(notice).strip()
     return asked.updated({"warnings": warnings, "rationale": " ".join((purpose, *warnings)), "reason": reason})

@@ -26,7 +26,7 @@ NEW_EVIDENCE = "New measurements or settings have made another fix possible for 
 
 def is_wanted(record: IncidentRecord) -> bool:
     """Return whether a model should investigate a real incident now, given that the incident has changed."""
-    found = record.newest_investigation.diagnosis
+    found = record.newest_analysis.diagnosis
     if found is None or record.incident.sources == (TEST_SOURCE,) or _is_fixing(record):
         return False
     last_start, opened = _sequence(record.latest("model.started")), _sequence(record.reopened)

@@ -7,6 +7,7 @@ from typing import NamedTuple
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.event import PAGER, Event, EventKind
 from incident_commander.core.fixes.ballot import Tally
+from incident_commander.core.fixes.manual import ORDER_RUNNER
 from incident_commander.core.reason_codes import read_coded_reason
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
@@ -117,6 +118,10 @@ def _words(event: Event, record: IncidentRecord) -> str:
     match event.kind:
         case "diagnosis.made":
             return _diagnosis_words(Diagnosis.model_validate(payload))
+        case "round.opened" if event.actor == ORDER_RUNNER:
+            return ""
+        case "approval.answered" if payload["answer"] == "approved" and "proposal" in payload:
+            return ""  # The order that is stored with it says the same, and names the fix.
         case "round.opened":
             is_again = payload["why"] == "renewed" and read_coded_reason(event.kind, payload).code != "after_closing"
             return "The incident was investigated again" if is_again else ""

@@ -17,7 +17,7 @@ from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.core.texts import wording as text
 
-from ..fixing.authorisation import explain_denial_or_expiry
+from ..fixing.authorisation import explain_denial_or_expiry, explain_lapsed_order
 from ..fixing.other_fixes import explain_wait_for_other_fix
 from ..stage_context import load_record, read_incident_record
 from .permission import ProposalPermission
@@ -183,5 +183,5 @@ def _has_lapsed_order(record: IncidentRecord) -> bool:
 def _why_left(record: IncidentRecord) -> str:
     answer = record.approval
     if answer is None or _has_lapsed_order(record):
-        return "The order expired before the action could start."
+        return explain_lapsed_order(record)
     return explain_denial_or_expiry(answer)

@@ -33,11 +33,14 @@ class AnalysisStages(BaseStages):
     async def detect(self, context: StageContext) -> Next:
         """Find the abnormal metrics, when they became abnormal, and whether they still are.
 
-        If the incident has ended before a repeated investigation starts, the response stops here.
+        If the incident has ended before a repeated investigation starts, the response stops here. If a person has
+        chosen a fix, nothing else is examined.
         """
         if context.round > 1 and (context.incident.ended_at is not None or await self._is_over(context)):
             return "stop"
         await self._publish(context, "opened")
+        if context.record.is_following_order(context.began_at):
+            return "go_on"
         if await context.is_test() or (self.advisor is None and await self._skips_vote(context)):
             return "go_on"
         case = await self._case(context)

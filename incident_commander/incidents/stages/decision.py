@@ -8,7 +8,6 @@ from incident_commander.core.fixes.approval_options import find_matching_proposa
 from incident_commander.core.fixes.ballot import Round, Tally
 from incident_commander.core.fixes.manual import Order
 from incident_commander.core.fixes.plan import ApprovalAnswer, ApprovalRequest, Authorisation, Plan
-from incident_commander.core.reason_codes import ReasonCode
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.proposal_texts import find_dry_run_notice
 from incident_commander.fixes.consensus.deliberation import BALLOT_LIFE, decide_step_after_round, open_poll
@@ -22,6 +21,7 @@ from ..collecting.observe import NO_TELEMETRY
 from ..fixing.approvals import apply_plan_edits, bind_answer_to_plan, find_earlier_approval
 from ..fixing.authorisation import (
     explain_denial_or_expiry,
+    explain_lapsed_order,
     explain_policy_refusal,
     explain_unfixable_defect,
     find_plan_refusal,
@@ -44,10 +44,12 @@ class DecisionStages(BaseStages):
         """Have the agents vote independently on the plans and count the signed ballots, unless a person has decided."""
         if order := context.record.waiting_order(context.began_at):
             await context.note("order.accepted", "response", order.updated({"round": context.round}))
-            await context.set_status("open", f"{order.by} ordered an action.")
+            await context.set_status("open", order.announcement)
             return "go_on"
         if await self._skips_vote(context):
             return await self._without_vote(context, NO_TELEMETRY, "no_telemetry")
+        if context.findings.latest("plans.proposed") is None:  # the analysis was skipped for an order
+            return await self._without_vote(context, explain_lapsed_order(context.record))
         if (reason := explain_unfixable_defect(context.findings)) and not await self.faults.list_active():
             return await self._without_vote(context, await self._explain_blocked_cure(context) or reason)
         case = await self._case(context)
@@ -102,25 +104,26 @@ class DecisionStages(BaseStages):
         if await self._is_over(context):
             return "stop"
         if isinstance(proof, Order):
-            decided = await self.gate.decide(
-                context.incident, plan, context.environment, ordered=True, proposed=proof.proposal is not None
-            )
-            await context.note("authorisation.decided", "policy", {"plan": plan.digest, "authorisation": decided})
-            return await escalate_incident(context, why) if (why := explain_order_refusal(decided, proof)) else "go_on"
+            return await self._authorise_order(context, proof)
+        if order := context.record.waiting_order(context.began_at):
+            await context.set_status("open", order.announcement)
+            return "stop"
         if refused := self._refusal(context, plan):
             return await escalate_incident(context, refused)
-        if held_back := await self._held_back(context):
-            return await escalate_incident(context, *held_back)
+        if await self._is_silenced(context):
+            return await escalate_incident(
+                context, "The alerts are silenced, so the agents take no action.", "silenced"
+            )
         now = await context.environment.clock.now()
         decided = await self.gate.decide(context.incident, plan, context.environment)
         decided = await add_missing_settings(decided, plan, context.environment)
-        await context.note("authorisation.decided", "policy", {"plan": plan.digest, "authorisation": decided})
-        refused = explain_policy_refusal(decided, plan)
-        if refused:
+        if refused := explain_policy_refusal(decided, plan):
+            await _note_decision(context, plan, decided)
             return await escalate_incident(context, refused)
         is_outdated = await _has_become_live(context, plan)
         approval = None if is_outdated else find_earlier_approval(context.record, plan, now)
         needs_approval = bool(explain_missing_approval(decided, approval, plan, now))
+        await _note_decision(context, plan, decided, None if needs_approval else approval)
         if reason := await self._explain_wait(context, plan, needs_approval=needs_approval):
             return await escalate_incident(context, reason, "other_fix")
         return await self._request_approval(context, plan, decided, now) if needs_approval else "go_on"
@@ -128,13 +131,21 @@ class DecisionStages(BaseStages):
     def _refusal(self, context: StageContext, plan: Plan) -> str:
         return find_plan_refusal(plan, context.findings.diagnosis, context.record)
 
-    async def _held_back(self, context: StageContext) -> tuple[str, ReasonCode] | None:
-        """Describe the silence or order that prevents the agents from acting. Return None if there is none."""
-        if order := context.record.waiting_order(context.began_at):
-            return f"{order.by} ordered a different action.", ""
+    async def _authorise_order(self, context: StageContext, order: Order) -> Next:
+        """Check that an order may still run. A silence stops a model's fix, but not one that a person has chosen."""
+        if order.is_approved_proposal and await self._is_silenced(context):
+            reason = "The approved fix did not run, because the alerts are now silenced."
+            return await escalate_incident(context, reason, "silenced")
+        decided = await self.gate.decide(
+            context.incident, order.plan, context.environment, ordered=True, proposed=order.is_approved_proposal
+        )
+        refused = explain_order_refusal(decided, order)
+        await _note_decision(context, order.plan, decided, None if refused else order.approval)
+        return await escalate_incident(context, refused) if refused else "go_on"
+
+    async def _is_silenced(self, context: StageContext) -> bool:
         async with self.database.read() as unit:
-            silenced = await is_silenced(unit, context.incident.id, context.began_at)
-        return ("The alerts are silenced, so the agents take no action.", "silenced") if silenced else None
+            return await is_silenced(unit, context.incident.id, context.began_at)
 
     async def _explain_wait(self, context: StageContext, plan: Plan, *, needs_approval: bool) -> str:
         """Return why a plan must wait for another incident's fix. One that a person was asked about never waits."""
@@ -173,7 +184,7 @@ class DecisionStages(BaseStages):
             if answer.answer == "expired" and await self._is_over(context):
                 return "stop"
             if order := context.record.waiting_order(now):
-                await context.set_status("open", f"{order.by} ordered an action.")
+                await context.set_status("open", order.announcement)
                 return "stop"
             return await escalate_incident(context, explain_denial_or_expiry(answer))
         await context.set_status("open", f"Approved by {answer.by}.")
@@ -197,6 +208,16 @@ class DecisionStages(BaseStages):
             )
             return await _open_round(context, "stale", reason, None)
         return "go_on"
+
+
+async def _note_decision(
+    context: StageContext, plan: Plan, decided: Authorisation, approval: ApprovalAnswer | None = None
+) -> None:
+    """Record the policy's decision, and who has given the approval if the decision requires one."""
+    payload: dict[str, object] = {"plan": plan.digest, "authorisation": decided}
+    if approval is not None and decided.decision == "needs_approval":
+        payload["approved_by"] = approval.by
+    await context.note("authorisation.decided", "policy", payload)
 
 
 async def _open_round(

@@ -45,6 +45,8 @@ _FAILED_STATES = ("ERROR", "CANCELLED", "MAX_RECOVERY_ATTEMPTS_EXCEEDED")
 _STOP_SECONDS = 5.0
 _RESTART_SECONDS, _RESEND_SECONDS = 30.0, 0.25
 """How long a message waits for a workflow that does not exist, and how often it is sent again in that time."""
+_POLL_MESSAGES_SECONDS = 0.25
+"""How often SQLite is asked for the answer that a workflow waits for. PostgreSQL reports it at once."""
 _THREADS = 64
 _LAUNCHER = ThreadPoolExecutor(1, "workflow-engine")
 """The thread that launches and stops DBOS, because both can block. A process has one DBOS, so they take turns."""
@@ -62,6 +64,7 @@ class Engine:
         self.launched = False
         self._tasks: dict[asyncio.Task[object], str | None] = {}
         self._idle: set[str] = set()
+        self._starting: set[str] = set()
         self._failure: Exception | None = None
         self._has_failed = False
         self._loop: asyncio.AbstractEventLoop | None = None
@@ -94,6 +97,7 @@ class Engine:
                     "db_engine_kwargs": _engine_options(self.url),
                     "dbos_system_schema": schema or "dbos",
                     "use_listen_notify": schema is None,
+                    "notification_listener_polling_interval_sec": _POLL_MESSAGES_SECONDS,
                 }
             )
             if schema:
@@ -156,6 +160,9 @@ class Engine:
                     await DBOS.start_workflow_async(workflow, *args, **kwargs)
             return known is None
 
+        if name in self._starting:
+            return False
+        self._starting.add(name)
         # In a task and context of its own: a demo environment resumed within a step posts its alerts as part of
         # that step, where no workflow can be started.
         try:
@@ -163,6 +170,8 @@ class Engine:
         except DBAPIError as error:
             self._failure = error
             raise
+        finally:
+            self._starting.remove(name)
 
     async def send(self, workflow: str, message: str, topic: str) -> None:
         """Store a message for a workflow, regardless of which worker is running the workflow.

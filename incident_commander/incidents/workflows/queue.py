@@ -50,7 +50,10 @@ class Rank(NamedTuple):
 
         A person's request has top priority.
         """
-        return cls(0, False) if incident.requested else cls(SEVERITIES.index(incident.severity), incident.diagnosed)
+        return TOP_RANK if incident.requested else cls(SEVERITIES.index(incident.severity), incident.diagnosed)
+
+
+TOP_RANK = Rank(0, repeated=False)
 
 
 @dataclass(slots=True)
@@ -109,6 +112,11 @@ class InvestigationQueue:
         if turn := self._turns.get(incident_id):
             turn.rank = min(turn.rank, rank)
         self._changed.set()
+
+    def promote(self, incident_id: IncidentId) -> None:
+        """Give top priority to an incident that is being investigated, so that it makes way for no other."""
+        if turn := self._turns.get(incident_id):
+            turn.rank = TOP_RANK
 
     def turn_of(self, incident_id: IncidentId) -> SlotTurn | None:
         """Return an incident's turn, or None if it holds no slot."""

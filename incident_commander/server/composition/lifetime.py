@@ -28,7 +28,7 @@ from .commander import Commander
 
 TIDY_SECONDS = 1.0
 """How often alerts are expired, demo simulations are advanced and missing workflows are started."""
-OTHERS_SECONDS = 0.5
+OTHERS_SECONDS = 0.25
 """How often a worker checks for changes that other processes have made."""
 
 

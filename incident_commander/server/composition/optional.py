@@ -7,6 +7,7 @@ from functools import partial
 
 from incident_commander.core.extensions.status import build_unloaded_plugin_rows
 from incident_commander.core.store.upkeep.workflow_database import describe_workflow_failure
+from incident_commander.incidents.fixing.order_watch import OrderWatch
 from incident_commander.telemetry.sources import REFRESH_SECONDS
 
 from ..operating import part_monitor, retention
@@ -92,6 +93,7 @@ class Investigations:
         commander, lifecycle, follow_up = self._commander, self._commander.lifecycle, self._commander.follow_up
         jobs: list[Job] = [
             create_periodic_job(self._take_up_seconds, lifecycle.take_up),
+            OrderWatch(commander.database, lifecycle.hurry_to_order).run,
             partial(follow_up.fill, lifecycle.queue),
             partial(lifecycle.queue.run, follow_up.follow),
             lambda: follow_up.watch(commander.sources),

@@ -58,7 +58,9 @@ def build_operations(
     routing, connections, model = environments.routing, environments.connections, models.live
     manual = ManualControl(database, lifecycle.answer_approval, timedelta(minutes=settings.close_silence_minutes))
     proposals = ProposalAnswers(database, ProposalPermission(database, environments, stages.gate))
-    approvals = Approvals(database, base.catalogue, lifecycle.answer_approval, routing, proposals)
+    approvals = Approvals(
+        database, base.catalogue, lifecycle.answer_approval, routing, proposals, base.parts.why_no_actions
+    )
     api = settings.backend_url.rstrip("/")
     notifications = Notifications(
         database, routing, base.page, api=api, routes_file=settings.notify_file, message_text=base.message_text

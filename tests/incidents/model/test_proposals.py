@@ -382,3 +382,29 @@ async def test_people_are_notified_again_only_if_the_agents_ask_for_another_fix(
 
 def test_an_objection_is_about_the_one_fix():
     assert reword_for_one_fix("None of the plans is expected to help.") == "This fix is not expected to help."
+
+
+async def test_a_silence_that_begins_after_the_approval_stops_the_fix(idle):
+    await idle.answer(await idle.model_proposes())
+    idle.patch.setattr("incident_commander.incidents.stages.decision.is_silenced", AsyncMock(return_value=True))
+    record = await idle.world.run("deliberate", "authorise", "execute")
+    assert record.status_reason == "The approved fix did not run, because the alerts are now silenced."
+    assert idle.world.hands.asked == []
+
+
+async def test_a_broken_policy_file_is_the_first_warning_and_refuses_the_approval_at_once(desk):
+    broken = "No action can run, because the policy cannot be used: line 3 is invalid."
+    asked = await desk.agents_ask()
+    blocked = Approvals(desk.world.database, CATALOGUE, desk.deliver, why_blocked=lambda: broken)
+    assert [pending.warnings[0] for pending in await blocked.pending()] == [broken]
+    with pytest.raises(CannotRunNow, match=broken):
+        await blocked.answer(INCIDENT, asked.plan, "approved", "Ada", "")
+    assert (desk.deliver.called, await desk.pending()) == (False, asked)
+
+
+async def test_no_approval_is_requested_while_the_policy_file_is_broken(idle):
+    idle.stages.gate._why_blocked = lambda: "The policy cannot be used."
+    assert (await idle.model_proposes(), "The policy cannot be used." in await idle.page_says()) == (None, True)
+    idle.patch.setattr(idle.world, "_stages", lambda: idle.stages)
+    record = await idle.world.run("authorise")
+    assert (record.request, record.status_reason) == (None, "The action is not allowed. The policy cannot be used.")

@@ -73,6 +73,14 @@ class IncidentBacklog(Repository):
         """Return the real incidents that have not ended."""
         return await self._real(col(IncidentRow.ended_at).is_(None))
 
+    async def with_unaccepted_order(self, incidents: Collection[IncidentId]) -> list[IncidentId]:
+        """Filter the incidents to real, open ones whose newest order has not been accepted. It may have lapsed."""
+        conditions = col(IncidentRow.ended_at).is_(None), _newest("order.given") > _newest("order.accepted")
+        ordered: list[IncidentId] = []
+        for some in _in_parts(incidents):
+            ordered += await self._real(some, *conditions)
+        return ordered
+
     async def changed_since_model(self, incidents: Collection[IncidentId]) -> list[ChangedIncident]:
         """Filter the incidents to real, open ones that no model has investigated since they last changed.
 

@@ -157,7 +157,7 @@ def _card(name: AgentName, running: Sequence[IncidentRecord], records: Sequence[
     if lead and not _has_passed(lead[0], OWN_STAGES[name][0]):
         return _with(name, "waiting", AgentFinding(f"{text.AGENT_WORK[name]}."))
     for record in (*lead, *records):
-        if found := summarise_agent_finding(name, record.newest_investigation):
+        if found := summarise_agent_finding(name, record.newest_analysis):
             return _with(name, "failed" if found.failed else "incomplete" if found.shortfall else "done", found, record)
     return _with(name, "idle", AgentFinding(f"{text.AGENT_WORK[name]}."))
 

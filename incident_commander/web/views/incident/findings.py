@@ -233,8 +233,8 @@ def _prediction(prediction: Prediction, outcome: PredictionOutcome | None) -> Pr
 
 def build_gap_rows(record: IncidentRecord) -> tuple[GapRow, ...]:
     """Return the telemetry that could not be read during the last diagnosis or any later stage, failures first."""
-    if record.newest_investigation.diagnosis:  # a source that an earlier investigation lacked may be connected by now
-        record = record.newest_investigation
+    if record.newest_analysis.diagnosis:  # a source that an earlier investigation lacked may be connected by now
+        record = record.newest_analysis
     gaps = list(record.diagnosis.shown_gaps) if record.diagnosis else []
     for event in record.of_kind("stage.finished"):
         found = event.payload.get("gaps")
