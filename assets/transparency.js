@@ -1,4 +1,4 @@
-// What only the browser can do for /transparency: draw the picture's lines, and open the details that a node links to.
+// What only the browser can do for /transparency and "Why?": draw the picture's lines, and open the details that a node links to.
 import { createElement as h, useEffect, useLayoutEffect, useRef, useState } from "react";
 import { useLocation } from "react-router";
 
@@ -84,13 +84,14 @@ function reveal(element) {
   element.scrollIntoView();
 }
 
-export function RevealDetails() {
-  const { hash, key } = useLocation();
+export function RevealDetails({ tabPrefix }) {
+  const { hash, key, search } = useLocation();
+  const id = hash.slice(1) || (tabPrefix && tabPrefix + new URLSearchParams(search).get("tab"));
   useEffect(() => {
-    if (!hash) return;
+    if (!id) return;
     const look = () => {
-      const element = document.getElementById(hash.slice(1));
-      if (!element?.closest(".tab")) return;
+      const element = document.getElementById(id);
+      if (!element?.closest(".tab, .why")) return;
       loading.disconnect();
       reveal(element);
     };
@@ -98,6 +99,6 @@ export function RevealDetails() {
     loading.observe(document.body, { childList: true, subtree: true });
     look();
     return () => loading.disconnect();
-  }, [hash, key]);
+  }, [id, key]);
   return null;
 }

@@ -128,7 +128,7 @@ async def test_without_telemetry_there_is_no_vote_and_the_pages_say_why(
         assert "No metrics were available" in (await ended(watched.serving, watched.id)).postmortem
     assert (record.incident.status, record.all_ballots, record.plans) == ("escalated", (), ())
     now, decision = page(watched, record, "now"), page(watched, record, "why")
-    for said in (record.status_reason, now.answers.obstacle.reason, decision.quorum.reason, now.timeline[0].detail):
+    for said in (record.status_reason, now.answers.obstacle.reason, decision.why.without_vote, now.timeline[0].detail):
         assert "No metrics are connected" in said
     assert now.answers.obstacle.href == "/ops/setup#metrics"
     assert (now.plots, page(watched, record, "why").hypotheses) == ((), ())
@@ -148,7 +148,7 @@ async def test_a_defect_without_a_cure_gets_no_vote_and_is_investigated_again_wh
         cluster.configure("search", {"resources": {"requests": {"cpu": "64"}}}, nodeSelector={})
         assert await watched.half_an_hour_later() == "The defect in the cluster has changed."
     assert (record.incident.status, record.all_ballots) == ("escalated", ())
-    for said in (record.status_reason, page(watched, record, "why").quorum.reason):
+    for said in (record.status_reason, page(watched, record, "why").why.without_vote):
         assert said.startswith("No available action can fix this cause")
     assert record.diagnosis.cause.defect.fix in describe_next_step(record)
 

@@ -71,4 +71,8 @@ def _trust_changed(event: Event, reason: str) -> EventText:
     )
     if before == after:
         return EventText(f'Track record of "{action}" updated', capitalise_prose(reason), "quiet")
-    return EventText(f'The level of "{action}" under Allowed fixes changed from {before} to {after}', capitalise_prose(reason), "warn")
+    return EventText(
+        f'The level of "{action}" under Allowed fixes changed from {before} to {after}',
+        capitalise_prose(reason),
+        "warn",
+    )

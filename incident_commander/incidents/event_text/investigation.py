@@ -98,7 +98,7 @@ def _agent_ran(run: AgentRun) -> EventText:
     if run.error:
         return EventText(f"{text.format_as_label(run.agent)} agent failed", run.error, "bad")
     inputs = ", ".join(f"{count:,} {what}" for what, count in run.inputs.items() if count)
-    confidence = f", confidence {text.format_probability(run.confidence)}" if run.confidence is not None else ""
+    confidence = f", score {text.format_probability(run.confidence)}" if run.confidence is not None else ""
     title = f"{text.format_as_label(run.agent)} agent ran in {text.format_milliseconds(run.duration_ms)}{confidence}"
     return EventText(title, f"Read {inputs}" if inputs else "", "quiet")
 
@@ -141,8 +141,7 @@ def _diagnosis_made(diagnosis: Diagnosis) -> EventText:
     evidence = format_evidence_sentence(diagnosis)
     if cause := diagnosis.cause:
         return EventText(
-            f"Root cause {diagnosis.verdict}: "
-            f"{format_diagnosis_title(diagnosis)} ({text.format_probability(cause.probability)})",
+            f"Likely cause: {format_diagnosis_title(diagnosis)}",
             evidence or f"Evidence: {len(cause.evidence)} for, {len(cause.against)} against",
             "mark",
         )
@@ -164,9 +163,7 @@ def _predictions(event: Event, predictions: Sequence[Prediction]) -> EventText:
     if not predictions:
         return EventText("No predictions made", tone="quiet")
     first = max(predictions, key=lambda prediction: prediction.probability)
-    within = (
-        f"within {text.format_time_between(event.occurred_at, first.by)} ({text.format_probability(first.probability)})"
-    )
+    within = f"within {text.format_time_between(event.occurred_at, first.by)}"
     return EventText(
         f"{text.format_count(len(predictions), 'prediction')} made",
         f"If nobody acts: {describe_prediction(first)} {within}",

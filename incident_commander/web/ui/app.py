@@ -88,6 +88,7 @@ def create_reflex_app(
             "/practice.css",
             "/transparency.css",
             "/transparency-picture.css",
+            "/why.css",
             "/postmortem.css",
         ],
         html_lang="en",

@@ -25,7 +25,6 @@ from .incident.decision import (
     ActionView,
     CheckRow,
     PlanRow,
-    QuorumView,
     UpdateRow,
 )
 from .incident.findings import ChangedRow, DefectRow, GapRow, HypothesisRow, PredictionRow
@@ -63,6 +62,7 @@ from .reports.figure import PostmortemFigure
 from .results import BudgetRow, ExecutiveView, PeriodView, TrendRow
 from .trend_plots import BarPlot
 from .trial_mode import TrialModeView, WithheldRow
+from .why.parts import WhyView
 
 
 class AboutView(Value):
@@ -245,7 +245,7 @@ class OpsView(Value):
     hints: tuple[HintRow, ...] = ()
     changes: tuple[RecentChangeRow, ...] = ()
     without_changes: str = ""
-    quorum: QuorumView = QuorumView()
+    why: WhyView = WhyView()
     plans: tuple[PlanRow, ...] = ()
     action: ActionView = ActionView()
     checks: tuple[CheckRow, ...] = ()

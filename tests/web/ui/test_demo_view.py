@@ -164,7 +164,7 @@ def test_both_sides_are_told_in_the_order_of_time() -> None:
         assert [sentence.at for sentence in told] == sorted(sentence.at for sentence in told)
     words = " ".join(sentence.text for sentence in ours)
     assert "An alert fires: checkout-api fails 12% of its requests." in words
-    assert "Root cause confirmed: the connection pool of orders-db is exhausted (86%)." in words
+    assert "Likely cause: the connection pool of orders-db is exhausted." in words
     assert "4 of 5 agents agree, 4 needed." in words
     assert "Action applied: Raise the connection pool of orders-db (size 80)." in words
     assert "1 of 1 check passed." in words

@@ -119,7 +119,7 @@ def test_nobody_is_asked_to_run_the_command_during_an_action_or_after_the_end(st
 def test_the_dashboard_and_the_timeline_say_what_is_wrong():
     assert summarise_agent_finding("diagnosis", data_of().record).text == f"Root cause: {SELECTOR.title}."
     (row,) = build_incident_tab(data_of(), "timeline", story.RULE).timeline
-    assert (row.title, row.detail) == (f"Root cause likely: {SELECTOR.title} (93%)", f"Evidence: {SELECTOR.what}")
+    assert (row.title, row.detail) == (f"Likely cause: {SELECTOR.title}", f"Evidence: {SELECTOR.what}")
 
 
 def test_the_evidence_tab_keeps_the_fix_and_lists_the_side_notes():

@@ -55,18 +55,23 @@ def render_action(done: ActionView, none: str) -> rx.Component:
             rx.cond(done.rollback_state != "", rx.el.p(rx.el.strong(done.rollback_state), ": ", done.rollback)),
             render_expandable(
                 "Policy, approval and result",
-                rx.el.dl(
-                    rx.cond(done.policy != "", render_fact("Policy", done.policy)),
-                    rx.cond(done.approval != "", render_fact("Approval", done.approval)),
-                    rx.cond(done.certificate_text != "", render_fact("Authorised by", done.certificate_text)),
-                    rx.cond(done.certificate != "", render_fact("Fingerprint", rx.el.code(done.certificate))),
-                    rx.cond((done.detail != "") & (done.state == "applied"), render_fact("Result", done.detail)),
-                    rx.cond(done.kind != "", render_fact("Carried out in", render_provenance(done.kind, done.source))),
-                    class_name="facts stacked",
-                ),
+                render_action_facts(done),
             ),
         ),
         render_empty_state(none),
+    )
+
+
+def render_action_facts(done: ActionView) -> rx.Component:
+    """Render what allowed an action, and what came of it."""
+    return rx.el.dl(
+        rx.cond(done.policy != "", render_fact("Policy", done.policy)),
+        rx.cond(done.approval != "", render_fact("Approval", done.approval)),
+        rx.cond(done.certificate_text != "", render_fact("Authorised by", done.certificate_text)),
+        rx.cond(done.certificate != "", render_fact("Fingerprint", rx.el.code(done.certificate))),
+        rx.cond((done.detail != "") & (done.state == "applied"), render_fact("Result", done.detail)),
+        rx.cond(done.kind != "", render_fact("Carried out in", render_provenance(done.kind, done.source))),
+        class_name="facts stacked",
     )
 
 
@@ -89,13 +94,13 @@ def _check(row: CheckRow) -> rx.Component:
 
 
 def render_prediction(row: PredictionRow, *notes: rx.Component) -> rx.Component:
-    """Render a prediction as a line that opens to its probability, its basis and its outcome."""
+    """Render a prediction as a line that opens to its score, its basis and its outcome."""
     return rx.el.li(
         render_expandable_line(
             [render_chip(row.state_text, row.state, "status"), rx.el.span(row.text)],
             rx.el.p(
                 rx.el.span("by ", row.by),
-                rx.el.span("probability ", row.probability_text),
+                rx.el.span("Score ", row.probability_text),
                 rx.cond(row.cost != "", rx.el.span(row.cost)),
                 class_name="row-meta",
             ),

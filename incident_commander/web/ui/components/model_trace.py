@@ -28,14 +28,17 @@ def render_model_trace(investigations: tuple[TraceRow, ...], why_none: str, page
         page: The path of the incident's page, on which citations open. It is empty on that page itself.
     """
     return render_panel(
-        "Investigation by the model",
-        render_rows(
-            investigations,
-            lambda trace: _investigation(trace, page),
-            render_empty_state(why_none),
-            class_name="model-traces",
-        ),
-        name="model-trace",
+        "Investigation by the model", render_model_investigations(investigations, why_none, page), name="model-trace"
+    )
+
+
+def render_model_investigations(investigations: tuple[TraceRow, ...], why_none: str, page: str = "") -> rx.Component:
+    """Render the content of `render_model_trace`, without its panel."""
+    return render_rows(
+        investigations,
+        lambda trace: _investigation(trace, page),
+        render_empty_state(why_none),
+        class_name="model-traces",
     )
 
 

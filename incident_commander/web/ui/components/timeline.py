@@ -19,5 +19,6 @@ def render_timeline_event(row: TimelineRow) -> rx.Component:
         ),
         data_tone=row.tone,
         data_kind=row.kind,
-        key=row.sequence,
+        data_prominence=row.prominence,
+        key=rx.cond(row.sequence == 0, row.item, row.sequence),
     )

@@ -26,7 +26,7 @@ def render_vote_round(quorum: QuorumView, votes: rx.Component, *notes: rx.Compon
             class_name="quorum-text",
         ),
         rx.el.ul(votes, class_name="votes"),
-        render_rows(quorum.rejected, _rejection, heading=rx.el.h3("Votes not counted")),
+        render_rejected_votes(quorum),
         *notes,
     )
     return render_panel(
@@ -44,7 +44,8 @@ def render_vote(
 
     `marks` follow the agent's name, and `attributes` apply to the `details` element.
     """
-    choice = rx.match(row.state, ("for", "Agrees"), ("other", f"Prefers: {row.choice}"), row.state_text)
+    other = rx.cond(row.choice != "", f"Prefers: {row.choice}", row.state_text)
+    choice = rx.match(row.state, ("for", "Agrees"), ("other", other), row.state_text)
     return rx.el.li(
         render_expandable_line(
             [
@@ -75,6 +76,11 @@ def render_quorum_bar(view: QuorumView | RoundView) -> rx.Component:
         style={"--n": f"{view.n}", "--required": f"{view.required}"},
         aria_hidden="true",
     )
+
+
+def render_rejected_votes(quorum: QuorumView) -> rx.Component:
+    """Render the votes that were not counted, if there are any."""
+    return render_rows(quorum.rejected, _rejection, heading=rx.el.h3("Votes not counted"))
 
 
 def _rejection(row: RejectionRow) -> rx.Component:

@@ -192,7 +192,7 @@ def insights() -> rx.Component:
             rx.el.div(rx.foreach(LiveState.insights.rows, render_insight)),
             rx.cond(
                 LiveState.suggestions.investigated,
-                render_empty_state("The model's investigation is on the Model tab. No other AI service answered."),
+                render_empty_state("Apart from the model, no AI service answered."),
                 render_empty_state("No AI service was used for this incident."),
             ),
         ),

@@ -4,12 +4,13 @@ import reflex as rx
 
 from incident_commander.web.views.incident.decision import VoteRow
 from incident_commander.web.views.recording.picture.parts import CauseNode, EvidenceNode, PictureLine, PictureNode
+from incident_commander.web.views.recording.picture.view import PictureView
 
 from ..components.badges import render_chip
 from ..components.charts import render_sparkline
 from ..components.icons import render_icon
 from ..components.panels import render_empty_state, render_rows
-from .details import render_details_link
+from .address import PATH
 from .state import TransparencyState
 
 
@@ -28,7 +29,7 @@ def render_reasoning_picture() -> rx.Component:
     return rx.el.section(
         rx.cond(
             head.incident != "",
-            _diagram(),
+            render_diagram(TransparencyState.picture, f"{PATH}?recording={TransparencyState.name}&tab="),
             render_empty_state("No alert fired in this run, so there was nothing to decide."),
         ),
         rx.el.p(
@@ -43,8 +44,8 @@ def render_reasoning_picture() -> rx.Component:
     )
 
 
-def _diagram() -> rx.Component:
-    shown = TransparencyState.picture
+def render_diagram(shown: PictureView, tabs_href: str) -> rx.Component:
+    """Render the steps from the alert to the result. Each node links to `tabs_href` followed by the name of its tab."""
     keys = rx.el.p(
         rx.el.span("supports", data_kind="supports"),
         rx.el.span("contradicts", data_kind="contradicts"),
@@ -53,24 +54,27 @@ def _diagram() -> rx.Component:
     )
     return rx.el.div(
         Lines.create(lines=shown.lines),
-        _step("alert", "Alert", _node(shown.alert)),
+        _step("alert", "Alert", _node(shown.alert, tabs_href)),
         _step(
             "evidence",
             "Evidence",
             render_rows(
-                shown.evidence, _evidence, render_empty_state("No observation pointed to a cause."), class_name="nodes"
+                shown.evidence,
+                lambda node: _evidence(node, tabs_href),
+                render_empty_state("No observation pointed to a cause."),
+                class_name="nodes",
             ),
             aside=rx.cond(shown.evidence, keys),
         ),
         _step(
             "causes",
             "Possible causes",
-            rx.cond(shown.inconclusive.id != "", _node(shown.inconclusive)),
-            render_rows(shown.causes, _cause, ordered=True, class_name="nodes"),
+            rx.cond(shown.inconclusive.id != "", _node(shown.inconclusive, tabs_href)),
+            render_rows(shown.causes, lambda node: _cause(node, tabs_href), ordered=True, class_name="nodes"),
         ),
-        rx.cond(shown.model.id != "", _model(shown.model)),
-        _step("vote", "Vote", _node(shown.vote, render_rows(shown.voters, _voter, class_name="voters"))),
-        _step("fix", "Fix and result", _node(shown.fix), _node(shown.result)),
+        rx.cond(shown.model.id != "", _model(shown.model, tabs_href)),
+        _step("vote", "Vote", _node(shown.vote, tabs_href, render_rows(shown.voters, _voter, class_name="voters"))),
+        _step("fix", "Fix and result", _node(shown.fix, tabs_href), _node(shown.result, tabs_href)),
         class_name="diagram",
     )
 
@@ -88,9 +92,11 @@ def _box(node: PictureNode, *content: rx.Component) -> rx.Component:
     return rx.el.div(*content, class_name="diagram-node", data_node=node.id, data_tone=node.tone)
 
 
-def _title(node: PictureNode) -> rx.Component:
+def _title(node: PictureNode, tabs_href: str) -> rx.Component:
     """Render the link to a node's details. The stylesheet stretches it over the whole node."""
-    return render_details_link(node.title, tab=node.tab, anchor=node.anchor, class_name="node-title")
+    return rx.el.a(
+        node.title, href=f"{tabs_href}{node.tab}#{node.anchor}", class_name="node-title", prevent_scroll_reset=True
+    )
 
 
 def _label(node: PictureNode) -> rx.Component:
@@ -101,11 +107,11 @@ def _notes(node: PictureNode) -> rx.Component:
     return rx.foreach(node.notes, lambda note: rx.el.p(note, class_name="node-note"))
 
 
-def _node(node: PictureNode, *more: rx.Component) -> rx.Component:
-    return _box(node, _label(node), _title(node), _notes(node), *more)
+def _node(node: PictureNode, tabs_href: str, *more: rx.Component) -> rx.Component:
+    return _box(node, _label(node), _title(node, tabs_href), _notes(node), *more)
 
 
-def _evidence(node: EvidenceNode) -> rx.Component:
+def _evidence(node: EvidenceNode, tabs_href: str) -> rx.Component:
     effects = rx.el.p(
         rx.cond(node.supports != "", render_chip(f"Supports {node.supports}", "supports")),
         rx.cond(node.contradicts != "", render_chip(f"Contradicts {node.contradicts}", "contradicts")),
@@ -116,14 +122,14 @@ def _evidence(node: EvidenceNode) -> rx.Component:
         _box(
             node,
             rx.el.div(_label(node), render_sparkline(node.plot), class_name="node-source"),
-            _title(node),
+            _title(node, tabs_href),
             effects,
             rx.el.p(node.effects, class_name="sr-only"),
         )
     )
 
 
-def _cause(node: CauseNode) -> rx.Component:
+def _cause(node: CauseNode, tabs_href: str) -> rx.Component:
     probability = rx.el.p(
         rx.el.span(class_name="share-bar", style={"--share": f"{node.probability}"}, aria_hidden="true"),
         rx.el.strong(node.probability_text),
@@ -131,7 +137,16 @@ def _cause(node: CauseNode) -> rx.Component:
         class_name="node-probability",
     )
     letter = rx.el.span(class_name="node-letter", data_letter=node.letter, aria_hidden="true")
-    return rx.el.li(_box(node, letter, _label(node), _title(node), _notes(node), probability))
+    return rx.el.li(
+        _box(
+            node,
+            letter,
+            _label(node),
+            _title(node, tabs_href),
+            _notes(node),
+            rx.cond(node.probability_text != "", probability),
+        )
+    )
 
 
 def _voter(row: VoteRow) -> rx.Component:
@@ -144,12 +159,12 @@ def _voter(row: VoteRow) -> rx.Component:
     )
 
 
-def _model(node: PictureNode) -> rx.Component:
+def _model(node: PictureNode, tabs_href: str) -> rx.Component:
     return rx.el.div(
         _box(
             node,
             rx.el.h2(render_icon("sparkles"), "A language model's second opinion"),
-            _title(node),
+            _title(node, tabs_href),
             _notes(node),
             rx.el.p(render_chip("Recorded", "recorded"), rx.el.span(node.label), class_name="node-note node-origin"),
         ),

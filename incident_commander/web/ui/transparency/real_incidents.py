@@ -40,7 +40,7 @@ def _card(row: IncidentSummaryRow) -> rx.Component:
             rx.el.span(
                 render_chip("Real"), render_chip(row.state, row.group, "status"), row.when, class_name="incident-meta"
             ),
-            href=f"{INCIDENTS}{row.id}?tab=evidence",
+            href=f"{INCIDENTS}{row.id}?tab=why",
         ),
         rx.cond(
             rx.Var.create(RealIncidentsState.investigated).contains(row.id),

@@ -1,7 +1,6 @@
 """Shows pinned items in the timeline, in the internal postmortem and on the Investigate tab."""
 
 from collections.abc import Sequence
-from datetime import datetime
 from typing import NamedTuple
 
 from incident_commander.core.diagnosis.pins import Pin
@@ -12,7 +11,7 @@ from incident_commander.core.texts.reader_zone import convert_to_reader_zone
 from incident_commander.incidents.postmortem.markdown import escape_markdown
 
 from ..investigate.plots import format_line_count
-from .timeline import TimelineRow
+from .timeline import TimelineRow, insert_timeline_rows
 
 _MAX_QUOTATION_LENGTH = 600
 _HEADING = "## Pinned evidence"
@@ -39,11 +38,7 @@ class _Description(NamedTuple):
 
 def add_pins_to_timeline(rows: Sequence[TimelineRow], pins: Sequence[Pin]) -> tuple[TimelineRow, ...]:
     """Insert each pin at its item's time into a timeline whose newest row comes first."""
-    merged = list(rows)
-    for pin in pins:
-        older = (place for place, row in enumerate(merged) if datetime.fromisoformat(row.moment) <= pin.at)
-        merged.insert(next(older, len(merged)), _timeline_row(pin))
-    return tuple(merged)
+    return insert_timeline_rows(rows, map(_timeline_row, pins))
 
 
 def add_pins_to_postmortem(markdown: str, pins: Sequence[Pin]) -> str:
@@ -74,6 +69,7 @@ def _timeline_row(pin: Pin) -> TimelineRow:
         title=described.title,
         detail=described.figures,
         tone="mark",
+        prominence="key",
         item=pin.item.id,
         quotation=described.quotation,
     )

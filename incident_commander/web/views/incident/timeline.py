@@ -1,6 +1,7 @@
 """Turns ledger events into timeline rows: one line each, with details on demand."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from datetime import datetime
 from itertools import groupby, pairwise
 from typing import Literal
 
@@ -47,17 +48,20 @@ class TimelineRow(Value):
     events, its `sequence` is the negated sequence number of the first event.
 
     Attributes:
-        item, quotation: The ID and the text of a pinned item. A pin is not an event, so its `sequence` is 0.
+        prominence: Whether the event is a turning point, an ordinary event, or machinery that is shown on request.
+        item, quotation: The ID and the text of a pinned item. A pin or a change is not an event, so its
+            `sequence` is 0, and `item` identifies it.
     """
 
     sequence: int
     at: str
     moment: str
-    kind: EventKind | Literal["pin"]
+    kind: EventKind | Literal["pin", "change"]
     actor: str
     title: Verbatim
     detail: Verbatim = ""
     tone: Tone = "plain"
+    prominence: Literal["key", "usual", "detail"] = "usual"
     item: str = Field(default="", exclude_if=lambda item: not item)
     quotation: Verbatim = Field(default="", exclude_if=lambda quotation: not quotation)
 
@@ -67,7 +71,7 @@ def build_timeline_rows(record: IncidentRecord) -> tuple[TimelineRow, ...]:
 
     Consecutive alerts are summarised in one row. Consecutive investigations that found nothing new are also summarised
     in one row. The rows of the individual events that were summarised have the tone `quiet`. The steps of a model's
-    investigation are omitted, because they have their own tab.
+    investigation are omitted, because "Why?" has them.
     """
     record = IncidentRecord(record.incident, tuple(each for each in record.events if each.kind != "model.step"))
     repeats = list(_repeated_investigations(record.events))
@@ -86,6 +90,16 @@ def build_timeline_rows(record: IncidentRecord) -> tuple[TimelineRow, ...]:
             row = _without_paging(build_timeline_row(_counted_outcomes(event, record), record.all_plans), record)
             rows.append(row.updated({"tone": "quiet"}) if event.sequence in folded else row)
     return tuple(rows)
+
+
+def insert_timeline_rows(rows: Sequence[TimelineRow], added: Iterable[TimelineRow]) -> tuple[TimelineRow, ...]:
+    """Insert rows that are not events, each at its time, into a timeline whose newest row comes first."""
+    merged = list(rows)
+    for new in added:
+        moment = datetime.fromisoformat(new.moment)
+        older = (place for place, row in enumerate(merged) if datetime.fromisoformat(row.moment) <= moment)
+        merged.insert(next(older, len(merged)), new)
+    return tuple(merged)
 
 
 def _without_paging(row: TimelineRow, record: IncidentRecord) -> TimelineRow:

@@ -1,7 +1,7 @@
 """Says in one line each what was abnormal, what was normal, and what could not be read."""
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 from incident_commander.core.base import Value
 from incident_commander.core.diagnosis.telemetry_summary import Item, ServiceState, TelemetrySummary
@@ -13,6 +13,7 @@ from incident_commander.incidents.summaries.content.weights import ROUTINE_WEIGH
 
 from ..pages.incident.telemetry_access import TelemetryAccess
 from .filtering import has_changed
+from .service_states import ShownState
 
 _MAX_NAMES = 4
 _MAX_REASON_CHARACTERS = 140
@@ -37,14 +38,16 @@ class OverviewView(Value):
     gaps: tuple[str, ...] = ()
 
 
-def build_telemetry_overview(summary: TelemetrySummary, access: TelemetryAccess) -> OverviewView:
+def build_telemetry_overview(
+    summary: TelemetrySummary, access: TelemetryAccess, states: Mapping[str, ShownState]
+) -> OverviewView:
     """Summarise the telemetry of the whole incident. The filters do not change the result."""
     failed, unconnected = partition_gaps(summary.gaps)
     return OverviewView(
         abnormal=_abnormal(summary, access),
-        normal=_normal(summary, access),
+        normal=_normal(states, access),
         unread=_unread(summary, failed, unconnected),
-        has_healthy=bool(_names(summary, "normal")),
+        has_healthy="normal" in states.values(),
         has_failures=bool(failed),
         gaps=tuple(dict.fromkeys(map(_explain_gap, (*failed, *unconnected))))[:_MAX_GAPS],
     )
@@ -107,8 +110,8 @@ def _without_clear_changes(summary: TelemetrySummary, access: TelemetryAccess) -
     return "Nothing stands out in the telemetry that could be read."
 
 
-def _normal(summary: TelemetrySummary, access: TelemetryAccess) -> str:
-    if normal := _names(summary, "normal"):
+def _normal(states: Mapping[str, ShownState], access: TelemetryAccess) -> str:
+    if normal := [name for name, state in states.items() if state in ("normal", "partly_read")]:
         return f"Nothing stands out in what was read from {abbreviate_name_list(normal)}."
     if access.is_limited:
         return "No service that you can see is known to be healthy."

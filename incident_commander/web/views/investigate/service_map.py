@@ -1,18 +1,26 @@
 """Builds the map of services, on which the viewer selects one."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 from incident_commander.core.base import Value
 from incident_commander.core.diagnosis.telemetry_summary import ServiceSummary, TelemetrySummary
 
 from ..pages.topology import MAX_NODES, TopologyNode, TopologyView, lay_out_services
 from .selection import InvestigateSelection
+from .service_states import ShownState
 
 _MAX_LISTED, _MAX_EXPANDED = 18, 200
 """The number of services that are shown at first, and after the viewer has asked for more."""
-_STATES = {"alerting": "alerting", "abnormal": "abnormal", "unread": "no telemetry", "normal": "normal"}
+_STATES = {
+    "alerting": "alerting",
+    "abnormal": "abnormal",
+    "suspected": "suspected cause",
+    "unread": "no telemetry",
+    "partly_read": "not everything could be read",
+    "normal": "normal",
+}
 """The words for each state, beginning with the state that matters most."""
-_TROUBLED = ("alerting", "abnormal")
+_TROUBLED = ("alerting", "abnormal", "suspected")
 
 
 class ServiceMapRow(Value):
@@ -46,32 +54,40 @@ class ServiceMap(Value):
     more_href: str = ""
 
 
-def build_service_map(summary: TelemetrySummary, selection: InvestigateSelection) -> ServiceMap:
+def build_service_map(
+    summary: TelemetrySummary, selection: InvestigateSelection, states: Mapping[str, ShownState]
+) -> ServiceMap:
     """Return the map. A service keeps its place when it is selected."""
-    services = sorted(summary.services, key=lambda service: list(_STATES).index(_state(service)))
-    graph = _drawing(summary, services)
+    services = sorted(summary.services, key=lambda service: list(_STATES).index(states[service.name]))
+    graph = _drawing(summary, services, states)
     nodes = {node.name: node for node in graph.nodes}
     others = [service for service in services if service.name not in nodes]
     room = _MAX_LISTED - len(nodes)
     is_expanded = "services" in selection.expanded
     listed = others[: _MAX_EXPANDED if is_expanded else room]
-    rows = [_row(service, selection) for service in listed if not service.is_machine]
+    rows = [_row(service, states[service.name], selection) for service in listed if not service.is_machine]
     more = "Show fewer" if is_expanded else f"Show {min(len(others), _MAX_EXPANDED) - room} more"
     return ServiceMap(
         graph=graph.updated({"nodes": (), "path": ()}),
-        drawn=tuple(_row(service, selection, nodes[service.name]) for service in services if service.name in nodes),
+        drawn=tuple(
+            _row(service, states[service.name], selection, nodes[service.name])
+            for service in services
+            if service.name in nodes
+        ),
         troubled=tuple(row for row in rows if row.state in _TROUBLED),
         others=tuple(row for row in rows if row.state not in _TROUBLED),
-        hosts=tuple(_row(service, selection) for service in listed if service.is_machine),
+        hosts=tuple(_row(service, states[service.name], selection) for service in listed if service.is_machine),
         more=more if len(others) > room else "",
         more_href=selection.build_toggle_href("more", "services"),
     )
 
 
-def _drawing(summary: TelemetrySummary, services: Sequence[ServiceSummary]) -> TopologyView:
+def _drawing(
+    summary: TelemetrySummary, services: Sequence[ServiceSummary], states: Mapping[str, ShownState]
+) -> TopologyView:
     """Lay out the services that have known calls. If not all fit, prefer abnormal ones and their neighbours."""
     connected = {name for call in summary.calls for name in call}
-    troubled = {service.name for service in services if _state(service) in _TROUBLED}
+    troubled = {service.name for service in services if states[service.name] in _TROUBLED}
     near = troubled | {name for call in summary.calls if not troubled.isdisjoint(call) for name in call}
     in_calls = (service.name for service in services if service.name in connected)
     candidates = sorted(in_calls, key=lambda name: name not in near)[:MAX_NODES]
@@ -82,16 +98,14 @@ def _drawing(summary: TelemetrySummary, services: Sequence[ServiceSummary]) -> T
     return lay_out_services(dict.fromkeys(names, ("near", "")), calls, summary.assumed_calls)
 
 
-def _state(service: ServiceSummary) -> str:
-    return "alerting" if service.is_alerting else service.state
-
-
-def _row(service: ServiceSummary, selection: InvestigateSelection, node: TopologyNode | None = None) -> ServiceMapRow:
+def _row(
+    service: ServiceSummary, state: ShownState, selection: InvestigateSelection, node: TopologyNode | None = None
+) -> ServiceMapRow:
     is_selected = selection.is_service(service.name)
     row = ServiceMapRow(
         name=service.name,
-        state=_state(service),
-        note=_STATES[_state(service)],
+        state=state,
+        note=_STATES[state],
         href=selection.href(service="" if is_selected else service.name),
         is_selected=is_selected,
     )

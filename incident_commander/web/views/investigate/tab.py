@@ -2,8 +2,8 @@
 
 from incident_commander.core.base import Value
 from incident_commander.core.diagnosis.telemetry_summary import TelemetrySummary
+from incident_commander.core.story import StoryCause, build_story
 from incident_commander.core.texts import wording as text
-from incident_commander.oncall.incident_text import describe_next_step
 
 from ..local_times import Verbatim
 from ..pages.address import PageAddress
@@ -15,6 +15,7 @@ from .lanes import EventLane, Lanes
 from .overview import OverviewView, build_telemetry_overview
 from .selection import InvestigateSelection
 from .service_map import ServiceMap, build_service_map
+from .service_states import decide_service_states
 
 _NOT_FOUND = "The linked item is not shown. It is no longer stored, or it belongs to a service that you cannot read."
 _ONLY_OWN_SERVICES = "You see only the services that you have access to."
@@ -23,14 +24,10 @@ _ONLY_QUERIED = "Part of this time range was read only by live queries, so other
 
 
 class Precedence(Value):
-    """Whether Investigate is the first tab of an incident, and whether an address without a tab opens it.
-
-    `next_step` is the step that the tab shows while the incident is open and its cause is not known.
-    """
+    """Whether Investigate is the first tab of an incident, and whether an address without a tab opens it."""
 
     is_first: bool = False
     opens: bool = False
-    next_step: str = ""
 
 
 class Filter(Value):
@@ -44,6 +41,7 @@ class InvestigateView(Value):
     """The Investigate tab for one selection.
 
     Attributes:
+        next_step: What a person should do. It is empty once a cause is likely, because Overview then has the fix.
         nothing, nothing_detail: The heading and the explanation that replace the tab if there is nothing to show.
         notices: What a reader must know before trusting the rows, such as that only a part was stored.
         href: The address of the selection that is shown.
@@ -51,6 +49,8 @@ class InvestigateView(Value):
         coverage: How much of the telemetry that was read is stored.
     """
 
+    cause: StoryCause = StoryCause()
+    next_step: str = ""
     nothing: str = ""
     nothing_detail: str = ""
     notices: tuple[str, ...] = ()
@@ -71,16 +71,25 @@ class InvestigateView(Value):
 def build_investigate_view(data: IncidentData, address: PageAddress) -> InvestigateView:
     """Return the tab for the selection in the address. It reads only the stored summary, and never a source."""
     summary, selection = data.summary, InvestigateSelection.of(address)
+    story = build_story(data.record)
+    states = decide_service_states(summary, story.cause.service) if summary else {}
+    step = shorten_long_words(story.next_step.text) if story.cause.certainty in (None, "suspected") else ""
     if summary is None or not summary.items:
         nothing, detail = _why_nothing(data, address)
-        overview = build_telemetry_overview(summary, data.access) if summary and summary.gaps else OverviewView()
-        return InvestigateView(nothing=nothing, nothing_detail=detail, overview=overview)
+        overview = (
+            build_telemetry_overview(summary, data.access, states) if summary and summary.gaps else OverviewView()
+        )
+        return InvestigateView(
+            cause=story.cause, next_step=step, nothing=nothing, nothing_detail=detail, overview=overview
+        )
     axis = Axis.of(summary, selection.period)
     lanes = Lanes(summary, selection, axis, data.access)
     return InvestigateView(
+        cause=story.cause,
+        next_step=step,
         notices=_notices(data, summary, selection, axis),
-        overview=build_telemetry_overview(summary, data.access),
-        services=build_service_map(summary, selection),
+        overview=build_telemetry_overview(summary, data.access, states),
+        services=build_service_map(summary, selection, states),
         filters=_filters(selection, axis),
         axis=axis.view(summary.onset, data.record.began_at),
         alerts=lanes.alerts(find_distinguishing_labels(summary, data.alerts)),
@@ -105,8 +114,7 @@ def decide_tab_precedence(data: IncidentData, *, awaits_approval: bool) -> Prece
         return Precedence()
     if record.incident.ended_at is not None:
         return Precedence(is_first=True)
-    step = shorten_long_words(text.add_full_stop(describe_next_step(record)))
-    return Precedence(is_first=True, opens=has_clues and not awaits_approval, next_step=step)
+    return Precedence(is_first=True, opens=has_clues and not awaits_approval)
 
 
 def _why_nothing(data: IncidentData, address: PageAddress) -> tuple[str, str]:

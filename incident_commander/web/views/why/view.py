@@ -2,86 +2,59 @@
 
 from incident_commander.core.base import get_utc_now
 from incident_commander.core.fixes.ballot import QuorumRule
-from incident_commander.core.texts.stored_reasons import lacks_source
-from incident_commander.core.texts.wording import describe_time_range
-from incident_commander.web.views.incident.alerts import (
-    AlertsView,
-    build_alert_rows,
-)
-from incident_commander.web.views.incident.decision import (
-    build_action_view,
-    build_plan_rows,
-    build_quorum_view,
-    check_rows,
-)
-from incident_commander.web.views.incident.findings import (
-    HypothesisRow,
-    build_changed_metric_rows,
-    build_gap_rows,
-    build_hypothesis_rows,
-    build_prediction_rows,
-    build_side_note_rows,
-    format_time_with_zone,
-)
-from incident_commander.web.views.incident.stages import build_stage_rows
-from incident_commander.web.views.model.trace import build_model_trace_rows, explain_missing_model_trace
-from incident_commander.web.views.ops import HintRow, OpsView, RecentChangeRow
-from incident_commander.web.views.pages.address import RECORDING
-from incident_commander.web.views.pages.incident.data import IncidentData
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.story import build_story
+from incident_commander.core.story.cause import select_cause_events
+from incident_commander.core.texts import wording as text
+
+from ..incident.decision import build_quorum_view
+from ..incident.live_vote import list_fix_votes
+from ..incident.stages import build_stage_rows
+from ..model.steps import is_tool_call
+from ..model.trace import build_model_trace_rows, explain_missing_model_trace
+from ..ops import OpsView
+from ..pages.address import RECORDING
+from ..pages.incident.data import IncidentData
+from .cause_nodes import build_cause_picture
+from .evidence import build_evidence_part, summarise_evidence_part
+from .fix import build_fix_details, list_runnable_fixes
+from .parts import WhyView
+from .picture import build_incident_picture
 
 
 def build_why_view(data: IncidentData, rule: QuorumRule) -> OpsView:
-    """Return the evidence, the model's steps and the vote."""
-    record = data.record
-    alerts, total = build_alert_rows(record.groupings, data.alerts), sum(data.counts.values())
-    causes = _possible_causes(data)
-    cited = (each for cause in causes for each in (*cause.evidence, *cause.against))
-    return OpsView(
-        hypotheses=causes,
-        evidence_sources=tuple(dict.fromkeys((each.kind, each.source) for each in cited)),
-        also_changed=build_changed_metric_rows(record),
-        side_notes=build_side_note_rows(record),
-        alerts=alerts,
-        firing=AlertsView(more=f"{len(alerts)} of {total:,} alerts are shown." if total > len(alerts) else ""),
-        predictions=build_prediction_rows(record),
-        gaps=build_gap_rows(record),
-        hints=tuple(HintRow(**hint.model_dump(), text=hint.text) for hint in record.hints),
-        without_changes=_without_changes(data),
-        changes=tuple(
-            RecentChangeRow(
-                reference=each.reference,
-                title=f"Change to {each.service or 'an unknown service'} ({each.kind})",
-                summary=each.summary[:300],
-                at=describe_time_range(each.at, each.latest, format_time_with_zone).removeprefix("at "),
-            )
-            for each in data.snapshot.changes
-        ),
-        model_traces=build_model_trace_rows(record, get_utc_now(), recorded=data.name.startswith(RECORDING)),
+    """Return the picture of how the story's cause and fix were found, and the details behind it."""
+    record, now = data.record, get_utc_now()
+    story, diagnosed = build_story(record), select_cause_events(record)
+    evidence = build_evidence_part(data, diagnosed)
+    causes = build_cause_picture(
+        diagnosed, story.cause, evidence.hypotheses, data.snapshot.cited or data.snapshot.traces
+    )
+    votes = list_fix_votes(record, story, rule)
+    picture = build_incident_picture(record, story, causes, votes)
+    why = WhyView(
+        cause=story.cause,
+        fix=story.fix,
+        picture=picture,
+        evidence_note=summarise_evidence_part(evidence, sum(data.counts.values())),
+        model_note=_summarise_model_part(record),
+        vote_note=picture.vote.title,
+        votes=votes,
+        without_vote="" if votes else build_quorum_view(record, rule).reason or "The agents have not voted on a fix.",
+        runnable=list_runnable_fixes(record, story, now),
+    )
+    view = OpsView(
+        why=why,
+        model_traces=build_model_trace_rows(record, now, recorded=data.name.startswith(RECORDING)),
         without_trace=explain_missing_model_trace(record),
         stages=build_stage_rows(record),
-        quorum=build_quorum_view(record, rule),
-        plans=build_plan_rows(record),
-        action=build_action_view(record),
-        checks=check_rows(record),
     )
+    return view | evidence | build_fix_details(record, story, why.runnable)
 
 
-def _possible_causes(data: IncidentData) -> tuple[HypothesisRow, ...]:
-    """Return the possible causes. If there is no telemetry, omit causes whose only evidence is a firing alert."""
-    found = build_hypothesis_rows(data.record, data.snapshot.cited or data.snapshot.traces)
-    return tuple(row for row in found if row.leading or row.change or not data.is_blind)
-
-
-def _without_changes(data: IncidentData) -> str:
-    """Return the text for an empty list of changes. It says that none were found only if all could be read."""
-    found = data.record.diagnosis
-    if found is None:
-        return "Changes are listed here after the diagnosis."
-    gaps = [gap for gap in found.shown_gaps if gap.signal == "changes"]
-    if not all(map(lacks_source, gaps)):
-        return "Not all deployments and other changes could be read, so it is not known whether anything changed."
-    if gaps:
-        return "No source has reported deployments or other changes, so it is not known whether anything changed."
-    if data.snapshot.all_changes:
-        return "No deployments or other changes were found around the start of this incident."
-    return "No deployments or other changes are stored for this incident."
+def _summarise_model_part(record: IncidentRecord) -> str:
+    investigations = record.model_investigations
+    if not investigations:
+        return "None recorded"
+    lookups = sum(is_tool_call(step) for investigation in investigations for step in investigation.steps)
+    return f"{text.format_count(len(investigations), 'investigation')}, {text.format_count(lookups, 'lookup')}"

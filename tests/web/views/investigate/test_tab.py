@@ -280,3 +280,30 @@ def test_an_empty_tab_says_why():
 def test_the_tab_comes_first_while_the_cause_is_unknown(data, awaits_approval, expected):
     found = decide_tab_precedence(data, awaits_approval=awaits_approval)
     assert (found.is_first, found.opens) == expected
+
+
+def list_service_states(view):
+    services = view.services
+    return {row.name: row.state for row in (*services.drawn, *services.troubled, *services.others, *services.hosts)}
+
+
+def test_a_service_with_a_finding_is_not_also_normal_before_its_summary_is_stored():
+    services = tuple(service.updated({"state": "normal", "is_alerting": False}) for service in SUMMARY.services)
+    view = tab(SUMMARY.updated({"services": services, "gaps": (), "is_partial": True}))
+    assert view.overview.abnormal.endswith("in db, web and cache.")
+    assert view.overview.normal == "Nothing stands out in what was read from mail and search."
+    assert list_service_states(view)["db"] == "abnormal"
+
+
+def test_the_service_of_the_cause_is_never_shown_as_normal():
+    in_mail = story.DIAGNOSIS.updated({"hypotheses": (story.DIAGNOSIS.hypotheses[0].updated({"service": "mail"}),)})
+    view = build_investigate_view(data_of(SUMMARY.updated({"gaps": ()}), in_mail), address_of())
+    assert view.cause.headline == "Likely: the connection pool of mail is exhausted."
+    assert list_service_states(view)["mail"] == "suspected"
+    assert (view.overview.normal, view.overview.has_healthy) == ("No service is known to be healthy.", False)
+
+
+def test_nothing_gets_a_green_tick_while_a_source_could_not_be_read():
+    failed, complete = tab(), tab(SUMMARY.updated({"gaps": ()}))
+    assert (list_service_states(failed)["mail"], failed.overview.has_healthy) == ("partly_read", False)
+    assert (list_service_states(complete)["mail"], complete.overview.has_healthy) == ("normal", True)

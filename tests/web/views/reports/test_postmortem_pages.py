@@ -145,7 +145,7 @@ def test_a_round_with_another_result_is_not_collapsed() -> None:
     record = outage(1, 2, 0)
     events = tuple(found if each.sequence == found.sequence else each for each in record.events)
     shown = [row.title for row in build_timeline_rows(IncidentRecord(record.incident, events)) if row.tone != "quiet"]
-    assert "Root cause likely: search is overloaded (90%)" in shown
+    assert "Likely cause: search is overloaded" in shown
 
 
 def test_events_of_released_versions_are_read_in_the_words_of_today() -> None:

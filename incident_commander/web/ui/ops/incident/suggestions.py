@@ -56,9 +56,12 @@ def render_order_dialog() -> rx.Component:
 
 
 def _suggestion(row: SuggestionRow) -> rx.Component:
-    return render_suggestion(row, rx.cond(row.offers, rx.el.div(rx.foreach(row.offers, _offer), class_name="buttons")))
+    return render_suggestion(
+        row, rx.cond(row.offers, rx.el.div(rx.foreach(row.offers, render_offered_action), class_name="buttons"))
+    )
 
 
-def _offer(offer: OfferedAction) -> rx.Component:
+def render_offered_action(offer: OfferedAction) -> rx.Component:
+    """Render the button that opens the dialog for running an action that fits a model's cause."""
     fields = {name: getattr(offer, name) for name in OfferedAction.model_fields}
     return render_dialog_button(render_icon_label("play", offer.text), _DIALOG, "secondary", **fields)

@@ -33,5 +33,6 @@ def render_pinned_row(row: TimelineRow) -> rx.Component:
         ),
         data_tone=row.tone,
         data_kind=row.kind,
+        data_prominence=row.prominence,
         key=row.item,
     )

@@ -9,7 +9,13 @@ from incident_commander.web.views.investigate.service_map import ServiceMapRow
 from ..state import LiveState
 from .links import render_selection_link
 
-_ICONS = {"alerting": "bell-ring", "abnormal": "triangle-alert", "normal": "check"}
+_ICONS = {
+    "alerting": "bell-ring",
+    "abnormal": "triangle-alert",
+    "suspected": "search",
+    "partly_read": "minus",
+    "normal": "check",
+}
 
 
 def render_service_map() -> rx.Component:
@@ -25,7 +31,7 @@ def render_service_map() -> rx.Component:
     )
     shown = render_panel(
         "Services",
-        _group("troubled", rx.cond(services.drawn, "Abnormal, with no known calls", "Abnormal"), services.troubled),
+        _group("troubled", rx.cond(services.drawn, "Affected, with no known calls", "Affected"), services.troubled),
         rx.cond(services.drawn, drawing),
         _group("others", "Other services", services.others),
         _group("hosts", "Hosts", services.hosts),

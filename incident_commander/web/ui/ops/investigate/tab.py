@@ -32,16 +32,13 @@ def render_investigate_tab() -> rx.Component:
 
 
 def _state() -> rx.Component:
-    step = LiveState.precedence.next_step
-    unknown = rx.el.span(rx.el.strong("The root cause is not known."), " Next step: ", step)
-    line = rx.el.p(
-        rx.cond(step != "", unknown, rx.el.span("The Now tab has the cause and the next step.")),
-        rx.el.a("Open the Now tab", href="?tab=now"),
+    view = LiveState.investigate
+    cause = view.cause
+    return rx.el.p(
+        rx.el.span(rx.el.strong(cause.headline), " ", cause.basis, " ", view.next_step),
+        rx.el.a("Why?", href="?tab=why"),
         id="investigate-state",
     )
-    # The line stays when a model names a cause, because removing it would move the page under the reader.
-    has_model = (LiveState.model_work.status != "") & ~LiveState.about.ended & (LiveState.about.blind.reason == "")
-    return rx.cond((step != "") | has_model, line)
 
 
 def _overview() -> rx.Component:

@@ -1,12 +1,13 @@
-"""The panels for the displayed incident: stages, root cause, changes, hints, missing telemetry and timeline."""
+"""The part Evidence of "Why?": the ranked causes, hints, alerts, changes, missing data and predictions."""
 
 import reflex as rx
 
 from incident_commander.web.ui.components import commands
 from incident_commander.web.ui.components.badges import render_provenance
 from incident_commander.web.ui.components.charts import render_sparkline
-from incident_commander.web.ui.components.decision import render_gap
+from incident_commander.web.ui.components.decision import render_gap, render_prediction
 from incident_commander.web.ui.components.panels import (
+    render_columns,
     render_empty_state,
     render_expandable_line,
     render_first_rows,
@@ -17,52 +18,49 @@ from incident_commander.web.ui.components.panels import (
 )
 from incident_commander.web.ui.reflex_internals import create_row_list_var
 from incident_commander.web.views.incident.findings import ChangedRow, DefectRow, EvidenceRow, HypothesisRow
-from incident_commander.web.views.incident.stages import StageRow
 from incident_commander.web.views.ops import HintRow, RecentChangeRow
 from incident_commander.web.views.pages.incident.inaction import METRICS
 
+from ..ai import render_incident_ai_answers
+from ..incident.firing import render_incident_alerts
 from ..incident.people import IS_OPEN, IS_REAL, render_command_button
 from ..state import LiveState
 
 
-def render_stages_panel() -> rx.Component:
-    """Render the ten stages of the newest investigation."""
-    return rx.el.div(
-        rx.el.ol(rx.foreach(LiveState.stages, _stage), class_name="stages", aria_label="Stages of the response"),
-        class_name="panel head",
+def render_evidence_part() -> rx.Component:
+    """Render what the built-in checks had to go on, and how they ranked the causes."""
+    return render_columns(
+        [
+            _render_ranked_causes(),
+            render_changed_metrics(),
+            _render_predictions(),
+            _render_side_notes(),
+            render_incident_ai_answers(),
+        ],
+        [render_incident_alerts(), _render_changes(), _render_gaps()],
     )
 
 
-def _stage(row: StageRow) -> rx.Component:
-    return rx.el.li(
-        rx.el.span(row.label, class_name="stage-label"),
-        rx.el.span(row.state_text, class_name="stage-state"),
-        data_state=row.state,
-    )
-
-
-def render_hypotheses() -> rx.Component:
-    """Render the ranked root causes, with evidence that can be expanded."""
+def _render_ranked_causes() -> rx.Component:
     return render_panel(
-        "Root cause",
+        "Causes ranked by the built-in checks",
         render_rows(
             create_row_list_var(LiveState.hypotheses),
             _hypothesis,
-            render_empty_state("No possible cause has been found."),
+            render_empty_state("The built-in checks have found no possible cause."),
             ordered=True,
             class_name="hypotheses",
         ),
         rx.cond(
             LiveState.hypotheses,
             rx.el.p(
-                "The remaining probability covers other causes and a false alarm.",
+                "A score compares the causes. It is not the chance of being right.",
                 rx.foreach(LiveState.evidence_sources, lambda source: render_provenance(source[0], source[1])),
                 class_name="row-meta",
             ),
         ),
         render_rows(LiveState.hints, _hint, heading=rx.el.h3("Hints")),
         name="hypotheses",
-        aside=rx.el.span(LiveState.about.verdict, class_name="verdict", data_state=LiveState.about.verdict),
     )
 
 
@@ -75,8 +73,10 @@ def _hypothesis(row: HypothesisRow) -> rx.Component:
                 rx.el.span(
                     rx.cond(row.title != "", rx.el.strong(row.title), kind_of_fault), class_name="hypothesis-what"
                 ),
-                rx.el.span(row.probability_text, class_name="number"),
-                rx.el.meter(value=row.probability, min=0, max=1, aria_label="Probability"),
+                rx.el.span(
+                    rx.cond(row.probability_text != "", f"Score {row.probability_text}", ""), class_name="number"
+                ),
+                rx.el.meter(value=row.probability, min=0, max=1, aria_label="Score"),
                 rx.el.span(row.counts, class_name="muted"),
             ),
             rx.cond(row.change != "", rx.el.p("Change: ", rx.el.code(row.change))),
@@ -88,7 +88,9 @@ def _hypothesis(row: HypothesisRow) -> rx.Component:
                 row.against,
                 rx.el.div(rx.el.h3("Against"), render_first_rows(row.against, _evidence, 1), class_name="evidence"),
             ),
-            rx.cond(row.defect.fix != "", rx.el.div(rx.el.h3("Fix"), _fix(row.defect), class_name="evidence defect")),
+            rx.cond(
+                row.defect.fix != "", rx.el.div(rx.el.h3("Manual fix"), _fix(row.defect), class_name="evidence defect")
+            ),
             open=row.rank == 1,
         ),
         data_leading=row.leading,
@@ -103,7 +105,7 @@ def _fix(row: DefectRow) -> rx.Component:
     )
 
 
-def render_side_notes() -> rx.Component:
+def _render_side_notes() -> rx.Component:
     """Render the cluster defects that do not explain the alerts. Render nothing if there are none."""
     shown = render_folded_panel(
         "Side notes",
@@ -158,7 +160,7 @@ def _hint(row: HintRow) -> rx.Component:
     return rx.el.li(rx.el.span(row.by, ": ", row.text), rx.cond(IS_OPEN, withdraw), class_name="row-line")
 
 
-def render_changes_panel() -> rx.Component:
+def _render_changes() -> rx.Component:
     """Render the deployments and other changes that the diagnosis took into account."""
     return render_panel(
         "Changes",
@@ -180,7 +182,7 @@ def _change(row: RecentChangeRow) -> rx.Component:
     )
 
 
-def render_telemetry_gaps() -> rx.Component:
+def _render_gaps() -> rx.Component:
     """Render the telemetry that could not be read."""
     return render_panel(
         "Missing data",
@@ -191,3 +193,8 @@ def render_telemetry_gaps() -> rx.Component:
             rx.el.a("Connect sources", href=METRICS, class_name="quiet-button"),
         ),
     )
+
+
+def _render_predictions() -> rx.Component:
+    rows = render_rows(LiveState.predictions, lambda row: render_prediction(row))
+    return rx.cond(LiveState.predictions, render_folded_panel("What happens if nobody acts", rows, name="predictions"))

@@ -1,67 +1,91 @@
-"""The panels that show the response to an incident: votes, plans, action, checks, predictions and updates."""
+"""The part The vote of "Why?": what the agents said about the fix, what allowed it, and the other fixes."""
 
 import reflex as rx
 
-from incident_commander.web.ui.components import decision
+from incident_commander.web.ui.components.decision import render_action_checks, render_action_facts, render_plan
 from incident_commander.web.ui.components.dialogs import render_dialog_button
 from incident_commander.web.ui.components.panels import (
-    render_empty_state,
+    render_columns,
+    render_expandable,
     render_folded_panel,
+    render_muted_text,
     render_panel,
     render_rows,
 )
-from incident_commander.web.ui.components.votes import render_vote, render_vote_round
+from incident_commander.web.ui.components.votes import render_quorum_bar, render_rejected_votes, render_vote
 from incident_commander.web.views.incident.decision import PlanRow
+from incident_commander.web.views.incident.live_vote import FixVote
+from incident_commander.web.views.incident.stages import StageRow
 
 from ..controls import render_plan_feedback_form
 from ..incident.people import IS_OPEN, IS_STORED
 from ..state import LiveState
 
 
-def render_votes_panel() -> rx.Component:
-    """Render the five votes and the number of votes required."""
-    quorum, none = LiveState.quorum, "The agents have not voted yet. A fix runs only if 4 of 5 agents agree on it."
-    return render_vote_round(quorum, rx.foreach(quorum.votes, lambda row: render_vote(row)), none=none)
+def render_vote_part() -> rx.Component:
+    """Render the vote that concerns the story's fix. Any other vote is folded."""
+    why = LiveState.why
+    votes = rx.el.div(
+        rx.foreach(why.votes, _render_vote), rx.cond(why.without_vote != "", rx.el.p(why.without_vote)), id="ballots"
+    )
+    return render_columns([votes], [_render_fix(), _render_other_fixes(), _render_stages()])
 
 
-def render_action_panel() -> rx.Component:
-    """Render the action with its authorisation, certificate and checks."""
-    return render_panel(
-        "Action",
-        decision.render_action(
-            LiveState.action, "No action has run. An action needs 4 of 5 votes, and the policy must allow it."
+def _render_vote(vote: FixVote) -> rx.Component:
+    quorum = vote.quorum
+    is_vote = vote.kind == "vote"
+    count = rx.el.div(
+        rx.el.p(
+            rx.el.strong(quorum.text),
+            rx.cond(is_vote, rx.el.span("Round ", quorum.round, class_name="muted")),
+            class_name="row-line",
         ),
-        rx.cond(LiveState.action.told_only & IS_STORED, render_plan_feedback_form(LiveState.head.id)),
-        decision.render_action_checks(LiveState.checks),
+        rx.cond(quorum.leading_plan != "", rx.el.p(quorum.leading_plan)),
+        rx.cond(vote.note != "", render_muted_text(vote.note)),
+        rx.cond(is_vote, render_quorum_bar(quorum)),
+        rx.el.ul(rx.foreach(quorum.votes, lambda row: render_vote(row)), class_name="votes"),
+        render_rejected_votes(quorum),
+        class_name="fix-vote",
+        data_effective=vote.is_effective,
+    )
+    return rx.cond(vote.is_about_story, count, render_expandable("The agents' vote on their own fixes", count))
+
+
+def _render_fix() -> rx.Component:
+    fix, action = LiveState.why.fix, LiveState.action
+    details = rx.fragment(
+        rx.cond(fix.description == "", rx.el.p("The agents chose this fix: ", action.text)),
+        rx.cond(action.rollback_state != "", rx.el.p(rx.el.strong(action.rollback_state), ": ", action.rollback)),
+        render_action_facts(action),
+    )
+    return render_panel(
+        "The fix",
+        rx.el.p(fix.summary, " ", fix.reason, class_name="fix-summary", data_state=fix.state),
+        rx.cond(action.text != "", render_expandable("Policy, approval and result", details)),
+        rx.cond(action.told_only & IS_STORED, render_plan_feedback_form(LiveState.head.id)),
+        render_action_checks(LiveState.checks),
         name="action",
     )
 
 
-def render_plans_panel() -> rx.Component:
-    """Render the candidate plans with their votes."""
-    return render_panel(
-        "Plans",
-        render_rows(LiveState.plans, _plan, render_empty_state("No fix has been proposed."), class_name="rows plans"),
-        name="plans",
-        aside=rx.cond(
-            IS_OPEN, render_dialog_button("Run another action", "order", "quiet-button", target=LiveState.about.service)
-        ),
-    )
+def _render_other_fixes() -> rx.Component:
+    rows = render_rows(LiveState.plans, _render_other_fix, class_name="rows plans")
+    return rx.cond(LiveState.plans, render_panel("Fixes that the agents considered", rows, name="plans"))
 
 
-def _plan(row: PlanRow) -> rx.Component:
+def _render_other_fix(row: PlanRow) -> rx.Component:
     run = render_dialog_button("Run this fix", "plan", "quiet-button", plan=row.digest, shown=row.text)
-    return decision.render_plan(row, control=rx.cond(IS_OPEN & row.acts, run))
+    return render_plan(row, control=rx.cond(IS_OPEN & rx.Var.create(LiveState.why.runnable).contains(row.digest), run))
 
 
-def render_predictions_panel() -> rx.Component:
-    """Render the predictions, and whether they came true."""
-    return render_folded_panel(
-        "What happens if nobody acts",
-        render_rows(
-            LiveState.predictions,
-            lambda row: decision.render_prediction(row),
-            render_empty_state("No further failure is predicted."),
-        ),
-        name="predictions",
+def _render_stages() -> rx.Component:
+    stages = rx.el.ol(rx.foreach(LiveState.stages, _stage), class_name="stages")
+    return render_folded_panel("Stages of the newest investigation", stages, name="stages")
+
+
+def _stage(row: StageRow) -> rx.Component:
+    return rx.el.li(
+        rx.el.span(row.label, class_name="stage-label"),
+        rx.el.span(row.state_text, class_name="stage-state"),
+        data_state=row.state,
     )

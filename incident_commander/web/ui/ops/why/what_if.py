@@ -10,23 +10,22 @@ from incident_commander.web.ui.components.operator import (
     render_operator_controls,
     render_submit_button,
 )
-from incident_commander.web.ui.components.panels import render_empty_state, render_muted_text, render_panel, render_rows
+from incident_commander.web.ui.components.panels import render_empty_state, render_muted_text, render_rows
 
 from ..incident.people import IS_STORED
 from ..incident.people_state import InquiryState, VariantRow
 from ..state import LiveState
 
 
-def render_incident_what_if() -> rx.Component:
-    """Render the What if tab, which repeats the last vote, omitting one agent or kind of telemetry each time."""
+def render_what_if_part() -> rx.Component:
+    """Render the form that repeats the vote, and its results."""
     about = LiveState.about
     form = render_control_form(
         render_hidden_field("incident", about.name),
         render_submit_button("Vote again", "what-if"),
         on_submit=InquiryState.repeat_vote,
     )
-    return render_panel(
-        "Leave one thing out",
+    return rx.el.div(
         render_muted_text(
             "The agents repeat their last vote, each time without one agent or one kind of telemetry. No action runs."
         ),
@@ -44,7 +43,7 @@ def render_incident_what_if() -> rx.Component:
             InquiryState.repeated == about.name,
             render_rows(InquiryState.variants, _variant, class_name="rows variants"),
         ),
-        name="left-out",
+        id="left-out",
     )
 
 

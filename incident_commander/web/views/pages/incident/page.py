@@ -28,6 +28,7 @@ from incident_commander.web.views.incident.findings import (
     build_hypothesis_rows,
     build_prediction_rows,
 )
+from incident_commander.web.views.incident.key_events import build_ranked_timeline
 from incident_commander.web.views.incident.learning import build_cause_label_view
 from incident_commander.web.views.incident.timeline import TimelineRow, build_timeline_rows
 from incident_commander.web.views.model.suggestions import build_suggestions_view
@@ -112,7 +113,9 @@ def build_incident_tab(data: IncidentData, tab: str, rule: QuorumRule) -> OpsVie
         case "why":
             return build_why_view(data, rule)
         case "timeline":
-            return OpsView(timeline=build_timeline_rows(record), updates=build_update_rows(record))
+            return OpsView(
+                timeline=build_ranked_timeline(record, data.snapshot.changes), updates=build_update_rows(record)
+            )
         case _:
             return OpsView()
 

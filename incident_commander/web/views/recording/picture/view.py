@@ -49,10 +49,11 @@ def build_picture_view(recording: Recording) -> PictureView:
         fix=build_fix_node(record),
         result=build_result_node(record),
     )
-    return view.updated({"lines": (*_sequence(view), *weighed, *_to_model(view, record, diagnosis))})
+    return view.updated({"lines": (*list_step_lines(view), *weighed, *_to_model(view, record, diagnosis))})
 
 
-def _sequence(view: PictureView) -> Iterator[PictureLine]:
+def list_step_lines(view: PictureView) -> Iterator[PictureLine]:
+    """Yield the arrows that lead from each step to the next."""
     conclusion = view.inconclusive if view.inconclusive.id else view.causes[0]
     yield from (PictureLine(source=view.alert.id, target=each.id) for each in view.evidence or (conclusion,))
     yield PictureLine(source=conclusion.id, target=view.vote.id)

@@ -1,0 +1,106 @@
+"""Makes the turning points of a timeline stand out, and marks the machinery, which is shown only on request."""
+
+from collections.abc import Iterator, Sequence
+from typing import Literal
+
+from incident_commander.core.diagnosis.findings import Diagnosis
+from incident_commander.core.event import Event, EventKind
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.story import build_story
+from incident_commander.core.story.cause import select_cause_events
+from incident_commander.core.telemetry import Change
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.reader_zone import convert_to_reader_zone
+
+from .findings import format_time_with_zone
+from .timeline import TimelineRow, build_timeline_rows, insert_timeline_rows
+
+MAX_CHANGES = 3
+"""The newest changes that the timeline has. Investigate shows all of them."""
+MAX_CHANGE_CHARACTERS = 160
+"""About two lines of the timeline."""
+_KEY_KINDS: tuple[EventKind, ...] = (
+    "incident.declared", "cause.labelled", "approval.answered", "action.received", "rollback.received",
+)  # fmt: skip
+_MACHINERY: tuple[EventKind, ...] = (
+    "incident.opened", "round.opened", "anomalies.detected", "memory.recalled", "counsel.given", "diagnosis.made",
+    "predictions.made", "predictions.scored", "plans.proposed", "ballot.cast", "quorum.reached", "quorum.failed",
+    "authorisation.decided", "order.accepted", "checks.registered", "check.judged", "update.published",
+    "impact.compared", "postmortem.written",
+)  # fmt: skip
+"""The kinds of event that are folded, unless they report a failure."""
+_TURNING_STATUSES = ("resolved", "closed")
+
+
+def build_ranked_timeline(record: IncidentRecord, changes: Sequence[Change]) -> tuple[TimelineRow, ...]:
+    """Return the timeline with the prominence of each row, and with the changes that may have caused the incident."""
+    keys = {event.sequence for event in _list_key_events(record)}
+    # The request for approval and its answer have rows of their own.
+    repeated = {event.sequence for event in record.of_kind("incident.status_changed") if _is_about_approval(event)}
+    rows = [row.updated({"prominence": _choose_prominence(row, keys, repeated)}) for row in build_timeline_rows(record)]
+    return insert_timeline_rows(rows, map(_build_change_row, _select_changes(record, changes)))
+
+
+def _choose_prominence(row: TimelineRow, keys: set[int], repeated: set[int]) -> Literal["key", "usual", "detail"]:
+    if row.sequence in keys and row.tone != "quiet":
+        return "key"
+    if row.sequence < 0:  # It summarises several events, and has the number of the first.
+        return "key" if -row.sequence in keys else "usual"
+    is_machinery = row.kind in _MACHINERY and row.tone != "bad"
+    return "detail" if is_machinery or row.tone == "quiet" or row.sequence in repeated else "usual"
+
+
+def _list_key_events(record: IncidentRecord) -> Iterator[Event]:
+    """Yield the first alert, each new cause, the approvals, the fixes, and each end or return of the problem."""
+    yield from record.of_kind("alert.grouped")[:1]
+    yield from _list_new_causes(record)
+    concluded = {investigation.number for investigation in record.model_investigations if investigation.is_decided}
+    yield from (event for event in record.of_kind("model.finished") if event.payload["number"] in concluded)
+    yield from record.of_kind(*_KEY_KINDS)
+    for event in record.of_kind("incident.status_changed"):
+        if event.payload["to"] in _TURNING_STATUSES or event.payload.get("from") in _TURNING_STATUSES:
+            yield event
+
+
+def _list_new_causes(record: IncidentRecord) -> Iterator[Event]:
+    previous = None
+    for event in select_cause_events(record).of_kind("diagnosis.made"):
+        cause = Diagnosis.model_validate(event.payload).cause
+        if cause is not None and (cause.service, cause.fault) != previous:
+            previous = (cause.service, cause.fault)
+            yield event
+
+
+def _is_about_approval(change: Event) -> bool:
+    before, after = change.payload.get("from"), change.payload["to"]
+    return after == "awaiting_approval" or (before, after) == ("awaiting_approval", "open")
+
+
+def _select_changes(record: IncidentRecord, changes: Sequence[Change]) -> list[Change]:
+    """Return the change that the checks blame for the story's cause, or else the last changes to its service."""
+    cause, diagnosis = build_story(record).cause, select_cause_events(record).diagnosis
+    found_by_checks = diagnosis.cause if diagnosis and cause.found_by in ("checks", "both") else None
+    blamed = [change for change in changes if found_by_checks and change.reference == found_by_checks.change]
+    if blamed:
+        return blamed[:MAX_CHANGES]
+    earlier = (change for change in changes if change.at <= record.incident.opened_at)
+    own = (change for change in earlier if change.service is not None and change.service == cause.service)
+    return sorted(own, key=lambda change: change.at)[-MAX_CHANGES:]
+
+
+def _build_change_row(change: Change) -> TimelineRow:
+    summary = text.format_as_one_line(change.summary or change.reference, MAX_CHANGE_CHARACTERS)
+    return TimelineRow(
+        sequence=0,
+        at=text.format_utc_time(convert_to_reader_zone(change.at)),
+        moment=change.at.isoformat(),
+        kind="change",
+        actor="",
+        title=f"Change to {change.service or 'an unknown service'}: {summary}",
+        detail=f"It was made {text.describe_time_range(change.at, change.latest, format_time_with_zone)}."
+        if change.latest
+        else "",
+        tone="mark",
+        prominence="key",
+        item=f"{change.service} {change.reference} {change.at.isoformat()}",
+    )

@@ -1,0 +1,28 @@
+"""Defines what "Why?" shows besides the rows that it shares with other pages."""
+
+from incident_commander.core.base import Value
+from incident_commander.core.story import StoryCause, StoryFix
+
+from ..incident.live_vote import FixVote
+from ..recording.picture.view import PictureView
+
+
+class WhyView(Value):
+    """The head, the picture and the vote of "Why?".
+
+    Attributes:
+        evidence_note, model_note, vote_note: The line that stands for a part while the part is folded.
+        votes: What the agents said about the story's fix, followed by their newest vote if that is another one.
+        without_vote: Why there was no vote.
+        runnable: The digests of the agents' fixes that a person can start now.
+    """
+
+    cause: StoryCause = StoryCause()
+    fix: StoryFix = StoryFix()
+    picture: PictureView = PictureView()
+    evidence_note: str = ""
+    model_note: str = ""
+    vote_note: str = ""
+    votes: tuple[FixVote, ...] = ()
+    without_vote: str = ""
+    runnable: tuple[str, ...] = ()
