@@ -106,7 +106,7 @@ def test_one_tap_acknowledges_and_three_approve_without_typing(browser, axe, tmp
         shown = look()
         assert (len(page.locator("main").inner_text().split()) < 60, "UTC" in shown) == (True, False)
         assert f"Critical since {record().began_at.astimezone(ZoneInfo(ZONE)):%H:%M}" in shown
-        assert re.search(r"Root cause: .*Scale out search .*Escalates to ben at \d\d:\d\d\.", shown, re.DOTALL)
+        assert re.search(r"Likely: .*Scale out search .*Escalates to ben at \d\d:\d\d\.", shown, re.DOTALL)
         expect(page.locator("main")).to_be_in_viewport(ratio=1)
         expect(page.locator("figure svg")).to_be_visible()
         assert record().incident.taken_by == ""
@@ -127,6 +127,11 @@ def test_one_tap_acknowledges_and_three_approve_without_typing(browser, axe, tmp
         page.reload()
         assert "The model disagrees with the built-in checks" in look()
         page.get_by_role("button", name="Approve as ana").click()
-        expect(page).to_have_url(f"{night.url}/ops/incidents/{night.incident}")
+        expect(page.locator("#approved")).to_contain_text("ana approved this fix: Scale out search")
+        assert "Approve as" not in look()
+        onward = page.get_by_role("link", name="Follow the fix")
+        expect(onward).to_have_attribute("href", f"{night.url}/ops/incidents/{night.incident}")
         wait_until(lambda: record().approval, 60, "the approval")
         assert (record().approval.by, record().incident.taken_by) == ("ana", "ana")
+        page.reload()
+        expect(page.locator(".step")).to_contain_text("ana approved it.")

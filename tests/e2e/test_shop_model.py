@@ -99,7 +99,7 @@ def test_a_models_proposal_is_approved_on_the_phone_and_verified(night, axe):
         return any(each["payload"]["to"] == "resolved" for each in events("incident.status_changed"))
 
     message = wait_until(request_for_approval, PATIENCE_SECONDS, "a request for approval")["message"]
-    assert f"In the model's unverified words (medium confidence): {TITLE}. {SUMMARY}" in message
+    assert (f"Likely: {TITLE}. Found by the model" in message, f"model's words: {SUMMARY}" in message) == (True, True)
     link, incident = re.search(r"http\S+/api/ack/([^/]+)/\S+", message).group(0, 1)
     page = night.viewer.open(link, **PHONE)
     accepted = {"invitation": night.invitation, "password": PASSWORD}

@@ -15,6 +15,7 @@ from dbos import DBOS
 from incident_commander.core.base import IncidentId, get_utc_now
 from incident_commander.core.change import ReportedChange
 from incident_commander.core.record import IncidentRecord
+from incident_commander.core.story import build_story
 from incident_commander.core.telemetry import Gap, Snapshot
 from incident_commander.incidents import follow_up, lifecycle, stages
 from incident_commander.incidents.collecting.snapshots import load_snapshot
@@ -22,7 +23,6 @@ from incident_commander.incidents.last_check import read_last_check
 from incident_commander.incidents.stage_context import load_record
 from incident_commander.incidents.summaries.summariser import Summariser
 from incident_commander.incidents.voting.ballots import VotersHere
-from incident_commander.oncall.incident_text import describe_next_step
 from incident_commander.oncall.silences import SilenceAsked, end_silence, set_silence
 from incident_commander.server.composition import Commander, environments
 from incident_commander.telemetry.sources import Sources
@@ -150,7 +150,7 @@ async def test_a_defect_without_a_cure_gets_no_vote_and_is_investigated_again_wh
     assert (record.incident.status, record.all_ballots) == ("escalated", ())
     for said in (record.status_reason, page(watched, record, "why").why.without_vote):
         assert said.startswith("No available action can fix this cause")
-    assert record.diagnosis.cause.defect.fix in describe_next_step(record)
+    assert record.diagnosis.cause.defect.fix in build_story(record).next_step.text
 
 
 async def test_a_drill_with_a_faulty_agent_needs_no_telemetry(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -31,12 +31,12 @@ from incident_commander.incidents.recheck import Recheck
 from incident_commander.incidents.stage_context import Next, StageContext, load_record
 from incident_commander.incidents.stages import Stages
 from incident_commander.incidents.workers import Timed, Workers
-from incident_commander.oncall.incident_text import cause_line
 from incident_commander.server.composition.environments import build_environments
 from incident_commander.server.composition.foundation import Foundation
 from incident_commander.server.composition.models import build_models
 from incident_commander.server.composition.response import build_response
 from incident_commander.telemetry.case_folder import CaseFolder
+from tests.lab.cause_line import write_cause_line
 
 from .connected import Scene, staged
 from .description import System
@@ -288,7 +288,7 @@ class _Server:
             action = record.chosen.action if record.authorisation and record.chosen else None
             justified = tuple(plan.action for plan in record.plans if justifies_plan(found, plan))
             stopped = justified if record.tally and not action else ()
-            told = {"diagnosis": found, "explanation": cause_line(record), "action": action, "stopped": stopped}
+            told = {"diagnosis": found, "explanation": write_cause_line(record), "action": action, "stopped": stopped}
             self._answers.append(replace(answer, **told))
         elif not self._diagnose and record.incident.ended_at is None:
             self._answers.append(answer)

@@ -12,9 +12,10 @@ from incident_commander.core.incident import Incident, IncidentStatus
 from incident_commander.core.oncall.notification import NotifiedState
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store.repositories.paging import PagingEvent
+from incident_commander.incidents.slack.message import build_escalation_message
 from incident_commander.oncall.decisions.history import PagingHistory
 from incident_commander.oncall.decisions.updates import decide_on_update
-from incident_commander.oncall.incident_text import format_incident_body, format_incident_subject
+from incident_commander.oncall.incident_text import build_page_story, format_incident_body, format_incident_subject
 
 BEGAN = datetime(2026, 12, 18, 3, 11, tzinfo=UTC)
 CHECKOUT, ORDERS = ServiceName("checkout"), ServiceName("orders")
@@ -53,6 +54,16 @@ def diagnosis(fault: FaultKind | None = "overload", service: ServiceName = CHECK
     """A diagnosis that names a cause, or none."""
     found = () if fault is None else (Hypothesis(rank=1, service=service, fault=fault, probability=0.82),)
     return Diagnosis(verdict="likely" if found else "inconclusive", hypotheses=found).model_copy(update=fields)
+
+
+def write_body(record: IncidentRecord, alerts=(), page: str = PAGE, now: datetime = BEGAN, *others, **options) -> str:
+    """The text of a message about a record."""
+    return format_incident_body(record, build_page_story(record), alerts, page, now, *others, **options)
+
+
+def write_escalation(record: IncidentRecord, page: str = PAGE):
+    """The Slack message about a record that needs a person."""
+    return build_escalation_message(record, build_page_story(record), page)
 
 
 @dataclass
@@ -117,9 +128,13 @@ class Outage:
         self.known = decision.known
         if decision.change is None:
             return []
-        self.heard.append(format_incident_subject(decision.change, self.record, decision.known.severity))
+        self.heard.append(
+            format_incident_subject(
+                decision.change, self.record, build_page_story(self.record), decision.known.severity
+            )
+        )
         return self.heard[-1:]
 
     def says(self, seconds: float, *alerts: Alert) -> str:
         """The message's text at a time."""
-        return format_incident_body(self.record, alerts, PAGE, at(seconds))
+        return write_body(self.record, alerts, PAGE, at(seconds))

@@ -177,7 +177,7 @@ async def test_the_card_has_the_models_headline_as_the_messages_have_it(shop):
     await shop.fire("Errors")
     await conclude(shop.database, (await shop.incident("Errors")).id, UNMONITORED)
     card = (await shop.client.get(link_of(shop, "ana"))).text
-    assert "The model suggests an external failure at a component without telemetry (high confidence)." in card
+    assert "Likely: an external failure at a component without telemetry." in card
     assert (HOST in card, has_model_text(card)) == (False, False)
 
 
@@ -211,7 +211,7 @@ async def test_the_card_has_the_models_title_only_if_a_message_to_its_owner_may_
     assert TITLE not in (await shop.client.get(link)).text
     shop.notifications.message_text.may_quote_model = True
     shown = re.sub("(<[^>]+>)+", " ", (await shop.client.get(link)).text)
-    assert f"unverified words (high confidence) {TITLE} The built-in checks" in shown
+    assert f"Likely: {TITLE}. Found by the model." in shown
     await shop.give_roles(ana="responder:checkout")
     assert TITLE not in (await shop.client.get(link)).text
 
@@ -225,12 +225,12 @@ async def test_the_card_quotes_to_a_limited_role_no_log_of_another_service(shop)
     assert "no shard" not in (await shop.client.get(link_of(shop, "ana"))).text
 
 
-async def test_the_card_leaves_out_the_summary_of_a_conclusion_that_is_not_the_answer(shop):
+async def test_the_card_has_only_our_sentence_about_a_conclusion_that_is_not_the_cause(shop):
     await shop.fire("Errors")
     shop.notifications.message_text.may_quote_model = True
     await conclude(shop.database, (await shop.incident("Errors")).id, "nothing_wrong", at=shop.now, **WORDS)
     shown = (await shop.client.get(link_of(shop, "ana"))).text
-    assert (TITLE in shown, WORDS["summary"] in shown) == (True, False)
+    assert ("The model concludes that nothing is wrong." in shown, has_model_text(shown)) == (True, False)
 
 
 async def test_an_admin_controls_trial_mode_through_the_api_and_the_card_shows_it(shop):

@@ -1,13 +1,25 @@
 """A message says what is broken, since when, for whom, why, what was done and what is needed, and leads there."""
 
+from hypothesis import given, settings
+
 from incident_commander.core.diagnosis.findings import Location
 from incident_commander.core.fixes.plan import Receipt
 from incident_commander.core.oncall.notification import Delivery, Notification
 from incident_commander.core.provenance import Provenance
+from incident_commander.core.story import build_message_story
 from incident_commander.core.telemetry import Gap
+from incident_commander.core.texts.wording import describe_plan
 from incident_commander.oncall.delivery.batch import combine_notifications
+from incident_commander.oncall.incident_text import format_incident_subject
+from tests.core.story.ledgers import (
+    MODEL_TITLE,
+    RELEASE,
+    ROLLBACK,
+    Ledger,
+    ledgers,
+)
 
-from .outage import CHECKOUT, ORDERS, PAGE, SCALE, Outage, alert, at, diagnosis
+from .outage import CHECKOUT, ORDERS, PAGE, SCALE, Outage, alert, at, diagnosis, write_body
 
 
 def told_to_a_person() -> Outage:
@@ -28,12 +40,12 @@ def test_it_says_everything_that_a_person_decides_by() -> None:
         "One request in ten fails.",
         "For 4 min, since 03:11 UTC",
         "Affected: checkout, orders",
-        "Root cause: checkout is overloaded (82% confidence).",
-        "Approve or deny: Scale out checkout (by a factor of 2) (until 18 Dec 04:11 UTC)",
+        "Likely: checkout is overloaded. Found by the built-in checks.",
+        "This fix is waiting for approval: Scale out checkout (by a factor of 2).",
+        "Approve or deny the fix. The request expires at 18 Dec 04:11 UTC.",
         f"Incident: {PAGE}",
         "Runbook: https://wiki.example/errors",
         "Dashboard: https://grafana.example/d/1",
-        "Query: https://prometheus.example/graph?g0.expr=up",
     ]
 
 
@@ -45,7 +57,7 @@ def test_where_the_cause_is_comes_before_what_it_is() -> None:
     outage.alerts(0)
     outage.is_diagnosed(2, diagnosis(None, location=place))
     outage.becomes(3, "escalated")
-    assert "orders is failing (88% confidence); the reason is not known." in outage.says(4)
+    assert "Suspected: orders is failing; the reason is not known." in outage.says(4)
     outage.hear(4)
     outage.is_diagnosed(60, diagnosis("memory_leak", ORDERS))
     assert len(outage.hear(60)) == 1
@@ -59,8 +71,8 @@ def test_how_it_ended_is_said() -> None:
     assert outage.says(700, alert()).splitlines() == [
         "Ended 10 min after the alert at 03:11 UTC",
         "Affected: checkout, orders",
-        "Root cause: checkout is overloaded (82% confidence).",
-        "Closed: so",
+        "Likely: checkout is overloaded. Found by the built-in checks.",
+        "so.",
         "Nothing is needed from you.",
         f"Incident: {PAGE}",
     ]
@@ -74,13 +86,14 @@ def test_an_incident_that_came_back_is_told_from_then_on() -> None:
         idempotency_key="1", action=SCALE.action, received_at=at(299), completed_at=at(300), applied=True,
         repeated=False, detail="done", provenance=Provenance(kind="live", source="ecs"),
     )  # fmt: skip
+    outage.write(299, "action.requested", {"plan": SCALE.digest})
     outage.write(300, "action.received", applied.model_dump(mode="json"))
     outage.becomes(600, "closed")
     outage.write(840, "incident.status_changed", {"to": "open", "reason": "again", "began_at": at(780).isoformat()})
     outage.incident = outage.incident.model_copy(update={"status": "open", "ended_at": None})
     lines = outage.says(840, alert()).splitlines()
     assert lines[0] == "For 60 s, since 03:24 UTC (first at 03:11 UTC)"
-    assert "Done before it came back: Scale out checkout" in " ".join(lines)
+    assert "An earlier fix was applied, but the problem remained or came back: Scale out checkout" in " ".join(lines)
 
 
 def test_who_has_it_is_named() -> None:
@@ -142,3 +155,30 @@ def test_a_list_has_each_incident_once_the_worst_first_and_ends_last() -> None:
 def test_the_text_of_another_alert_never_stands_in_for_the_alert_that_is_named() -> None:
     other = alert("DiskFilling", "medium", ORDERS, summary="The disk is 80% full.")
     assert "disk" not in told_to_a_person().says(240, other, alert())
+
+
+@settings(max_examples=15, derandomize=True, deadline=None)
+@given(ledgers())
+def test_every_message_prints_the_story_and_no_score(ledger) -> None:
+    for record in ledger.history[::2]:
+        story, body = build_message_story(record, may_quote=False), write_body(record)
+        for sentence in (story.cause.headline, story.cause.basis, story.fix.summary, story.next_step.text):
+            assert sentence in body
+        assert ("83%" in body, MODEL_TITLE in body) == (False, False)
+
+
+def write_subject(ledger: Ledger) -> str:
+    return format_incident_subject("needs_person", ledger.record, ledger.story, "critical")
+
+
+def test_the_subject_says_that_a_fix_has_failed_until_the_next_diagnosis() -> None:
+    ledger = Ledger().diagnose(RELEASE).vote(ROLLBACK, "allow").verify(works=False)
+    assert write_subject(ledger).startswith("CRITICAL, the fix failed, needs you:")
+    assert write_subject(ledger.diagnose(RELEASE)).startswith("CRITICAL, needs you:")
+
+
+def test_a_message_between_the_approval_and_the_action_says_who_approved_what() -> None:
+    ledger = Ledger().diagnose(RELEASE).vote(ROLLBACK)
+    ledger.answer("approved")
+    assert write_subject(ledger).startswith("CRITICAL, being fixed:")
+    assert f"This fix is starting: {describe_plan(ROLLBACK)}. Ana approved it." in write_body(ledger.record)

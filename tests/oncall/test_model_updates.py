@@ -1,10 +1,14 @@
 """A model's conclusion is sent once, as an update, to those who were paged. It never changes who is paged or when."""
 
+from unittest.mock import Mock
+
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.llm.investigation import ModelFix
 from incident_commander.core.store.manual_changes import record_manual_change
+from incident_commander.oncall.incident_text.loading import MAX_EVENTS
+from tests.conclusions import FOUND_BY_MODEL, IN_ITS_WORDS, TITLE
 
-from ..conclusions import QUOTED, TITLE, UNMONITORED, WORDS, cause, conclude, diagnose, has_model_text
+from ..conclusions import TITLE, UNMONITORED, WORDS, cause, conclude, diagnose, has_model_text
 from ..incidents.scripted import plan, vote_for
 from ..web.ui import story
 from .team import team
@@ -24,7 +28,7 @@ async def test_each_conclusion_is_sent_once_to_those_who_were_paged(tmp_path):
         assert await concludes(shop, "cannot_tell") == []
         assert await concludes(shop, cause()) == [TO_ANA, TO_BEN]
         message = shop.attempts[-1].message
-        assert "The model suggests a bad deployment of cart (high confidence)." in message.body
+        assert FOUND_BY_MODEL in message.body
         assert not message.urgent
         shop.start()
         assert await shop.settle() == await concludes(shop, cause(), confidence="low") == []
@@ -49,7 +53,7 @@ async def test_nothing_is_wrong_neither_ends_the_incident_nor_stops_or_delays_it
         await shop.wait(30)
         assert await concludes(shop, "nothing_wrong") == [TO_ANA]
         assert [await shop.wait(30), await shop.wait(60)] == [BEN, CY]
-        assert "The model concludes that nothing is wrong (high confidence)." in shop.attempts[-1].message.body
+        assert "The model concludes that nothing is wrong." in shop.attempts[-1].message.body
         assert (await shop.incident("Errors")).status == "escalated"
 
 
@@ -57,7 +61,7 @@ async def test_a_page_that_includes_the_conclusion_is_not_followed_by_an_update(
     async with team(tmp_path, CHAIN) as shop:
         await shop.post("Errors")
         assert await concludes(shop, cause()) == ANA
-        assert "The model suggests" in shop.attempts[-1].message.body
+        assert FOUND_BY_MODEL in shop.attempts[-1].message.body
         assert await shop.wait(30) == []
 
 
@@ -94,8 +98,8 @@ async def test_a_disagreement_is_sent_with_both_causes_and_an_agreement_is_not_s
         assert await concludes(shop, cause(story.DATABASE, "disk_full")) == []
         assert await concludes(shop, cause()) == [TO_ANA]
         lines = shop.attempts[-1].message.body.splitlines()
-        assert lines[0] == "The model suggests a bad deployment of cart (high confidence)."
-        assert lines[1].startswith("The built-in checks disagree. They found that the connection pool of orders-db")
+        other = "The built-in checks point to another cause: the connection pool of orders-db is exhausted."
+        assert lines[0] == f"{FOUND_BY_MODEL} {other}"
         await diagnose(shop.database, (await shop.incident("Errors")).id, Diagnosis(verdict="inconclusive"))
         assert await shop.settle() == []
 
@@ -109,13 +113,14 @@ async def test_the_models_words_are_sent_only_while_the_setting_is_on_and_then_a
         assert not has_model_text(str(shop.attempts))
         shop.message_text.may_quote_model = True
         assert await concludes(shop, agreeing, **WORDS) == [TO_ANA]
-        assert shop.attempts[-1].message.body.startswith(f"{QUOTED}\nThe built-in checks agree. They found that")
+        agreed = f"Likely: {TITLE}. Found by the model, and the built-in checks agree.\n{IN_ITS_WORDS}\n"
+        assert shop.attempts[-1].message.body.startswith(agreed)
         assert await concludes(shop, agreeing, title="The pool is full", continues=2) == []
         assert await concludes(shop, agreeing, cause(is_simultaneous=True), **WORDS) == [TO_ANA]
         assert "2 simultaneous faults" in shop.attempts[-1].message.body
         assert await concludes(shop, cause("search"), title=TITLE, summary="Call Bob about it.") == [TO_ANA]
         body = shop.attempts[-1].message.body
-        assert body.startswith("The model suggests a bad deployment of search (high confidence).\n")
+        assert body.startswith(FOUND_BY_MODEL.replace("cart", "search"))
         assert (TITLE in body, "Bob" in body) == (False, False)
 
 
@@ -139,9 +144,9 @@ async def test_a_person_with_a_limited_role_and_the_timeline_get_the_fixed_sente
         assert await concludes(shop, cause(), **WORDS) == [TO_ANA, TO_BEN]
         assert await shop.wait(60) == CY
         bodies = {each.to: each.message.body for each in shop.attempts}
-        assert QUOTED in bodies["ana"]
+        assert f"Likely: {TITLE}. Found by the model.\n{IN_ITS_WORDS}" in bodies["ana"]
         for limited in ("ben", "cy"):
-            assert "The model suggests a bad deployment of cart" in bodies[limited]
+            assert FOUND_BY_MODEL in bodies[limited]
             assert not has_model_text(bodies[limited])
         async with shop.database.read() as unit:
             sent = await unit.ledger.newest_of((await shop.incident("Errors")).id, ("update.published",), 20)
@@ -155,9 +160,40 @@ async def test_a_page_reports_no_disagreement_if_the_agents_voted_for_the_models
         incident = (await shop.incident("Errors")).id
         await diagnose(shop.database, incident, story.DIAGNOSIS)
         await concludes(shop, cause(), fix=ModelFix(plan=plan(), reason=""))
-        assert "The built-in checks disagree." in shop.attempts[-1].message.body
+        assert "The built-in checks point to another cause" in shop.attempts[-1].message.body
         async with shop.database.write() as unit:
             await record_manual_change(unit, incident, "plans.proposed", "resolution", {"plans": [story.json(plan())]})
             await record_manual_change(unit, incident, "quorum.reached", "consensus", story.json(vote_for(plan())))
         await shop.wait(60)
-        assert "The built-in checks agree in part." in shop.attempts[-1].message.body
+        assert f"{FOUND_BY_MODEL}\n" in shop.attempts[-1].message.body
+
+
+async def test_an_update_about_a_conclusion_that_is_not_the_cause_still_states_it(tmp_path):
+    async with team(tmp_path, CHAIN) as shop:
+        shop.message_text.may_quote_model = True
+        await diagnose(shop.database, await shop.post("Errors"), story.DIAGNOSIS)
+        await shop.settle()
+        assert await concludes(shop, cause(story.DATABASE, "disk_full"), confidence="low", **WORDS) == [TO_ANA]
+        lines = shop.attempts[-1].message.body.splitlines()
+        assert lines[0].endswith("is exhausted. Found by the built-in checks.")
+        assert lines[1].startswith(f"In the model's words: {TITLE}.")
+
+
+async def test_a_page_still_has_the_models_cause_after_many_later_investigations(tmp_path):
+    async with team(tmp_path, CHAIN) as shop:
+        await shop.fire("Errors")
+        await concludes(shop, cause())
+        incident, finished = (await shop.incident("Errors")).id, {"stage": "detect", "next": "go_on"}
+        async with shop.database.write() as unit:
+            for _ in range(MAX_EVENTS):
+                await record_manual_change(unit, incident, "stage.finished", "response", finished)
+        assert await shop.wait(60) == BEN
+        assert FOUND_BY_MODEL in shop.attempts[-1].message.body
+
+
+async def test_a_page_goes_out_even_if_the_story_cannot_be_built(tmp_path, monkeypatch, caplog):
+    monkeypatch.setattr("incident_commander.core.story.building.build_fix", Mock(side_effect=KeyError("plan")))
+    async with team(tmp_path, CHAIN) as shop:
+        assert await shop.fire("Errors") == ANA
+        assert "Open the incident to see its cause and its fix." in shop.attempts[-1].message.body
+    assert "the story could not be built" in caplog.text

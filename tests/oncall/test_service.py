@@ -114,7 +114,7 @@ async def test_an_incident_is_told_once_and_its_timeline_says_to_whom(home: Home
         await told(database, "inc-1", 2)
     assert titles(receiver) == ["HIGH, needs you: Errors of inc-1", "HIGH, closed: Errors of inc-1"]
     assert update.delivered_to == (receiver.url.replace("http", "json"),)
-    assert "Root cause: checkout is overloaded (82% confidence)." in update.body
+    assert "Likely: checkout is overloaded. Found by the built-in checks." in update.body
     assert "https://ic.example/ops/incidents/inc-1" in update.body
 
 

@@ -5,9 +5,11 @@ other. It is only for display: the policy and the API's other fields use the ver
 """
 
 from .building import STORY_EVENTS, build_message_story, build_story
-from .model import Certainty, FixState, RemedyPlace, Story, StoryCause, StoryCheck, StoryFix, StoryStep
+from .cause import select_cause_events
+from .model import IN_PROGRESS, Certainty, FixState, RemedyPlace, Story, StoryCause, StoryCheck, StoryFix, StoryStep
 
 __all__ = [
+    "IN_PROGRESS",
     "STORY_EVENTS",
     "Certainty",
     "FixState",
@@ -19,4 +21,5 @@ __all__ = [
     "StoryStep",
     "build_message_story",
     "build_story",
+    "select_cause_events",
 ]

@@ -65,6 +65,11 @@ class StoryCause(Value):
     service: ServiceName | None = None
     fault: FaultKind | None = None
 
+    @property
+    def is_known(self) -> bool:
+        """Whether the cause is more than a lead."""
+        return self.certainty in ("likely", "confirmed")
+
 
 class StoryCheck(Value):
     """A condition that shows whether a fix has worked. It is `skipped` if the fix ended before it was decided."""

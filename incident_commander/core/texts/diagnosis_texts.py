@@ -22,15 +22,12 @@ _MAX_LINE_CHARACTERS = 1200
 
 
 def describe_failing_service(place: Location, *, ended: bool = False) -> str:
-    """Return a clause such as `tariffs is failing (93% confidence); the reason is not known`.
+    """Return a clause such as `tariffs is failing; the reason is not known`.
 
     The service's name is not capitalised.
     """
     verb = "was" if ended else "is"
-    return (
-        f"{place.service} {verb} failing ({text.format_probability(place.probability)} confidence); "
-        "the reason is not known"
-    )
+    return f"{place.service} {verb} failing; the reason is not known"
 
 
 def describe_cause_or_lead(diagnosis: Diagnosis) -> str:
@@ -90,24 +87,26 @@ def _without_title(quotation: str, title: str) -> str:
     return ": ".join((*added, quoted))
 
 
-def format_evidence_sentence(diagnosis: Diagnosis) -> str:
+def format_evidence_sentence(diagnosis: Diagnosis, label: str = "Evidence") -> str:
     """Return the quotations as a sentence that follows the title. It is not escaped.
 
     It is empty if nothing but the alert could be quoted, because every message about an incident names the alert.
     """
     quotations = format_quotation_lines(diagnosis) if has_finding(diagnosis) else ()
-    return text.add_full_stop(f"Evidence: {', and '.join(quotations)}") if quotations else ""
+    return text.add_full_stop(f"{label}: {'; '.join(quotations)}") if quotations else ""
+
+
+def format_shared_evidence(diagnosis: Diagnosis) -> str:
+    """Return the quotations and the missing data for a team's channel. A confidential cause has no quotations."""
+    is_confidential = diagnosis.cause is not None and get_fault_text(diagnosis.cause.fault).withheld != ""
+    evidence = "" if is_confidential else format_evidence_sentence(diagnosis)
+    return text.join_sentences(evidence, describe_missing_data(diagnosis))
 
 
 def format_diagnosis_paragraph(diagnosis: Diagnosis) -> str:
-    """Return the title, the quotations and the missing data, for a team's channel. The result is not escaped.
-
-    The quotations of a confidential cause are omitted.
-    """
-    is_confidential = diagnosis.cause is not None and get_fault_text(diagnosis.cause.fault).withheld != ""
+    """Return the title, followed by the result of `format_shared_evidence`. The result is not escaped."""
     title = text.format_as_one_line(format_capitalised_title(diagnosis), _MAX_LINE_CHARACTERS)
-    evidence = "" if is_confidential else format_evidence_sentence(diagnosis)
-    return text.join_sentences(f"{title}.", evidence, describe_missing_data(diagnosis))
+    return text.join_sentences(f"{title}.", format_shared_evidence(diagnosis))
 
 
 def describe_metric_subject(changed: ChangedMetric) -> str:

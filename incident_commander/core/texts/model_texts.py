@@ -15,7 +15,7 @@ from ..llm.opinion import Agreement, ModelOpinion
 from .fault_texts import format_fault_phrase
 from .plain_prose import is_plain_prose
 from .titles import format_hypothesis_title
-from .wording import add_full_stop, format_clause_as_sentence, format_probability, join_sentences, join_with_and
+from .wording import add_full_stop, format_clause_as_sentence, join_sentences, join_with_and
 
 UNNAMED = ServiceName("a component without telemetry")
 """Replaces the name of such a component, which is untrusted and can come from the data of any service.
@@ -204,7 +204,7 @@ def _title_names_all(opinion: ModelOpinion) -> bool:
 def _finding(opinion: ModelOpinion) -> str:
     if (cause := opinion.found) is None:
         return "found no cause"
-    return f"found that {format_hypothesis_title(cause)} ({format_probability(cause.probability)} confidence)"
+    return f"found that {format_hypothesis_title(cause)}"
 
 
 def _faults_phrase(causes: Sequence[SuggestedCause]) -> str:

@@ -29,11 +29,11 @@ def _purpose(plan: Plan, diagnosis: Diagnosis | None) -> str:
     delay = kind.describe_mere_delay(cause.fault) if cause else ""
     description = text.join_sentences(kind.spec.description, kind.describe_details(plan.action, plan), delay)
     if diagnosis and cause and cause == diagnosis.cause:
-        suspected = f"that {format_diagnosis_title(diagnosis)} ({text.format_probability(cause.probability)} likely)"
+        suspected = f"that {format_diagnosis_title(diagnosis)}"
     elif plan.addresses == "unknown" and plan.cure is None:
         return f"{description} {target} shows symptoms, but the cause is unknown."
     elif cause:
-        suspected = f"{format_hypothesis_phrase(cause)} ({text.format_probability(cause.probability)} likely)"
+        suspected = format_hypothesis_phrase(cause)
     else:
         suspected = format_fault_phrase(plan.addresses, target)
     return f"{description} The suspected cause is {suspected}."

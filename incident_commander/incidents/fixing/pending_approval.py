@@ -14,7 +14,7 @@ from incident_commander.core.llm.investigation import ModelInvestigation
 from incident_commander.core.llm.proposals import find_proposal
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.diagnosis_texts import format_diagnosis_paragraph
+from incident_commander.core.texts.diagnosis_texts import format_diagnosis_paragraph, format_shared_evidence
 from incident_commander.core.texts.model_texts import (
     describe_model_conclusion,
     describe_model_disagreement,
@@ -67,6 +67,7 @@ class PendingApproval(Value):
         listed_as: The former name of the target, if its resource is listed under it. Roles are checked against it.
         cause: The title of the diagnosis, followed by its quotations. For a model's proposal, it is the model's cause
             in a fixed sentence, followed by the measured fact that qualified the fix.
+        evidence: The part of `cause` that quotes the evidence.
         defect: The defect in a Kubernetes cluster, if that is the cause.
         warnings: Which part of the action cannot be shown, which later change it overwrites, and which tool may undo
             it. `rationale` ends with them too.
@@ -98,6 +99,7 @@ class PendingApproval(Value):
     text: str
     rationale: str
     cause: str = ""
+    evidence: str = Field(default="", exclude=True)
     defect: str = ""
     warnings: tuple[str, ...] = Field(default=(), exclude_if=lambda warnings: not warnings)
     undo: str
@@ -183,6 +185,7 @@ def _describe_option(
         text=text.describe_plan(plan),
         rationale=describe_plan_reason(plan, diagnosis),
         cause=format_diagnosis_paragraph(diagnosis) if diagnosis else "",
+        evidence=format_shared_evidence(diagnosis) if diagnosis else "",
         defect=diagnosis.defect.what if diagnosis and diagnosis.defect else "",
         warnings=plan.warnings,
         undo=text.describe_action(undo) if undo else "",
@@ -236,6 +239,7 @@ def _as_proposal(asked: PendingApproval, proposal: Proposal, record: IncidentRec
             "proposed_by": "model",
             "rationale": describe_plan_reason(proposal.plan, None),
             "cause": _model_cause(investigation, asked.target) if investigation else "",
+            "evidence": _quote_model_fact(investigation, asked.target) if investigation else "",
             "defect": "",
             "undo": "" if proposal.irreversible and not proposal.plan.steps else text.describe_plan_undo(proposal.plan),
             "irreversible": is_irreversible,
@@ -249,14 +253,16 @@ def _as_proposal(asked: PendingApproval, proposal: Proposal, record: IncidentRec
 
 
 def _model_cause(investigation: ModelInvestigation, target: str) -> str:
-    """State a model's cause without its own words, followed by the measured fact that qualified its fix.
-
-    A fact about another service is left out, because the approver's role may be limited to the target.
-    """
+    """State a model's cause without its own words, followed by the measured fact that qualified its fix."""
     said = describe_model_conclusion(investigation.conclusion, [*map(remove_untrusted_name, investigation.faults)])
+    return text.join_sentences(said, _quote_model_fact(investigation, target))
+
+
+def _quote_model_fact(investigation: ModelInvestigation, target: str) -> str:
+    """Quote a fact about the target only, because the approver's role may be limited to that service."""
     cited = investigation.fix.evidence if investigation.fix else ()
     fact = next((text.format_as_one_line(each.line, MAX_FACT_LENGTH) for each in cited if each.service == target), "")
-    return text.join_sentences(said, fact and f"Evidence: {text.add_full_stop(fact.removeprefix('- '))}")
+    return fact and f"Evidence: {text.add_full_stop(fact.removeprefix('- '))}"
 
 
 def _votes(tally: Tally | None, plan: Plan) -> str:

@@ -10,6 +10,7 @@ from incident_commander.core.store import Unit
 from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.core.texts.model_texts import UNNAMED
 
+from ..postmortem.revising import revise_postmortem
 from .examples import StoredRows, load_candidate_causes, store_training_example
 
 MAX_LABELS = 200
@@ -130,3 +131,5 @@ async def _append(unit: Unit, incident: str, kind: EventKind, by: str, payload: 
     """Add an event to the incident's timeline. For archived and backtest incidents, use the installation's timeline."""
     found = await unit.incidents.find(IncidentId(incident))
     await record_manual_change(unit, found.id if found else INSTALLATION, kind, by, payload)
+    if found:
+        await revise_postmortem(unit, found.id)

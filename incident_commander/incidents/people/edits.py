@@ -1,8 +1,9 @@
 """Adds notes to incidents and edits real incidents. Each function raises UnknownIncident or NotPossible."""
 
 from incident_commander.core.base import IncidentId
+from incident_commander.core.privacy.log_access import get_current_log_access, limit_logs_to
 from incident_commander.core.record import IncidentRecord
-from incident_commander.core.store import Database
+from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.manual_changes import (
     NotPossible,
     record_manual_change,
@@ -11,6 +12,7 @@ from incident_commander.core.store.manual_changes import (
 )
 from incident_commander.oncall.decisions.entitlement import Entitlement
 
+from ..postmortem import write_postmortem
 from .requests import EditAsked, NoteAsked, PostmortemAsked, SnoozeAsked
 from .versions import POSTMORTEM, PUBLIC_POSTMORTEM, save_version
 
@@ -65,6 +67,11 @@ async def edit_postmortem(database: Database, incident_id: IncidentId, by: str, 
         )
         if not record.postmortem:
             raise NotPossible("there is no postmortem yet; it is written when the incident ends")
+        if asked.markdown and await _has_hidden_parts(unit, record):
+            raise NotPossible(
+                "this postmortem quotes logs that your role may not read, and saving it would delete them; "
+                "add a note instead, or ask somebody with access to all services"
+            )
         await save_version(unit, POSTMORTEM, by, asked, incident_id)
 
 
@@ -73,3 +80,16 @@ async def publish_postmortem(database: Database, incident_id: IncidentId, by: st
     async with database.write() as unit:
         await require_real_incident(unit, incident_id)
         await save_version(unit, PUBLIC_POSTMORTEM, by, asked, incident_id)
+
+
+async def _has_hidden_parts(unit: Unit, shown: IncidentRecord) -> bool:
+    """Return whether the current reader sees only a redacted form of the postmortem."""
+    if get_current_log_access() is None:
+        return False
+    with limit_logs_to(None):
+        whole = IncidentRecord(shown.incident, await unit.ledger.of_incident(shown.incident.id))
+    if shown.postmortem != whole.postmortem:
+        return True
+    # While a reopened incident is open, its generated text comes from the current events.
+    is_open = shown.incident.ended_at is None
+    return is_open and write_postmortem(shown.incident, shown.events) != write_postmortem(whole.incident, whole.events)

@@ -36,7 +36,7 @@ def write_knowledge_article(
         *write_confidentiality_note(record),
         _overview(record),
         "## Symptoms\n\n" + (symptoms or "None recorded."),
-        "## Cause\n\n" + _describe_correction(correction) + write_root_cause_section(record),
+        "## Cause\n\n" + _describe_correction(record, correction) + write_root_cause_section(record),
         "## What was done\n\n" + write_fix_section(record),
         "## Proof\n\n" + _checks(record),
         "## Learned\n\n" + write_follow_up_tasks(record),
@@ -64,8 +64,9 @@ def _checks(record: IncidentRecord) -> str:
     return "\n".join(judged) or "No checks were run."
 
 
-def _describe_correction(correction: Correction | None) -> str:
-    if correction is None:
+def _describe_correction(record: IncidentRecord, correction: Correction | None) -> str:
+    """Describe a correction of the memory, unless the story already tells the cause that a person stated."""
+    if correction is None or record.label is not None:
         return ""
     cause = correction.cause
     corrected = (

@@ -3,9 +3,10 @@
 from collections.abc import Iterator, Sequence
 
 from incident_commander.core.event import Event
-from incident_commander.core.fixes.attempts import list_received_steps
-from incident_commander.core.fixes.plan import Action, CheckOutcome, Receipt
+from incident_commander.core.fixes.plan import CheckOutcome, Receipt
 from incident_commander.core.record import IncidentRecord
+from incident_commander.core.story import Story, build_message_story
+from incident_commander.core.story.sentences import describe_fix
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.stored_reasons import update_stored_wording
 from incident_commander.core.texts.wording import format_as_one_line
@@ -16,6 +17,8 @@ from .markdown import escape_markdown, escape_markdown_sentence, format_postmort
 
 _MAX_ACTIONS = 4
 """The number of actions that the postmortem's two pages have room for."""
+_MAX_FIX_CHARACTERS = 600
+"""The length of the sentences about the fix that the postmortem's two pages have room for."""
 _MAX_NOTES = 5
 """The number of notes that the postmortem's two pages have room for."""
 _MAX_NOTE_CHARACTERS = 1000
@@ -27,40 +30,34 @@ _CLOSURES = {
 }
 
 
-def write_fix_section(record: IncidentRecord) -> str:
+def write_fix_section(record: IncidentRecord, story: Story | None = None) -> str:
     """Write the section on how the incident ended, with the closing comment, the actions and the responders' notes."""
+    story = story or build_message_story(record, may_quote=False)
     end = record.latest("incident.status_changed")
     closing = parse_closing_event(end) if end and record.incident.ended_at else None
-    parts = [f"**{describe_incident_ending(record)}**"]
+    parts = [f"**{describe_incident_ending(record, story)}**"]
     if closing and closing.comment:
         parts.append(f"> {escape_markdown(closing.comment, 500)}")
     elif record.incident.ended_at is None:
-        parts = ["No fix has been confirmed yet."]
-    elif end and not closing and record.incident.status == "escalated":
-        parts[0] += f" {escape_markdown_sentence(describe_ledger_event(end).detail, 200)}"
+        parts = [_format_fix(story)]
+    elif not closing and record.incident.status == "escalated":
+        parts[0] += f" {_format_fix(story)}"
     times = compute_incident_times(record)
     return "\n\n".join(part for part in (*parts, "\n".join(_actions(record, times)), *_notes(record, times)) if part)
 
 
-def describe_incident_ending(record: IncidentRecord) -> str:
-    """Return a sentence that says who or what ended the incident."""
-    incident = record.incident
+def describe_incident_ending(record: IncidentRecord, story: Story) -> str:
+    """Say who or what ended the incident."""
     end = record.latest("incident.status_changed")
-    if incident.ended_at is None:
+    if record.incident.ended_at is None:
         return "The incident is still open."
     if end and (closing := parse_closing_event(end)):
         return _CLOSURES.get(closing.closure, "{} closed it.").format(escape_markdown(closing.by, 64))
-    if incident.status == "escalated":
-        return "The agents handed it to a person."
-    if incident.status == "resolved" and record.receipt is not None:
-        who = escape_markdown(order.by, 64) if (order := record.order) else "The agents"
-        steps = [f'"{_action(action)}"' for action in list_received_steps(record)]
-        return f"{who} fixed it with the {'action' if len(steps) == 1 else 'actions'} {text.join_with_and(steps)}."
-    return escape_markdown_sentence(describe_ledger_event(end).detail, 200) if end else "The incident has ended."
+    return "The agents handed it to a person." if record.incident.status == "escalated" else _format_fix(story)
 
 
-def _action(action: Action) -> str:
-    return escape_markdown(text.describe_action(action), 120)
+def _format_fix(story: Story) -> str:
+    return escape_markdown_sentence(describe_fix(story), _MAX_FIX_CHARACTERS)
 
 
 def _actions(record: IncidentRecord, times: IncidentTimes) -> list[str]:

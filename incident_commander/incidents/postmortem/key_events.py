@@ -10,14 +10,15 @@ from incident_commander.core.fixes.ballot import Tally
 from incident_commander.core.fixes.manual import ORDER_RUNNER
 from incident_commander.core.reason_codes import read_coded_reason
 from incident_commander.core.record import IncidentRecord
+from incident_commander.core.story import Story, select_cause_events
+from incident_commander.core.telemetry import Change
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.diagnosis_texts import describe_failing_service
-from incident_commander.core.texts.missing_data import describe_missing_data
-from incident_commander.core.texts.titles import format_capitalised_title, format_diagnosis_title
 from incident_commander.core.times import IncidentTimes, NamedTime, is_response
 
 from ..event_text import describe_ledger_event, is_closure, parse_closing_event
+from ..event_text.words import describe_label_action
 from .alert_history import FiringPeriod, format_name_counts, split_firings_at_start
+from .changes import list_causing_changes
 
 MAX_KEY_EVENTS = 12
 """The maximum number of key events, chosen so that the longest postmortem fits on two pages."""
@@ -28,7 +29,6 @@ _RANKS: dict[EventKind, int] = {
     "rollback.received": 2,
     "rollback.refused": 2,
     "rollback.unknown": 2,
-    "diagnosis.made": 3,
     "incident.status_changed": 3,
     "approval.answered": 3,
     "order.given": 3,
@@ -57,7 +57,13 @@ class KeyEvent(NamedTuple):
     times: int = 1
 
 
-def select_key_events(record: IncidentRecord, times: IncidentTimes, alerts: Sequence[FiringPeriod]) -> list[KeyEvent]:
+def select_key_events(
+    record: IncidentRecord,
+    story: Story,
+    times: IncidentTimes,
+    alerts: Sequence[FiringPeriod],
+    changes: Sequence[Change],
+) -> list[KeyEvent]:
     """Return up to `MAX_KEY_EVENTS` key events, oldest first.
 
     Their text includes external input and must be escaped.
@@ -69,6 +75,8 @@ def select_key_events(record: IncidentRecord, times: IncidentTimes, alerts: Sequ
         rows = [row._replace(label="Closed") if row.label == "Resolved" else row for row in rows]
     _, alerts_since_start = split_firings_at_start(record, alerts)
     rows += _later_alerts(alerts_since_start)
+    rows += (KeyEvent(at, words, "Change") for at, words in list_causing_changes(record, story, changes))
+    rows += _list_findings(record, story)
     other_events = [event for event in record.of_kind(*_RANKS) if event is not response and event is not end]
     candidates = _merge_repeats(other_events, record)
     most_important = sorted(candidates, key=lambda row: (row.rank, -row.at.timestamp()))[: MAX_KEY_EVENTS - len(rows)]
@@ -85,7 +93,7 @@ def _merge_repeats(events: Sequence[Event], record: IncidentRecord) -> list[KeyE
             continue
         if words not in rows:
             rows[words] = KeyEvent(event.occurred_at, words, rank=_RANKS[event.kind])
-        elif event.kind != "diagnosis.made":  # a diagnosis that stays the same is not a new event
+        else:
             rows[words] = rows[words]._replace(times=rows[words].times + 1)
     return list(rows.values())
 
@@ -116,8 +124,6 @@ def _words(event: Event, record: IncidentRecord) -> str:
     """Return the description of a key event, or an empty string if the event is not a key event."""
     payload = event.payload
     match event.kind:
-        case "diagnosis.made":
-            return _diagnosis_words(Diagnosis.model_validate(payload))
         case "round.opened" if event.actor == ORDER_RUNNER:
             return ""
         case "approval.answered" if payload["answer"] == "approved" and "proposal" in payload:
@@ -141,15 +147,26 @@ def _words(event: Event, record: IncidentRecord) -> str:
             return describe_ledger_event(event, record.all_plans).title
 
 
-def _diagnosis_words(diagnosis: Diagnosis) -> str:
-    if diagnosis.cause:
-        return f"Root cause {diagnosis.verdict}: {format_diagnosis_title(diagnosis)}"
-    title = (
-        describe_failing_service(diagnosis.place, ended=True)
-        if diagnosis.place
-        else format_capitalised_title(diagnosis)
-    )
-    return text.join_sentences(f"{title}.", describe_missing_data(diagnosis)).removesuffix(".")
+def _list_findings(whole: IncidentRecord, story: Story) -> Iterator[KeyEvent]:
+    """Yield when the story's cause was first found and when it was stated. The summary says what the cause is."""
+    record, cause = select_cause_events(whole), story.cause
+    found_what = "the cause" if cause.is_known else "a possible cause"
+    if cause.found_by in ("checks", "both"):
+        made = record.of_kind("diagnosis.made")
+        newest = _identify_finding(made[-1])
+        first = next(event for event in made if _identify_finding(event) == newest)
+        yield KeyEvent(first.occurred_at, f"The built-in checks found {found_what}")
+    if cause.found_by in ("model", "both") and (investigation := record.standing_investigation):
+        ends = (event for event in record.of_kind("model.finished") if event.payload["number"] == investigation.number)
+        yield KeyEvent(next(ends).occurred_at, f"The model found {found_what}")
+    if record.label and (event := record.latest("cause.labelled")) and event.clock == record.incident.clock:
+        yield KeyEvent(event.occurred_at, f"{record.label.by} {describe_label_action(record.label)}")
+
+
+def _identify_finding(event: Event) -> tuple[object, ...]:
+    """Return what a diagnosis concludes, whatever its wording and its score."""
+    diagnosis = Diagnosis.model_validate(event.payload)
+    return diagnosis.cause is None, *((suspect.service, suspect.fault) for suspect in diagnosis.hypotheses[:1])
 
 
 def _agreement_words(event: Event, record: IncidentRecord) -> str:

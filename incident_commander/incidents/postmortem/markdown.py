@@ -25,3 +25,13 @@ def format_postmortem_time(moment: datetime, times: IncidentTimes) -> str:
     """Format a time of day, including the date if it differs from the incident's start date."""
     day = "" if moment.date() == times.started_at.date() else f"{moment.day} {moment:%b} "
     return day + text.format_utc_time(moment)
+
+
+def insert_notice(markdown: str, notice: str) -> str:
+    """Insert a paragraph below a document's title, or at its start if it has no title."""
+    if not notice:
+        return markdown
+    title, _, rest = markdown.partition("\n")
+    if not title.startswith("# "):
+        return f"{notice}\n\n{markdown}"
+    return "\n\n".join((title, notice, rest.lstrip("\n")))

@@ -3,19 +3,13 @@
 from collections.abc import Iterator, Sequence
 
 from incident_commander.core.record import IncidentRecord, find_latest_impact, reopens_incident
+from incident_commander.core.story import Story
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.diagnosis_texts import describe_cause_or_lead, has_finding
-from incident_commander.core.texts.model_texts import (
-    describe_built_in_result,
-    describe_checks_agreement,
-    format_safe_opinion,
-)
-from incident_commander.core.texts.titles import format_diagnosis_title
 from incident_commander.core.times import TO_DETECT, TO_RECOVER, IncidentTimes, NamedTime
 
 from ..event_text import is_closure
 from .alert_history import FiringPeriod, format_name_counts, split_firings_at_start
-from .cause import describe_stated_cause, write_failing_service_note, write_missing_data_note
+from .cause import write_cause_sentences
 from .fix import describe_incident_ending
 from .markdown import escape_markdown, format_postmortem_time
 
@@ -25,14 +19,16 @@ _MAX_IMPACTS = 5
 """The number of sentences about the business impact that the postmortem's two pages have room for."""
 
 
-def write_summary_section(record: IncidentRecord, times: IncidentTimes, alerts: Sequence[FiringPeriod]) -> str:
-    sentences = [
+def write_summary_section(
+    record: IncidentRecord, story: Story, times: IncidentTimes, alerts: Sequence[FiringPeriod]
+) -> str:
+    """Write the cause, and then how the incident began and ended."""
+    course = (
         *_summary_of_start(record, times, alerts),
-        *_summary_of_cause(record),
-        describe_incident_ending(record),
+        describe_incident_ending(record, story),
         *_summary_of_duration(record, times),
-    ]
-    return " ".join(sentences)
+    )
+    return f"{write_cause_sentences(story)}\n\n{' '.join(course)}"
 
 
 def write_impact_section(record: IncidentRecord, times: IncidentTimes, alerts: Sequence[FiringPeriod]) -> str:
@@ -76,33 +72,6 @@ def _summary_of_start(record: IncidentRecord, times: IncidentTimes, alerts: Sequ
             f"{escape_markdown(earlier[0].name, 60)} had begun earlier, "
             f"at {format_postmortem_time(earlier[0].since, times)}."
         )
-
-
-def _summary_of_cause(record: IncidentRecord) -> list[str]:
-    """Return the incident's answer and the other opinion, unless a person has stated the cause."""
-    if label := describe_stated_cause(record):
-        return [label]
-    opinion = record.model_opinion
-    if opinion is None:
-        return _summary_of_diagnosis(record)
-    said = escape_markdown(format_safe_opinion(opinion))
-    if opinion.leads:
-        return [said, escape_markdown(describe_built_in_result(opinion, in_full=True))]
-    return [*_summary_of_diagnosis(record), said, describe_checks_agreement(opinion)]
-
-
-def _summary_of_diagnosis(record: IncidentRecord) -> list[str]:
-    sentences = []
-    diagnosis = record.diagnosis
-    if diagnosis and diagnosis.cause:
-        subject = "Likely root cause" if diagnosis.verdict == "likely" else "Root cause"
-        sentences.append(f"{subject}: {escape_markdown(format_diagnosis_title(diagnosis))}.")
-    elif diagnosis:
-        if diagnosis.place:
-            sentences += filter(None, (write_failing_service_note(record), write_missing_data_note(diagnosis)))
-        if has_finding(diagnosis):
-            sentences.append(escape_markdown(describe_cause_or_lead(diagnosis)))
-    return sentences
 
 
 def _summary_of_duration(record: IncidentRecord, times: IncidentTimes) -> Iterator[str]:

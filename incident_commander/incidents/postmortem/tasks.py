@@ -2,12 +2,13 @@
 
 from collections.abc import Iterator
 
-from incident_commander.core.diagnosis.findings import Defect, Diagnosis, Hypothesis
+from incident_commander.core.diagnosis.findings import Defect, Diagnosis
 from incident_commander.core.incident import Incident
 from incident_commander.core.record import IncidentRecord
-from incident_commander.core.texts.fault_texts import format_cause_label, get_fault_text
+from incident_commander.core.story import Story, StoryCause, build_message_story, select_cause_events
+from incident_commander.core.texts.fault_texts import get_fault_text
+from incident_commander.core.texts.label_texts import describe_service_fault
 from incident_commander.core.texts.stored_reasons import update_stored_wording
-from incident_commander.core.texts.titles import format_hypothesis_title
 from incident_commander.core.times import compute_incident_times
 
 from ..event_text import parse_closing_event
@@ -15,38 +16,43 @@ from .cause import format_missing_signals
 from .markdown import escape_markdown, escape_markdown_sentence
 
 
-def write_follow_up_tasks(record: IncidentRecord) -> str:
+def write_follow_up_tasks(record: IncidentRecord, story: Story | None = None) -> str:
     """Return the follow-up tasks as a Markdown list.
 
     If a task already has an issue in the tracker, its text is left unchanged, because the task's ID is derived from
     that text.
     """
+    cause = (story or build_message_story(record, may_quote=False)).cause
     tasks = [escape_markdown(str(each.payload["text"]), 2000) for each in record.of_kind("action_item.created")]
-    return "\n".join(f"- [ ] {task}" for task in dict.fromkeys((*tasks, *_tasks(record)))) or "There are none."
+    return "\n".join(f"- [ ] {task}" for task in dict.fromkeys((*tasks, *_tasks(record, cause)))) or "There are none."
 
 
-def _tasks(record: IncidentRecord) -> Iterator[str]:
+def _tasks(record: IncidentRecord, cause: StoryCause) -> Iterator[str]:
     end = record.latest("incident.status_changed")
     closing = parse_closing_event(end) if end else None
     closure = closing.closure if closing else ""
-    if closure == "false_alarm":
+    was_nothing_wrong = closure == "false_alarm" or (cause.is_known and cause.service is None)
+    if was_nothing_wrong:
         yield "Adjust the alert rule, so that it does not fire when nothing is wrong."
-    diagnosis = record.diagnosis
-    if diagnosis is None or closure in ("false_alarm", "duplicate"):
+    diagnosis = select_cause_events(record).diagnosis
+    if was_nothing_wrong or closure == "duplicate" or (diagnosis is None and not cause.is_known):
         return
-    yield from _tasks_for_cause(diagnosis.cause, record.incident)
-    if diagnosis.defect:
+    yield from _tasks_for_cause(cause, record.incident)
+    if diagnosis is None:
+        return
+    is_checks_cause = diagnosis.cause is not None and cause.found_by in ("checks", "both")
+    if is_checks_cause and diagnosis.defect:
         yield from _prevention_task(diagnosis.defect)
-    else:
+    elif is_checks_cause or not cause.is_known:
         yield from _open_question_task(diagnosis, record)
     if missing := format_missing_signals(diagnosis):
         yield f"Connect {missing}, so that the next diagnosis can use them."
 
 
-def _tasks_for_cause(cause: Hypothesis | None, incident: Incident) -> Iterator[str]:
-    if cause is None:
+def _tasks_for_cause(cause: StoryCause, incident: Incident) -> Iterator[str]:
+    if not cause.is_known:
         yield "Write down the root cause in this postmortem, and decide how to prevent it."
-    elif usual_tasks := get_fault_text(cause.fault).follow_ups:
+    elif usual_tasks := get_fault_text(cause.fault or "unknown").follow_ups:
         yield from usual_tasks
     elif incident.status == "resolved":
         yield f"Find out {escape_markdown(_open_question(cause), 160)}, and fix it permanently."
@@ -67,10 +73,8 @@ def _open_question_task(diagnosis: Diagnosis, record: IncidentRecord) -> Iterato
         )
 
 
-def _open_question(cause: Hypothesis) -> str:
+def _open_question(cause: StoryCause) -> str:
     # The ID of a task is derived from its text, so a kind of fault keeps its words whatever the title is.
-    return (
-        f"why {format_hypothesis_title(cause)}"
-        if cause.fault == "unknown"
-        else f"what led to the {format_cause_label(cause)}"
-    )
+    if cause.service and cause.fault and cause.fault != "unknown":
+        return f"what led to the {describe_service_fault(cause.fault, cause.service)}"
+    return f"why {cause.title}" if cause.found_by == "checks" else f"what led to the problem in {cause.service}"

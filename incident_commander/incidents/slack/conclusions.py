@@ -10,6 +10,7 @@ from incident_commander.core.store.keys import KeyFamily, PresenceMarker, ValueK
 from incident_commander.core.store.repositories.model_opinions import load_recent_opinions
 from incident_commander.core.texts.model_texts import prepare_opinion_for_message
 from incident_commander.oncall.channels import Slack, SlackRefused
+from incident_commander.oncall.incident_text import build_page_story, load_recent_record
 
 from .message import build_conclusion_message
 from .threads import find_first_thread
@@ -35,8 +36,10 @@ async def post_conclusions(
             continue
         if (thread := await _place_to_post(database, incident.id, key, now)) is None:
             continue
+        async with database.read() as unit:
+            story = build_page_story(await load_recent_record(unit, incident), may_quote=may_quote)
         update = build_conclusion_message(
-            incident, prepare_opinion_for_message(opinion, incident, may_quote=may_quote), page
+            incident, story, prepare_opinion_for_message(opinion, incident, may_quote=may_quote), page
         )
         async with database.write() as unit:  # before posting, so that a crash cannot repeat the update
             await unit.values.put(key, PresenceMarker())

@@ -8,7 +8,6 @@ from incident_commander.core.alert import SEVERITIES
 from incident_commander.core.base import IncidentId, JsonObject, UtcDatetime, Value
 from incident_commander.core.incident import Incident
 from incident_commander.core.oncall.message_text import MessageText
-from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.keys import KeyFamily, PresenceMarker, ValueKey
 from incident_commander.core.store.repositories.incident_list import Filters
@@ -18,6 +17,7 @@ from incident_commander.core.store.upkeep.outage import retry_during_outage
 from incident_commander.core.texts.model_texts import prepare_opinion_for_message
 from incident_commander.oncall.channels import Slack
 from incident_commander.oncall.channels.slack import Posted
+from incident_commander.oncall.incident_text import build_page_story, load_recent_record
 from incident_commander.oncall.silences import read_silences_at
 
 from .conclusions import POSTED_CONCLUSIONS
@@ -100,13 +100,13 @@ class Escalations:
     async def _message(self, incident: Incident) -> tuple[JsonObject, ValueKey[PresenceMarker] | None]:
         """Return the message, and the key that marks the model's conclusion in it as posted, if it has one."""
         async with self._database.read() as unit:
-            changes = await unit.ledger.newest_of(incident.id, ("incident.status_changed",), 1)
-            found = IncidentRecord(incident, await unit.ledger.newest_of(incident.id, ("diagnosis.made",), 1)).diagnosis
+            record = await load_recent_record(unit, incident)
             opinion = (await load_model_opinions(unit, [incident])).get(incident.id)
-        why = str(changes[0].payload["reason"]) if changes else ""
-        shown = opinion and prepare_opinion_for_message(opinion, incident, may_quote=self._message_text.may_quote_model)
+        may_quote = self._message_text.may_quote_model
+        story = build_page_story(record, may_quote=may_quote)
+        shown = opinion and prepare_opinion_for_message(opinion, incident, may_quote=may_quote)
         conclusion = POSTED_CONCLUSIONS.of(incident.id, opinion.update_key) if opinion else None
-        return build_escalation_message(incident, why, self._page, found, shown), conclusion
+        return build_escalation_message(record, story, self._page, shown), conclusion
 
     async def _record(
         self,

@@ -7,23 +7,25 @@ from typing import Literal
 from pydantic import BaseModel, Field, JsonValue, ValidationError
 
 from incident_commander.core.base import Digest, IncidentId, JsonObject
-from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.incident import Incident
 from incident_commander.core.llm.opinion import ModelOpinion
 from incident_commander.core.llm.questions import Exchange
 from incident_commander.core.oncall.slack_names import format_slack_name
-from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.diagnosis_texts import format_diagnosis_paragraph
-from incident_commander.core.texts.model_texts import (
-    describe_built_in_result,
-    format_opinion_and_agreement,
-    format_quoted_opinion,
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.story import Story
+from incident_commander.core.story.sentences import (
+    describe_cause,
+    describe_fix,
+    describe_model_words,
+    list_evidence_lines,
 )
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.fault_texts import get_fault_text
 from incident_commander.core.texts.proposal_texts import describe_irreversibility, describe_proposer
 from incident_commander.core.texts.wording import format_as_one_line
-from incident_commander.oncall.advice import MAX_SENTENCE_LENGTH
 from incident_commander.oncall.channels.message import NO_COMMAND
-from incident_commander.oncall.incident_text import build_incident_url, fits_a_message
+from incident_commander.oncall.incident_text import MAX_SENTENCE_LENGTH, build_incident_url, fits_a_message
+from incident_commander.oncall.incident_text.manual_fix import describe_manual_fix, find_defect_to_fix
 
 from ..fixing.pending_approval import PendingApproval
 
@@ -61,20 +63,26 @@ class Press(BaseModel):
     shown: str = ""
 
 
-def build_approval_message(asked: PendingApproval, page: str, others: Sequence[PendingApproval] = ()) -> JsonObject:
+def build_approval_message(
+    asked: PendingApproval, page: str, others: Sequence[PendingApproval] = (), story: Story | None = None
+) -> JsonObject:
     """Return the Slack message for an approval request, with a field for the reason and the buttons.
 
     Args:
         page: The URL of /ops.
         others: The request's other options, which have messages of their own.
+        story: The incident's story. Without it, the message has the cause that the request states.
     """
+    cause = asked.cause or asked.defect
+    if story is not None and story.cause.headline:
+        cause = text.join_sentences(story.cause.headline, story.cause.basis, asked.evidence)
     facts = (
         ("The built-in checks and the model disagree", asked.disagreement),
         ("Warnings", _list_harms(asked)),
         ("What", _list_steps(asked)),
         ("Source", describe_proposer(asked.proposed_by, has_alternative=bool(others))),
         ("Other option", "\n".join(each.text for each in others)),
-        ("Root cause", asked.cause or asked.defect),
+        ("Cause", cause),
         ("Why", asked.rationale.removesuffix(" ".join(asked.warnings)).strip()),
         ("Why approval is needed", " ".join(asked.reason.replace(asked.disagreement, "").split())),
         ("The agents' opinions" if asked.proposed_by == "model" else "Votes", asked.votes),
@@ -118,19 +126,19 @@ def build_proposal_notice(asked: PendingApproval, page: str) -> JsonObject:
 
 
 def build_escalation_message(
-    incident: Incident, why: str, page: str, diagnosis: Diagnosis | None = None, opinion: ModelOpinion | None = None
+    record: IncidentRecord, story: Story, page: str, opinion: ModelOpinion | None = None
 ) -> JsonObject:
     """Build the Slack message for an incident that needs a person, with buttons to acknowledge and to close it.
 
     Args:
         opinion: The model's conclusion, as `prepare_opinion_for_message` returns it.
     """
+    incident = record.incident
     subject = format_as_one_line(f"Needs you: {incident.title}", HEADER_CHARACTERS)
     blocks: list[JsonValue] = [
         {"type": "header", "text": _plain("Needs you")},
         _link(page, incident.id, incident.title, incident.severity),
-        *([_section(f"*Why*\n{escape_slack_text(why)}")] if why else []),
-        *_causes(diagnosis, opinion),
+        *_list_story_sections(record, story, opinion),
         _reason_field("close"),
         {
             "type": "actions",
@@ -152,9 +160,11 @@ def build_escalation_list(incidents: Sequence[Incident], page: str) -> JsonObjec
     return {"text": subject, "blocks": blocks}
 
 
-def build_conclusion_message(incident: Incident, opinion: ModelOpinion, page: str) -> JsonObject:
+def build_conclusion_message(incident: Incident, story: Story, opinion: ModelOpinion, page: str) -> JsonObject:
     """Build the message that reports a model's conclusion, as `prepare_opinion_for_message` returns it."""
-    said = escape_slack_text(f"{format_quoted_opinion(opinion)} {describe_built_in_result(opinion)}")
+    said = escape_slack_text(
+        text.join_sentences(describe_cause(story), describe_model_words(story, opinion, is_news=True))
+    )
     return {"text": said, "blocks": [_section(said), _link(page, incident.id, incident.title, incident.severity)]}
 
 
@@ -303,22 +313,22 @@ def _buttons(asked: PendingApproval) -> list[JsonValue]:
     ]
 
 
-def _causes(diagnosis: Diagnosis | None, opinion: ModelOpinion | None) -> list[JsonValue]:
-    """Return the sections with the incident's answer, followed by those with the other opinion."""
-    leads = opinion is not None and opinion.leads
-    found = list(_diagnosis(diagnosis, "Built-in checks" if leads else "Root cause")) if diagnosis else []
-    if opinion is None:
-        return found
-    said = escape_slack_text(format_opinion_and_agreement(opinion))
-    return [_section(f"*Root cause*\n{said}"), *found] if leads else [*found, _section(said)]
-
-
-def _diagnosis(diagnosis: Diagnosis, heading: str) -> Iterator[JsonValue]:
-    yield _section(f"*{heading}*\n{escape_slack_text(format_diagnosis_paragraph(diagnosis))}")
-    if defect := diagnosis.defect:
-        yield _section(f"*Fix*\n{escape_slack_text(format_as_one_line(defect.fix, MAX_SENTENCE_LENGTH))}")
-        if defect.command:
-            yield _command(defect.command)
+def _list_story_sections(record: IncidentRecord, story: Story, opinion: ModelOpinion | None) -> Iterator[JsonValue]:
+    """Yield the cause, the fix and the next step. A team's channel gets no quotations of a confidential cause."""
+    diagnosed, defect = record.diagnosis and record.diagnosis.cause, find_defect_to_fix(record, story)
+    is_confidential = diagnosed and get_fault_text(diagnosed.fault).withheld
+    evidence = () if is_confidential else list_evidence_lines(record, story)
+    sections = {
+        "Cause": (describe_cause(story), describe_model_words(story, opinion, is_news=True), *evidence),
+        "Fix": (*story.fix.earlier, describe_fix(story)),
+        "Next step": (story.next_step.text,),
+        "Manual fix": (describe_manual_fix(defect, story) if defect else "",),
+    }
+    for heading, lines in sections.items():
+        if written := "\n".join(filter(None, lines)):
+            yield _section(f"*{heading}*\n{escape_slack_text(written)}")
+    if defect and defect.command:
+        yield _command(defect.command)
 
 
 def _command(command: str) -> JsonValue:

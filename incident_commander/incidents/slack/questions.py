@@ -17,6 +17,7 @@ from incident_commander.core.store.keys import KeyFamily, ValueKey
 from incident_commander.core.store.upkeep.outage import retry_during_outage
 from incident_commander.oncall.channels import Slack, SlackRefused
 from incident_commander.oncall.channels.slack import Posted
+from incident_commander.oncall.incident_text import build_page_story, load_recent_record
 
 from ..fixing.pending_approval import PendingApproval
 from .conclusions import post_conclusions
@@ -141,7 +142,7 @@ class SlackAsking:
             await asyncio.sleep(pause_seconds)
             pause_seconds = self._pause_seconds
             try:
-                posted = await self._slack.post(self._message(asked, request))
+                posted = await self._slack.post(await self._message(asked, request))
             except SlackRefused as refusal:
                 if not refusal.is_about_the_message:
                     raise
@@ -152,10 +153,14 @@ class SlackAsking:
                 continue
             await retry_during_outage(partial(self._record, key, asked, posted))
 
-    def _message(self, asked: PendingApproval, request: PendingApproval) -> JsonObject:
+    async def _message(self, asked: PendingApproval, request: PendingApproval) -> JsonObject:
         if asked.proposed_by == "model" and not self._offers_proposals:
             return build_proposal_notice(asked, self._page)
-        return build_approval_message(asked, self._page, [each for each in request.options if each.plan != asked.plan])
+        async with self._database.read() as unit:
+            incident = await unit.incidents.find(asked.incident_id)
+            story = build_page_story(await load_recent_record(unit, incident)) if incident else None
+        others = [option for option in request.options if option.plan != asked.plan]
+        return build_approval_message(asked, self._page, others, story)
 
     async def _record(self, key: ValueKey[_PostedRequest], asked: PendingApproval, posted: Posted | None) -> None:
         async with self._database.write() as unit:

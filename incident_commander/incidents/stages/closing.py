@@ -2,7 +2,7 @@
 
 from incident_commander.core.incident import TEST_SOURCE, IncidentStatus
 
-from ..collecting.snapshots import extend_snapshot
+from ..collecting.snapshots import extend_snapshot, load_snapshot
 from ..ending import RESPONSE_FAILED
 from ..learning.memory import summarise_for_memory
 from ..postmortem import write_postmortem
@@ -44,7 +44,10 @@ class ClosingStages(BaseStages):
         if self.assess is not None:
             await self.assess(context.record)
         await context.flush()
-        markdown = write_postmortem(context.incident, context.record.events)
+        async with self.database.read() as unit:  # A model or a person may have added a cause during this stage.
+            events = await unit.ledger.of_incident(context.incident.id)
+            changes = (await load_snapshot(unit, context.incident.id)).changes
+        markdown = write_postmortem(context.incident, events, changes)
         await context.note("postmortem.written", "communication", {"markdown": markdown})
         if context.incident.sources == (TEST_SOURCE,):
             return "go_on"

@@ -41,7 +41,7 @@ _REFUSED = (HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN)
 _PLACEHOLDER_CONTACT = "incident-commander@example.com"
 """The contact that replaces one at a private host name, which Apple refuses (web-push-libs/web-push issue 947)."""
 _PUBLIC_DOMAIN = re.compile(r".+\.(?!(?:local|localhost|internal|invalid)$)[a-z][a-z0-9-]+")
-_LINK_LINE = re.compile(rf"(?:Acknowledge|Incident|Runbook|Dashboard|Panel|Query): {LINK.pattern}")
+_LINK_LINE = re.compile(rf"(?:Acknowledge|Incident|Runbook|Dashboard|Panel): {LINK.pattern}")
 """A line that Incident Commander adds to a message only for its link."""
 
 

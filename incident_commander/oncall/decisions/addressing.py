@@ -5,8 +5,6 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 
 from incident_commander.core.alert import URGENT, Severity
-from incident_commander.core.event import EventKind
-from incident_commander.core.fixes.approval_options import OPTION_EVENTS
 from incident_commander.core.incident import Incident
 from incident_commander.core.llm.opinion import ModelOpinion
 from incident_commander.core.oncall.notification import (
@@ -25,6 +23,7 @@ from ..incident_text import (
     WHY_PAGED,
     OtherAlerts,
     build_incident_url,
+    build_page_story,
     determine_incident_phase,
     format_incident_body,
     format_incident_line,
@@ -47,17 +46,9 @@ JUST_PAGED = timedelta(minutes=1)
 
 This avoids paging the same people twice in quick succession.
 """
-MAX_EVENTS = 100
 _ABOUT_NEWEST_ALERT: tuple[Change, ...] = ("new_alert", "holder_unreachable")
 """The messages that quote the text of the newest alert with their name, because the reader knows the older ones."""
 _QUOTED_MODEL = "The message that was sent also had the model's own title and summary."
-_KINDS: tuple[EventKind, ...] = (
-    "incident.status_changed", "diagnosis.made", "predictions.made", "plans.proposed", "plan.edited", "quorum.reached",
-    "quorum.failed", "approval.requested", "approval.answered", "action.requested", "action.received",
-    "action.unknown", "rollback.received", "order.accepted", "incident.taken", "incident.released",
-    "incident.handed_over", "authorisation.decided", "check.judged",
-)  # fmt: skip
-"""The events that the text of a message depends on."""
 
 
 @dataclass(slots=True)
@@ -201,15 +192,6 @@ def mark_model_quotations(
     return divided
 
 
-async def load_recent_record(unit: Unit, incident: Incident) -> IncidentRecord:
-    """Return an incident with the recent events that its messages depend on."""
-    events = await unit.ledger.newest_of(incident.id, _KINDS, MAX_EVENTS)
-    if incident.status == "awaiting_approval":  # a model's proposal can stay open during many investigations
-        events += await unit.ledger.newest_of(incident.id, OPTION_EVENTS, MAX_EVENTS)
-    by_sequence = {event.sequence: event for event in events}
-    return IncidentRecord(incident, tuple(by_sequence[sequence] for sequence in sorted(by_sequence)))
-
-
 async def write_notifications(
     unit: Unit,
     record: IncidentRecord,
@@ -230,20 +212,23 @@ async def write_notifications(
         determine_incident_phase(record),
     )
     is_merged = phase == "over" and not alerts
+    quoting = {False, *(envelope.quotes_model for envelope in addressed)}
+    stories = {quotes: build_page_story(record, may_quote=quotes) for quotes in quoting}
+    opinions = {
+        quotes: opinion and prepare_opinion_for_message(opinion, incident, may_quote=quotes) for quotes in quoting
+    }
 
-    def shown(*, may_quote: bool) -> ModelOpinion | None:
-        return opinion and prepare_opinion_for_message(opinion, incident, may_quote=may_quote)
-
-    def body(envelope: Envelope, said: ModelOpinion | None, others: OtherAlerts) -> str:
+    def body(envelope: Envelope, others: OtherAlerts, *, quotes: bool) -> str:
         facts = format_incident_body(
             record,
+            stories[quotes],
             alerts[::-1] if envelope.change in _ABOUT_NEWEST_ALERT else alerts,
             link,
             now,
             envelope.condition,
-            said,
+            opinions[quotes],
             envelope.approvers,
-            cause_first=envelope.change == "model",
+            reports_model=envelope.change == "model",
             for_responder=envelope.request is not None,
             other_alerts=others,
         )
@@ -255,9 +240,11 @@ async def write_notifications(
 
     notifications: list[Notification] = []
     for envelope in addressed:
-        said = shown(may_quote=envelope.quotes_model)
+        story, said = stories[envelope.quotes_model], opinions[envelope.quotes_model]
         others = name_other_alerts(incident, urgent_alerts, envelope.condition)
         summary = summarise_other_alerts(others)
+        sent = body(envelope, others, quotes=envelope.quotes_model)
+        unquoted = body(envelope, others, quotes=False) if envelope.quotes_model else sent
         notification = Notification(
             incident_id=incident.id,
             audience="on_call"
@@ -269,16 +256,15 @@ async def write_notifications(
             subject=format_incident_subject(
                 envelope.change,
                 record,
+                story,
                 envelope.severity,
                 envelope.condition,
                 is_merged=is_merged,
                 approvers=envelope.approvers,
             ),
-            body=body(envelope, said, others),
-            timeline_body=f"{body(envelope, shown(may_quote=False), others)}\n{_QUOTED_MODEL}"
-            if envelope.quotes_model
-            else "",
-            line=f"{format_incident_line(record, alerts, envelope.condition, said)} {summary}".strip(),
+            body=sent,
+            timeline_body="" if unquoted == sent else f"{unquoted}\n{_QUOTED_MODEL}",
+            line=f"{format_incident_line(record, story, alerts, envelope.condition, said)} {summary}".strip(),
             link=link,
             created_at=now,
             round=envelope.round,

@@ -17,6 +17,7 @@ from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.core.store.responders import record_unanswered
 
 from ..delivery.publishing import record_published_update
+from ..incident_text import load_recent_record
 from ..routes.directory import list_channels
 from ..routes.routing import Routing
 from ..trial_mode.rehearsal import Rehearsal
@@ -26,7 +27,6 @@ from .addressing import (
     add_approver_envelopes,
     build_conclusion_envelopes,
     build_envelopes,
-    load_recent_record,
     mark_model_quotations,
     write_notifications,
 )

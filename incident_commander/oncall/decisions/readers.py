@@ -8,6 +8,7 @@ from incident_commander.core.privacy.concealment import conceal_events
 from incident_commander.core.privacy.log_access import LogAccess, limit_logs_to
 from incident_commander.core.record import IncidentRecord
 
+from ..incident_text import build_page_story
 from ..routes.directory import list_channels
 from ..routes.routing import Routing
 from .addressing import Envelope
@@ -31,7 +32,12 @@ def split_by_log_access(
 
 
 def _conceal_record(record: IncidentRecord, access: LogAccess) -> IncidentRecord:
-    """Return the record itself, unless its diagnosis quotes something that is hidden."""
+    """Return the record itself, unless a diagnosis or its story quotes something that is hidden."""
+    if access is None:
+        return record
     with limit_logs_to(access):
         shown = IncidentRecord(record.incident, conceal_events(record.events))
-    return record if access is None or shown.diagnosis == record.diagnosis else shown
+    # After a fix, a message quotes the diagnosis that led to it, which need not be the newest.
+    diagnoses = zip(shown.of_kind("diagnosis.made"), record.of_kind("diagnosis.made"), strict=True)
+    is_same = all(concealed.payload == whole.payload for concealed, whole in diagnoses)
+    return record if is_same and build_page_story(shown) == build_page_story(record) else shown

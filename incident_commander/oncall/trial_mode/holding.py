@@ -6,11 +6,12 @@ from incident_commander.core.alert import SEVERITIES
 from incident_commander.core.oncall.notification import IncidentEscalations, Notification, NotifiedState
 from incident_commander.core.store import Unit
 
-from ..decisions.addressing import Envelope, load_recent_record, write_notifications
+from ..decisions.addressing import Envelope, write_notifications
 from ..decisions.dispatch import Dispatch
 from ..decisions.history import PagingHistory
 from ..decisions.readers import split_by_log_access
 from ..decisions.updates import ENDED, build_notified_state
+from ..incident_text import load_recent_record
 from ..routes.routing import Routing
 from .rehearsal import Rehearsal
 

@@ -15,6 +15,7 @@ from incident_commander.core.base import IncidentId
 from incident_commander.core.incident import Incident
 from incident_commander.core.privacy.log_access import LogAccess, limit_logs_to
 from incident_commander.core.store import UnknownIncident
+from incident_commander.incidents.collecting.file_diffs import read_file_diffs
 from incident_commander.incidents.fixing.approvers import may_approve
 from incident_commander.incidents.people.assignment import record_acknowledgement
 from incident_commander.incidents.people.manual import NotPossible
@@ -31,6 +32,7 @@ from ..views.card.approval import KILL_SWITCH_IS_ON, describe_approval_refusal
 from ..views.card.choices import CardChoice, build_card_offer, build_incident_link
 from ..views.card.content import build_card_summary
 from ..views.card.html import render_approval_page, render_card_page, render_refusal_page
+from ..views.incident.file_diffs import build_diff_row
 from ..views.operator import ApprovalRow, build_approval_rows
 from .cards import build_card_response
 from .incidents.routes import IncidentKey
@@ -71,7 +73,8 @@ def build_acknowledge_router(services: ApiServices, notifications: Notifications
         summary = replace(summary, approval_refusal=refusal)
         if options:
             if review:
-                return render_approval_page(summary, options, reader.name, url)
+                diffs = [build_diff_row(diff) for diff in await read_file_diffs(database, reader, incident_id)]
+                return render_approval_page(summary, options, reader.name, url, diffs)
             onward = (CardChoice("Review fix", "?review=true"), *onward)
         elif summary.needs_approval and not reader.name and not refusal:
             onward = (CardChoice("Sign in to approve", f"{url}?approve"), *onward)

@@ -48,7 +48,7 @@ class ApprovalRow(Value):
     Attributes:
         source: Who proposed the plan. It is empty if only the agents have proposed one.
         is_proposal: Whether only a model proposed the plan.
-        model_cause: The cause and the measured fact behind such a proposal.
+        model_cause, model_evidence: The cause and the measured fact behind such a proposal, and that fact alone.
         heading, steps: The fix in one line, and each of its steps if it has several.
         effect: The disruption while the fix runs.
     """
@@ -79,6 +79,7 @@ class ApprovalRow(Value):
     source: str = ""
     is_proposal: bool = False
     model_cause: str = ""
+    model_evidence: str = ""
     objections: tuple[str, ...] = ()
     heading: str = ""
     steps: tuple[str, ...] = ()
@@ -168,6 +169,7 @@ def approval_row(asked: PendingApproval, *, has_alternative: bool = False) -> Ap
         source=describe_proposer(asked.proposed_by, has_alternative=has_alternative),
         is_proposal=asked.proposed_by == "model",
         model_cause=asked.cause if asked.proposed_by == "model" else "",
+        model_evidence=asked.evidence if asked.proposed_by == "model" else "",
         objections=asked.objections,
         arguments=tuple(_argument(field) for field in asked.arguments),
         checks=asked.checks,

@@ -25,8 +25,7 @@ def test_plans_have_the_digests_that_released_versions_gave_them() -> None:
 
 def test_a_plan_is_explained_by_what_it_does_and_its_cause() -> None:
     assert (
-        describe_plan_reason(PLANS[0], OVERLOAD)
-        == "Adds instances. The suspected cause is that search is overloaded (90% likely)."
+        describe_plan_reason(PLANS[0], OVERLOAD) == "Adds instances. The suspected cause is that search is overloaded."
     )
     assert describe_plan_reason(PLANS[0], None) == "Adds instances. The suspected cause is an overload of search."
     assert describe_plan_reason(PLANS[0].updated({"addresses": "unknown"}), OVERLOAD).endswith(

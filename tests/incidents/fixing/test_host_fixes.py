@@ -25,7 +25,6 @@ from incident_commander.incidents.postmortem import write_postmortem
 from incident_commander.incidents.slack.message import build_approval_message, build_proposal_notice
 from incident_commander.incidents.stage_context import open_context
 from incident_commander.incidents.workers import Workers
-from incident_commander.oncall.incident_text import describe_next_step
 from incident_commander.platforms.hosts.actions.executor import HostExecutor
 from incident_commander.platforms.hosts.actions.states import HostServices
 from incident_commander.web.ui.ops.incident.approvals import render_approval_request
@@ -36,6 +35,7 @@ from tests.core.store.databases import incident, opened
 from tests.fixes.agents.cases import case_of
 from tests.fixes.consensus.ballot_box import INCIDENT, NOW
 from tests.fixes.sites import approval
+from tests.oncall.outage import write_body
 from tests.platforms.hosts.actions.scripted_probe import ScriptedFleet, ScriptedProbe
 from tests.platforms.hosts.actions.test_plans import BEGAN, DIFF, EDIT, PATH, host, observed, probe_signal
 from tests.platforms.hosts.actions.test_runaway_plans import full_disk
@@ -269,7 +269,7 @@ async def test_every_place_says_that_part_of_a_fix_cannot_be_shown(waiting, monk
     (warning,) = asked.warnings
     (row,) = map(build_diff_row, await read_file_diffs(scripted.database, ADA, INCIDENT))
     card = summary_of_record(record, [ALERT], Snapshot())
-    places = [row.restore.warning, *approval_row(asked).warnings, card.next_step, describe_next_step(record)]
+    places = [row.restore.warning, *approval_row(asked).warnings, card.fix, write_body(record)]
     places += [str(build_approval_message(asked, "page")), str(build_proposal_notice(asked, "page"))]
     assert warning.startswith("Part of this fix cannot be shown")
     assert [place for place in places if warning not in place] == []

@@ -76,7 +76,7 @@ async def test_a_correction_changes_the_weights_on_every_server_until_it_is_with
         assert [each.href for each in view.weights[0].taught_by] == ["/ops/incidents/inc-1"]
         record = await record_of(database)
         assert build_cause_label_view(record).said.startswith("Ada corrected the cause: bad deploy")
-        assert "Ada corrected the cause: bad deploy" in load_postmortem(record, "internal", None).markdown
+        assert "**Confirmed: bad deploy" in load_postmortem(record, "internal", None).markdown
         await there.withdraw(ONE, "Grace")
         assert await local(here) == {}
         assert build_cause_label_view(await record_of(database)).said == ""

@@ -96,7 +96,7 @@ async def test_the_request_and_the_ledger_say_why_and_an_answer_to_an_older_requ
         (asked,) = await approvals.pending()
         assert record.authorisation.rule == MODEL_RULE
         assert asked.disagreement == (
-            "The built-in checks found that the connection pool of orders-db is exhausted (86% confidence). The model "
+            "The built-in checks found that the connection pool of orders-db is exhausted. The model "
             "disagrees with the built-in checks. It suggests a bad deployment of cart (high confidence)."
         )
         assert record.request.reason == f"{asked.disagreement} A person must therefore approve the action."

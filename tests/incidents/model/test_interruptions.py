@@ -13,6 +13,7 @@ from incident_commander.core.fixes.steps import join_plans
 from incident_commander.core.oncall.trial_mode import TrialMode
 from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.core.store.repositories.trial_mode import put_trial_mode
+from incident_commander.core.story import build_story
 from incident_commander.fixes.policy.policy import FilePolicy
 from incident_commander.fixes.policy.rules import Freeze, Rule
 from incident_commander.incidents.fixing.approvals import CannotRunNow, NotAwaiting
@@ -20,8 +21,6 @@ from incident_commander.incidents.learning.memory import summarise_for_memory
 from incident_commander.incidents.people.manual import ManualControl
 from incident_commander.incidents.people.permission import _covers
 from incident_commander.incidents.stage_context import open_context
-from incident_commander.oncall.advice import suggest_next_step
-from incident_commander.oncall.incident_text import describe_action_taken
 from incident_commander.web.views.card.content import build_card_summary
 from incident_commander.web.views.card.html import render_approval_page
 from incident_commander.web.views.incident.decision import build_action_view, check_rows
@@ -127,7 +126,7 @@ async def test_a_model_that_disagrees_between_the_agents_steps_does_not_stop_the
         after_first_step(world, lambda: conclude(world.database, INCIDENT, "nothing_wrong"))
         record = await world.run("execute")
         assert (record.actions_taken, record.disagreement is not None) == ((SCALED, POOL), True)
-        assert "Recommended" not in suggest_next_step(record)
+        assert build_story(record).fix.state == "recovering"
 
 
 async def test_closing_the_incident_withdraws_a_fix_that_waits(outage):
@@ -180,8 +179,8 @@ async def test_the_failure_of_a_fix_is_not_reported_or_remembered_as_that_of_the
     world.gauges.latency = (400.0, lambda _: 900.0)
     await approve(outage)
     record = await world.run("execute", "verify")
-    assert describe_action_taken(record).endswith("; it did not work and was partly rolled back")
-    assert suggest_next_step(record).startswith("This fix did not pass its checks: Run 3 steps")
+    failed = build_story(record).fix
+    assert (failed.summary.startswith("This fix failed: Run 3 steps"), "rolled back" in failed.reason) == (True, True)
 
     second = RESTART.updated({"name": "failover"})
     await outage.answer(await outage.model_proposes(second))
@@ -197,5 +196,5 @@ async def test_the_failure_of_a_fix_is_not_reported_or_remembered_as_that_of_the
     await outage.alert_is("resolved")
     record = await investigate_again(outage, "execute", "verify")
     assert (record.incident.status, await outage.states()) == ("resolved", ["rolled_back", "held"])
-    assert describe_action_taken(record) == "Done: Fail over orders"
+    assert build_story(record).fix.summary.startswith("This fix worked: Fail over orders.")
     assert summarise_for_memory(record, ()).proof == "proven"

@@ -25,9 +25,8 @@ from incident_commander.incidents.proposals.permission import ProposalPermission
 from incident_commander.incidents.proposals.requests import MAX_PROPOSAL_AGE, ProposalRequests
 from incident_commander.incidents.slack.questions import SlackAsking
 from incident_commander.incidents.stage_context import open_context
-from incident_commander.oncall.decisions.addressing import load_recent_record
 from incident_commander.oncall.decisions.history import PagingHistory
-from incident_commander.oncall.incident_text import format_incident_body
+from incident_commander.oncall.incident_text import load_recent_record
 from incident_commander.web.api.acknowledge import _to_approve
 from incident_commander.web.views.card.content import build_card_summary
 from incident_commander.web.views.card.html import render_approval_page
@@ -37,6 +36,7 @@ from incident_commander.web.views.operator import build_approval_rows
 from tests.conclusions import CITED, COMMAND, cause, concluded, events_of, has_model_text
 from tests.fixes.consensus.ballot_box import INCIDENT, NOW
 from tests.fixes.sites import approval, says
+from tests.oncall.outage import write_body
 from tests.web.ui.story import DIAGNOSIS, alert
 
 from ..scripted import CATALOGUE, ORDERS, SCALED, ScriptedIncident, plan, scripted_incident
@@ -311,10 +311,10 @@ async def test_messages_and_the_card_label_it_and_show_objections_but_none_of_th
     asked, database = await desk.model_proposes(), desk.world.database
     incident = (await desk.world.record()).incident
     async with database.read() as unit:
-        message = format_incident_body(await load_recent_record(unit, incident), (), "", get_utc_now())
+        message = write_body(await load_recent_record(unit, incident), (), "", get_utc_now())
     summary = replace(await build_card_summary(database, incident, None, may_read=False), cause="")
     card = render_approval_page(summary, build_approval_rows(asked), "Ada", "/ops")
-    assert "Approve one of two fixes, or deny them, by " in message
+    assert "Approve one of two fixes, or deny them. The request expires at " in message
     assert ". Proposed by the model: Restart orders." in message
     assert all(f'data-plan="{each.plan}"' in card for each in asked.options)
     assert "Proposed by the model" in card
@@ -339,8 +339,8 @@ async def test_the_message_after_a_failed_fix_says_that_it_failed(idle):
     await idle.answer(await idle.model_proposes(SCALED))
     record = await idle.world.run("deliberate", "authorise", "execute", "verify")
     async with idle.world.database.read() as unit:
-        message = format_incident_body(await load_recent_record(unit, record.incident), (), "", get_utc_now())
-    assert "This fix did not pass its checks: Scale out orders" in message
+        message = write_body(await load_recent_record(unit, record.incident), (), "", get_utc_now())
+    assert "This fix did not work, and was undone: Scale out orders" in message
 
 
 async def test_a_denial_escalates_at_once_without_waiting_for_the_follow_up(idle):
@@ -355,7 +355,9 @@ async def test_it_shows_the_cause_the_measured_fact_and_the_dependent_services(i
     summary = await build_card_summary(idle.world.database, (await idle.world.record()).incident, None, may_read=False)
     assert asked.cause.startswith("The model suggests a bad deployment of orders")
     assert (asked.cause.endswith("Evidence: Threads of orders rose."), asked.blast_radius) == (True, "edge")
-    assert asked.cause in render_approval_page(summary, build_approval_rows(asked), "Ada", "/ops")
+    assert "Evidence: Threads of orders rose." in render_approval_page(
+        summary, build_approval_rows(asked), "Ada", "/ops"
+    )
 
 
 async def test_the_card_warns_an_approver_that_the_kill_switch_is_on(idle):

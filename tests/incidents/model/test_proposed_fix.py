@@ -51,7 +51,7 @@ async def requested(serving):
 
 async def test_a_proposal_survives_restarts_and_investigations_and_runs_once(tmp_path):
     def was_announced():
-        return "proposed by the model" in str(pager.posted("/page"))
+        return "The model proposed this fix." in str(pager.posted("/page"))
 
     mill = LeakingMill()
     with model_server(choosing(blaming_a_leak, "Restart")) as model, receiving() as pager:

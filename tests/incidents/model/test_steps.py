@@ -10,6 +10,7 @@ from incident_commander.core.fixes.plan import Authorisation, HostStep, is_same_
 from incident_commander.core.fixes.possible_fixes import PossibleFix, PossibleFixes
 from incident_commander.core.fixes.steps import join_plans
 from incident_commander.core.ports import ActionFailed
+from incident_commander.core.story import build_story
 from incident_commander.core.texts.proposal_texts import describe_possible_harm
 from incident_commander.fixes.policy.authority import join_step_decisions
 from incident_commander.fixes.policy.gate import Uncertified
@@ -20,7 +21,6 @@ from incident_commander.incidents.model.possible_fixes import filter_runnable_fi
 from incident_commander.incidents.postmortem import write_postmortem
 from incident_commander.incidents.proposals.requests import RETRY_REFUSED_AFTER
 from incident_commander.incidents.slack.message import build_approval_message, build_proposal_notice
-from incident_commander.oncall.incident_text import describe_action_taken, describe_next_step
 from incident_commander.platforms.hosts.actions.executor import HostExecutor
 from incident_commander.web.views.incident.decision import build_action_view
 from incident_commander.web.views.operator import approval_row
@@ -62,7 +62,7 @@ async def test_every_step_is_shown_after_the_warnings_and_needs_the_role(waiting
         (WARNING,),
     )
     messages = [str(build(asked, "page")["blocks"][2:]) for build in (build_approval_message, build_proposal_notice)]
-    for shown in (asked.text, str(row.steps), describe_next_step(record), *messages):
+    for shown in (asked.text, str(row.steps), build_story(record).fix.summary, *messages):
         assert [step.text for step in asked.steps if step.text not in shown] == []
     assert all(message.index(WARNING) < message.index(asked.steps[0].text) for message in messages)
     assert describe_possible_harm(list_shown_options(record)) == [
@@ -93,9 +93,9 @@ async def test_the_steps_run_once_and_in_order_although_the_server_is_killed(wai
     assert (list_calls(waiting), record.actions_taken) == ([[], ["step-2"], ["step-3"]], STEPS.actions)
     assert (record.incident.status, await waiting.states()) == ("resolved", ["held"])
     assert [attempt.proven for attempt in list_attempts(record)] == [True] * 3
-    assert "Run 3 steps" in describe_action_taken(record)
+    assert "Run 3 steps" in build_story(record).fix.summary
     assert "Run 3 steps" in build_action_view(record).text
-    assert "fixed it with the actions" in write_postmortem(record.incident, record.events)
+    assert "This fix worked: Run 3 steps" in write_postmortem(record.incident, record.events)
 
     changed = join_plans([*record.order.plan.steps[:2], plan(CATALOGUE.action("restart", GATEWAY))])
     site = await waiting.world.environment(None)

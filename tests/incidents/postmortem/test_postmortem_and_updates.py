@@ -64,6 +64,7 @@ def resolved() -> Ledger:
     )  # fmt: skip
     checks = [check.model_dump(mode="json") for check in plan.checks]
     ledger.write("checks.registered", {"plan": plan.digest, "checks": [*checks]}, "verification")
+    ledger.write("action.requested", {"plan": plan.digest, "action": action, "idempotency_key": "k"})
     ledger.write(
         "action.received",
         {"idempotency_key": "k", "action": action, "received_at": NOW.isoformat(),
@@ -81,10 +82,10 @@ def resolved() -> Ledger:
     return ledger
 
 
-def test_the_update_about_acting_says_what_by_whom_and_what_would_prove_it() -> None:
-    update = draft_update("acting", incident(), resolved().events)
+def test_the_update_about_acting_says_what_and_what_would_prove_it() -> None:
+    update = draft_update("acting", incident().updated({"ended_at": None}), resolved().events[:8])
     assert update.subject == "Fix in progress (demo): HighLatency search"
-    assert "4 of 5 agents agree, 4 needed. Now running: Scale out search (by a factor of 2" in update.body
+    assert "This fix is running: Scale out search (by a factor of 2" in update.body
     assert "To roll back: Scale out search (by a factor of 0.5)." in update.body
     assert "Success criterion: search latency p99 is below" in update.body
     assert "10.0% of customer requests failed" in update.body
@@ -93,13 +94,13 @@ def test_the_update_about_acting_says_what_by_whom_and_what_would_prove_it() -> 
 
 def test_the_update_about_a_diagnosis_names_the_cause_and_how_sure_it_is() -> None:
     body = draft_update("diagnosed", incident(), resolved().events).body
-    assert body == "Root cause likely: search is overloaded (90%)."
+    assert body == "Likely: search is overloaded. Found by the built-in checks."
 
 
 def test_the_last_update_tells_the_status_the_deed_and_the_checks() -> None:
     body = draft_update("fixed", incident(status="resolved"), resolved().events).body
-    assert body.startswith("Resolved. The fix worked. Its checks passed, and all alerts have cleared.")
-    assert "Action applied: Scale out search (by a factor of 2" in body
+    assert body.startswith("Likely: search is overloaded.")
+    assert "This fix worked: Scale out search (by a factor of 2" in body
     assert "3 of 3 checks passed." in body
     assert "The incident ended 17 min after the first alert." in body
 
@@ -109,17 +110,17 @@ def test_an_escalation_without_an_action_says_that_nothing_was_done() -> None:
     ledger.write("incident.status_changed", {"from": "open", "to": "escalated", "reason": "no quorum"})
     update = draft_update("escalated", incident(status="escalated"), ledger.events)
     assert update.audience == "on_call"
-    assert "No service was changed." in update.body
+    assert "No fix has run." in update.body
 
 
 def test_the_postmortem_tells_the_story_from_the_ledger() -> None:
     told = write_postmortem(incident(status="resolved"), resolved().events)
     headings = [line.removeprefix("## ") for line in told.splitlines() if line.startswith("## ")]
-    assert headings == ["Summary", "Impact", "Root cause", "What fixed it", "Key events", "Action items"]
+    assert headings == ["Summary", "Impact", "Evidence", "What fixed it", "Key events", "Action items"]
     assert "Time to resolve: 17 min" in told
-    assert "Likely root cause: search is overloaded." in told
+    assert "**Likely: search is overloaded.**" in told
     assert "10% of customer requests failed or were too slow" in told
-    assert '**The agents fixed it with the action "Scale out search (by a factor of 2' in told
+    assert "**This fix worked: Scale out search (by a factor of 2" in told
     assert "3 of 3 checks passed." in told
     assert "| 4 of 5 agents agree: Scale out search" in told
     assert "| **Resolved**: The fix worked. Its checks passed, and all alerts have cleared |" in told
@@ -185,7 +186,7 @@ def stolen() -> Ledger:
 
 def test_of_a_break_in_stakeholders_are_told_what_not_to_publish_and_no_address() -> None:
     body = draft_update("diagnosed", incident(), stolen().events).body
-    assert body.startswith("Root cause likely: stolen credentials are being used at checkout (95%).")
+    assert body.startswith("Likely: stolen credentials are being used at checkout.")
     assert "The diagnosis is based on logs." in body
     assert "Do not publish" in body
     assert "203.0.113.9" not in body

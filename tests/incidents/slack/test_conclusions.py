@@ -11,7 +11,16 @@ from pydantic import SecretStr
 from incident_commander.core.oncall.message_text import MessageText
 from incident_commander.incidents.slack.questions import SlackAsking
 from incident_commander.oncall.channels import SlackOverHttps
-from tests.conclusions import QUOTED, UNMONITORED, WORDS, cause, conclude, has_model_text
+from tests.conclusions import (
+    FOUND_BY_MODEL,
+    IN_ITS_WORDS,
+    TITLE,
+    UNMONITORED,
+    WORDS,
+    cause,
+    conclude,
+    has_model_text,
+)
 from tests.core.store.databases import incident
 from tests.loopback.slack import BOT_TOKEN, CHANNEL, ts_of
 from tests.oncall.test_service import breaks
@@ -21,8 +30,9 @@ from .test_escalations import database as database
 from .test_escalations import theirs as theirs
 from .test_questions import PAGE, Questions, asking
 
-CHECKS = "The built-in checks disagree. They found that checkout is overloaded (82% confidence)."
-SUGGESTS = f"The model suggests a bad deployment of cart (high confidence). {CHECKS}"
+CHECKS = "The built-in checks point to another cause: checkout is overloaded."
+SUGGESTS = f"{FOUND_BY_MODEL} {CHECKS}"
+QUOTES = f"Likely: {TITLE}. Found by the model. {CHECKS}"
 
 
 async def look(database, theirs, *, may_quote=False):
@@ -99,7 +109,7 @@ async def test_the_models_words_are_posted_only_if_that_is_allowed_and_they_are_
     await conclude(database, posted, cause(), **WORDS)
     assert await look(database, theirs) == [(SUGGESTS, ts_of(0))]
     await conclude(database, posted, cause("search"), **WORDS)
-    assert (await look(database, theirs, may_quote=True))[1][0] == f"{QUOTED} {CHECKS}"
+    assert (await look(database, theirs, may_quote=True))[1][0] == f"{QUOTES} {IN_ITS_WORDS}"
     await conclude(database, posted, cause("edge"), title="<!channel> edge is down")
     assert (await look(database, theirs, may_quote=True))[2][0] == SUGGESTS.replace("cart", "edge")
 
@@ -110,5 +120,5 @@ async def test_a_request_for_help_begins_with_the_models_answer_which_is_then_no
     await conclude(database, "inc-1", cause(), **WORDS)
     assert await look(database, theirs, may_quote=True) == []
     sections = [each["text"]["text"] for each in theirs.messages[0]["blocks"] if each["type"] == "section"]
-    assert sections[1] == f"*Root cause*\n{QUOTED} The built-in checks disagree."
-    assert sections[2].startswith("*Built-in checks*")
+    assert sections[1] == f"*Cause*\n{QUOTES}\n{IN_ITS_WORDS}"
+    assert [section.partition("\n")[0] for section in sections[2:]] == ["*Fix*", "*Next step*"]

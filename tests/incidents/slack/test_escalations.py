@@ -9,7 +9,9 @@ import pytest
 
 from incident_commander.core.access.slack_signature import SlackSignatures
 from incident_commander.core.base import IncidentId
+from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
+from incident_commander.core.story import Story, StoryCause, StoryFix, StoryStep
 from incident_commander.incidents.people.manual import ManualControl
 from incident_commander.incidents.slack.escalations import WINDOW, Escalations
 from incident_commander.incidents.slack.message import build_approval_message, build_escalation_message
@@ -18,6 +20,7 @@ from incident_commander.oncall.silences import SilenceAsked, end_silence, set_si
 from incident_commander.web.api import SlackApp
 from tests.core.store.databases import alert, incident, opened
 from tests.loopback.slack import SIGNING_SECRET, LoopbackSlack, fault_of, slack
+from tests.oncall.outage import write_escalation
 from tests.oncall.test_service import breaks
 from tests.trial_mode import set_trial_mode
 from tests.web.api.acting import asked
@@ -88,9 +91,7 @@ async def test_a_storm_is_posted_as_a_few_messages_and_a_list(database: Database
 async def test_the_buttons_take_and_close(database: Database, theirs: LoopbackSlack, approval: bool) -> None:
     await breaks(database, "inc-1")
     message = (
-        build_approval_message(asked(), PAGE)
-        if approval
-        else build_escalation_message(incident(), "no cause found", PAGE)
+        build_approval_message(asked(), PAGE) if approval else write_escalation(IncidentRecord(incident(), ()), PAGE)
     )
     operations = MockedOperations(database)
     operations.manual = ManualControl(database, AsyncMock())
@@ -111,7 +112,9 @@ async def test_the_buttons_take_and_close(database: Database, theirs: LoopbackSl
 
 
 def test_a_title_stays_text() -> None:
-    message = build_escalation_message(incident(title="<!channel> " * 500), "<!channel> " * 500, PAGE)
+    hostile = "<!channel> " * 500
+    told = Story(cause=StoryCause(headline=hostile), fix=StoryFix(reason=hostile), next_step=StoryStep(text=hostile))
+    message = build_escalation_message(IncidentRecord(incident(title=hostile), ()), told, PAGE)
     assert fault_of(message) == ""
     assert "<!channel>" not in str(message)
 

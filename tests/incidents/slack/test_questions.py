@@ -11,7 +11,9 @@ from hypothesis import strategies as st
 from pydantic import SecretStr
 
 from incident_commander.core.base import Digest, JsonObject
+from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
+from incident_commander.core.story import build_story
 from incident_commander.incidents.fixing.pending_approval import PendingApproval
 from incident_commander.incidents.slack.message import build_approval_message, parse_button_press
 from incident_commander.incidents.slack.questions import SlackAsking
@@ -58,7 +60,8 @@ async def test_a_question_is_asked_once_also_by_a_process_that_comes_later(
         assert len(theirs.messages) == 1
         questions.waiting.append(another)
         await asking(database, questions, theirs).look()
-    assert theirs.messages == [build_approval_message(asked(), PAGE), build_approval_message(another, PAGE)]
+    told = build_story(IncidentRecord(incident(), ()))
+    assert theirs.messages == [build_approval_message(request, PAGE, story=told) for request in (asked(), another)]
 
 
 async def test_a_question_that_slack_refused_is_asked_again_and_the_trouble_is_told_meanwhile(

@@ -96,7 +96,7 @@ def judge(fault, account, incident):
         for event in last
         if event["kind"] == "update.published"
         for line in event["payload"]["body"].splitlines()
-        if line.startswith("Root cause")
+        if line.startswith(("Likely:", "Confirmed:", "Evidence:")) and sure
     ]
     said = words([first, diagnosis.get("next_question", ""), told])
     blames_decoy = first.get("change") in set(account.decoys) - {None}

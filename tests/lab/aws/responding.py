@@ -19,11 +19,11 @@ from incident_commander.incidents.model.follow_up import is_wanted
 from incident_commander.incidents.model.investigations import ModelInvestigations
 from incident_commander.incidents.recheck import Recheck
 from incident_commander.incidents.stage_context import load_record
-from incident_commander.oncall.incident_text import cause_line
 from incident_commander.platforms.aws.telemetry.place import LIMITS
 from incident_commander.server.composition.environments import build_environments
 from incident_commander.server.composition.models import build_models
 from incident_commander.server.composition.response import build_response
+from tests.lab.cause_line import write_cause_line
 
 from ..connected import OnlyGiven
 from ..in_process import Directly, InThisProcess, foundation, logged_errors
@@ -199,7 +199,7 @@ def _longer_timeouts():
 
 def _as_json(record):
     events = [{"kind": each.kind, "payload": each.payload} for each in record.events]
-    notification = {"kind": "update.published", "payload": {"body": cause_line(record)}}
+    notification = {"kind": "update.published", "payload": {"body": write_cause_line(record)}}
     return {
         "diagnosis": record.diagnosis and record.diagnosis.model_dump(mode="json"),
         "events": [*events, notification],

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.telemetry import Topology
-from incident_commander.oncall.incident_text import cause_line
+from tests.lab.cause_line import write_cause_line
 
 from ..description import Fault, System
 from ..diagnosis_scores import accused, has_words, is_confident
@@ -103,7 +103,7 @@ class Judge:
         record = IncidentRecord(record.incident, tuple(e for e in record.events if not e.kind.startswith("model.")))
         if (diagnosis := record.diagnosis) is None:
             return Grade()
-        answer = Answer(0, record.incident.id, self.topology, diagnosis, cause_line(record))
+        answer = Answer(0, record.incident.id, self.topology, diagnosis, write_cause_line(record))
         component = self._is_at_fault(accused(answer))
         blames_chore = blames_activity(diagnosis, answer.explanation, self.harmless)
         reason = component and has_words(answer.explanation, self.fault) and not blames_chore

@@ -11,9 +11,7 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.core.telemetry import Gap, Snapshot
 from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.incidents.postmortem import write_postmortem
-from incident_commander.incidents.slack.message import build_escalation_message
 from incident_commander.oncall.channels.message import NO_COMMAND
-from incident_commander.oncall.incident_text import format_incident_body
 from incident_commander.telemetry.unconfigured import build_live_environment
 from incident_commander.web.api.mcp.answers import build_incident_explanation
 from incident_commander.web.views.dashboard.findings import summarise_agent_finding
@@ -27,6 +25,7 @@ from incident_commander.web.views.pages.loading import Pages
 from incident_commander.web.views.recording.folder import RecordingsFolder
 from incident_commander.web.views.reports.public_postmortem import draft_public_postmortem
 from tests.core.access.team import team_in
+from tests.oncall.outage import write_body, write_escalation
 from tests.web.ui import story
 
 SELECTOR = Defect(
@@ -82,7 +81,7 @@ def data_of(defect: Defect = SELECTOR, status: str = "escalated", *more) -> Inci
 
 
 def message_of(data: IncidentData) -> str:
-    return format_incident_body(data.record, (), "https://ic.example/ops/incidents/1", story.at(300))
+    return write_body(data.record, (), "https://ic.example/ops/incidents/1", story.at(300))
 
 
 def test_the_first_screen_says_once_what_is_wrong_and_how_to_fix_it():
@@ -142,12 +141,14 @@ def test_questions_and_assistants_get_the_defect_and_the_side_notes():
 
 
 def test_messages_have_the_sentence_the_fix_and_the_command():
-    cause_line = f"Root cause: {SELECTOR.title} (93% confidence). Evidence: {SELECTOR.what}"
-    assert f"{cause_line}\n{SELECTOR.fix}\nCommand: {SELECTOR.command}\n" in message_of(data_of())
-    blocks = build_escalation_message(story.incident(), "", "https://ic.example/ops", diagnosis_of(SELECTOR))["blocks"]
-    cause, fix, command = (block["text"]["text"] for block in blocks[2:5])
+    assert f"Likely: {SELECTOR.title}. Found by the built-in checks.\nEvidence: {SELECTOR.what}\n" in message_of(
+        data_of()
+    )
+    assert f"\n{SELECTOR.fix}\nCommand: {SELECTOR.command}\n" in message_of(data_of())
+    blocks = write_escalation(data_of().record)["blocks"]
+    cause, _, step, command = (block["text"]["text"] for block in blocks[2:6])
     assert "app=&lt;b&gt;carts" in cause
-    assert fix == f"*Fix*\n{SELECTOR.fix}"
+    assert step == f"*Next step*\n{SELECTOR.fix}"
     assert command.startswith("```kubectl -n shop")
     assert command.endswith("' &amp;&amp; echo &lt;done&gt;```")
 
@@ -159,7 +160,7 @@ def test_a_command_that_a_message_cannot_carry_whole_is_left_out(command):
     defect = SELECTOR.updated({"command": command})
     for sent in (
         message_of(data_of(defect)),
-        json.dumps(build_escalation_message(story.incident(), "", "https://a.example", diagnosis_of(defect))),
+        json.dumps(write_escalation(data_of(defect).record)),
     ):
         assert NO_COMMAND in sent
         assert "kubectl" not in sent
@@ -181,7 +182,7 @@ def test_a_failed_node_is_named_as_what_failed():
     data = data_of(SELECTOR.updated({"service": "worker-3", "fault": "node_failure", "title": ""}), "closed")
     record = data.record
     assert build_incident_tab(data, "now", story.RULE).answers.affected.startswith("cart, storefront.")
-    assert "Likely root cause: worker-3 has failed." in write_postmortem(record.incident, record.events)
+    assert "Likely: worker-3 has failed." in write_postmortem(record.incident, record.events)
 
 
 async def diagnosed(team) -> str:

@@ -127,7 +127,7 @@ def test_the_postmortem_is_read_with_the_title_but_is_stored_and_edited_without_
     stored = write_postmortem(written.incident, written.events)
     shown = record(*concluding, ("postmortem.written", "communication", {"markdown": stored}, 90), **CLOSED)
     read = load_postmortem(shown, "internal", None)
-    assert r"**The model says: cart has a &lt;b&gt;\*bad\*&lt;/b&gt; release. It suggests a bad" in read.markdown
+    assert r"**Likely: cart has a &lt;b&gt;\*bad\*&lt;/b&gt; release.** Found by the model." in read.markdown
     assert read.source == stored == load_postmortem(redact_record(shown, ["cart"]), "internal", None).markdown
     assert "cart has a" not in stored + load_postmortem(shown, "public", None).markdown
 

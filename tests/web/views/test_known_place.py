@@ -18,7 +18,7 @@ from incident_commander.web.views.terminal.case_text import format_case_report
 from tests.telemetry.case_folder.cases import small_case
 from tests.web.ui import story
 
-FAILING = "tariffs is failing (93% confidence); the reason is not known"
+FAILING = "tariffs is failing; the reason is not known"
 WAITS = ChangedMetric(
     service="tariffs",
     metric="row_lock_waits",
@@ -54,10 +54,10 @@ def test_the_page_names_the_service_and_what_else_changed() -> None:
 
 def test_after_the_end_the_service_is_still_named() -> None:
     record = record_of(LOCATED, "closed")
-    assert story.all_tabs(record.events, shown=record.incident).answers.what.startswith("tariffs was failing (93%")
+    assert story.all_tabs(record.events, shown=record.incident).answers.what.startswith("tariffs was failing;")
     assert summarise_for_memory(record, ()).suspected.service == "tariffs"
     written = write_postmortem(record.incident, record.events)
-    assert "**tariffs was failing (93% confidence); the reason is not known.**" in written
+    assert "**Suspected: tariffs is failing; the reason is not known.**" in written
     assert "did not find the root cause" not in written
     assert "no root cause" not in written
     assert "- row_lock_waits of tariffs (10.0.0.7:9104) rose from 2 to 340. &lt;b&gt;Waits" in written

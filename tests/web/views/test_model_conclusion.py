@@ -5,6 +5,7 @@ import pytest
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.llm.investigation import ModelInvestigation
 from incident_commander.core.llm.opinion import build_model_opinion
+from incident_commander.core.texts.model_texts import format_opinion_phrase, replace_model_texts
 from incident_commander.incidents.model.follow_up import MAX_AUTOMATIC_WHILE_UNDECIDED, is_wanted
 from incident_commander.incidents.postmortem import write_postmortem
 from incident_commander.web.api.mcp.answers import build_incident_explanation
@@ -45,10 +46,8 @@ HEADLINES = {
     UNMONITORED: "The model suggests an external failure at a component without telemetry (high confidence).",
 }
 DISAGREES = "The model disagrees with the built-in checks. It suggests a bad deployment of cart (high confidence)."
-BOTH = f"The built-in checks found that the connection pool of orders-db is exhausted (86% confidence). {DISAGREES}"
-CHECKS_DISAGREE = (
-    "The built-in checks disagree. They found that the connection pool of orders-db is exhausted (86% confidence)."
-)
+BOTH = f"The built-in checks found that the connection pool of orders-db is exhausted. {DISAGREES}"
+CHECKS_DISAGREE = "The built-in checks disagree. They found that the connection pool of orders-db is exhausted."
 
 
 def model(*found, **how):
@@ -90,8 +89,8 @@ def test_the_conclusion_leads_on_the_card_the_timeline_and_the_postmortem(found,
     assert diagnosis_card(build_agent_cards([redact_record(shown, ["cart"])])).finding == headline
     assert build_timeline_rows(shown)[0].title == headline.removesuffix(".")
     written = write_postmortem(shown.incident, shown.events)
-    assert f"## Root cause\n\n**{headline}**" in written
-    assert headline in written.partition("## Impact")[0]
+    assert f"## Summary\n\n**Likely: {format_opinion_phrase(replace_model_texts(shown.model_opinion))}.**" in written
+    assert "Found by the model." in written
     assert not has_model_text(written)
     assert "model" not in draft_public_postmortem(shown, ("Shop",))
     assert build_incident_explanation(redact_record(shown, ["cart"])).model_headline == headline

@@ -23,7 +23,6 @@ from incident_commander.core.provenance import Provenance
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.incidents.postmortem import write_postmortem
-from incident_commander.oncall.incident_text import describe_action_taken
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.web.api.mcp.answers import build_incident_explanation
 from incident_commander.web.ui.ops.incident.commands import run_incident_command
@@ -279,10 +278,3 @@ def test_a_recording_without_an_investigation_says_why():
     )
     old = ("counsel.given", "response", story.json(AiAnswers(investigation=Investigation(summary="It leaks."))), 60)
     assert explain_missing_model_trace(record(old)).startswith("An earlier version investigated")
-
-
-def test_the_summary_says_that_an_action_without_a_rollback_failed_its_checks():
-    received, judged = (each for each in story.TOLD if each[0] in ("action.received", "check.judged"))
-    failed = (*judged[:2], judged[2] | {"met": False}, judged[3])
-    assert describe_action_taken(record(received, failed)).endswith("; it did not pass its checks")
-    assert "did not pass" not in describe_action_taken(record(received, judged))

@@ -20,8 +20,6 @@ from incident_commander.fixes.agents.plan_reason import describe_plan_reason
 from incident_commander.incidents.event_text import describe_ledger_event
 from incident_commander.incidents.learning.memory import summarise_for_memory
 from incident_commander.incidents.postmortem import write_postmortem
-from incident_commander.incidents.slack.message import build_escalation_message
-from incident_commander.oncall.incident_text import cause_line, format_incident_body
 from incident_commander.telemetry.case_folder import read_case
 from incident_commander.telemetry.log_parsing.stack_traces import prepend_root_cause
 from incident_commander.web.api.mcp.answers import build_incident_explanation
@@ -38,6 +36,8 @@ from incident_commander.web.views.recording.picture import causes
 from incident_commander.web.views.terminal.case_report import DiagnosedCase
 from incident_commander.web.views.terminal.case_text import format_case_report
 from tests.diagnosis.observations.test_walk import FAILING, NOW, POOL_FULL, found, logged
+from tests.lab.cause_line import write_cause_line
+from tests.oncall.outage import write_body, write_escalation
 from tests.telemetry.case_folder.cases import small_case
 from tests.web.ui import story
 from tests.web.views.test_card import card_text
@@ -78,8 +78,8 @@ def surfaces(diagnosis: Diagnosis, tmp_path) -> dict[str, str]:
     return {
         "summary": f"{page.answers.what} {page.answers.missing}",
         "timeline": describe_ledger_event(record.events[-1]).line,
-        "notification": format_incident_body(record, (), "https://ops.example", NOW),
-        "Slack": str(build_escalation_message(record.incident, "", "https://ops.example", diagnosis)),
+        "notification": write_body(record, (), "https://ops.example", NOW),
+        "Slack": str(write_escalation(record)),
         "card": card_text(record),
         "band": str(situation._outage(record)),
         "agent": summarise_agent_finding("diagnosis", record).text,
@@ -122,9 +122,8 @@ def test_the_quotations_follow_the_title_and_the_headline_has_both(read_only):
     assert read_only.title == READ_ONLY
     assert quotation.startswith('web logged "mysql: server is running with the --read-only option"')
     assert read_only.headline.startswith(f"{READ_ONLY}: {quotation}")
-    line = cause_line(record_of(read_only))
-    assert line.startswith(f"Root cause: {READ_ONLY} (")
-    assert line.endswith(f"confidence). Evidence: {quotation}.")
+    line = write_cause_line(record_of(read_only))
+    assert line == f"Likely: {READ_ONLY}. Evidence: {quotation}."
 
 
 def test_an_inconclusive_diagnosis_has_a_title_that_does_not_read_like_a_cause():
@@ -151,7 +150,7 @@ def test_a_defect_gives_its_own_title_or_else_that_of_its_kind_of_fault(own, tit
     diagnosis = Diagnosis(verdict="likely", hypotheses=(cause,))
     assert (format_capitalised_title(diagnosis), list_diagnosis_quotations(diagnosis)) == (title, (what,))
     record = record_of(diagnosis)
-    assert what in cause_line(record)
+    assert what in write_cause_line(record)
     assert what in write_postmortem(record.incident, record.events)
 
 
@@ -258,4 +257,4 @@ def test_a_known_cause_is_not_followed_by_missing_data(read_only):
     record = IncidentRecord(
         story.incident("escalated", None), record_of(read_only.updated({"gaps": (TIMEOUT,)})).events
     )
-    assert "Missing data" not in format_incident_body(record, (), "https://ops.example", NOW)
+    assert "Missing data" not in write_body(record, (), "https://ops.example", NOW)

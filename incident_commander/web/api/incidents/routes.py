@@ -21,6 +21,7 @@ from incident_commander.core.store import EndpointReport, Unit
 from incident_commander.core.store.repositories.model_opinions import load_readable_opinions
 from incident_commander.core.store.responders import load_responder_requests
 from incident_commander.core.store.search.finding import MAX_SEARCH_LENGTH
+from incident_commander.core.story import Story, build_story
 from incident_commander.core.texts.missing_data import describe_missing_data
 from incident_commander.core.texts.model_texts import (
     describe_model_disagreement,
@@ -94,6 +95,8 @@ class IncidentDetail(BaseModel):
     """An incident with its alerts, certificates and assignee. The assignee is empty if the incident is unassigned.
 
     Attributes:
+        story: What is broken, the cause and how certain it is, the state of the fix, and the next step, in the words
+            that every page and message uses. It is for display: automate on `incident.status` and `diagnosis.verdict`.
         alerts: Up to 200 of the incident's alerts. The list begins with the first alerts of each combination of rule,
             service and status.
         alerts_total: The total number of alerts in the incident.
@@ -115,6 +118,7 @@ class IncidentDetail(BaseModel):
     """
 
     incident: Incident
+    story: Story = Story()
     alerts_total: int
     alerts_firing: int
     alerts: tuple[AlertOfIncident, ...]
@@ -208,6 +212,7 @@ def build_incidents_router(services: ApiServices) -> APIRouter:
         opinion = visible.model_opinion
         return IncidentDetail(
             incident=found,
+            story=build_story(visible),
             alerts_total=counts.total,
             alerts_firing=counts.firing,
             alerts=tuple(

@@ -6,6 +6,7 @@ from incident_commander.core.fixes.approval_options import list_shown_options
 from incident_commander.core.incident import Incident
 from incident_commander.core.llm.investigation import Conclusion, SuggestedCause
 from incident_commander.core.record import IncidentRecord
+from incident_commander.core.story import Story, build_story
 from incident_commander.core.telemetry import Gap
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.diagnosis_texts import describe_changed_metric, describe_failing_service
@@ -34,8 +35,11 @@ class Findings(Value):
 
 
 class Explanation(Value):
-    """An incident in words. `evidence` and `against` are about `suspect`, which is not the cause if inconclusive.
+    """An incident in words. Report `story` first: it is what people read on every page and in every message.
 
+    Always give `story.cause.headline` together with `story.cause.basis`, because it may be a model's own words.
+    The other fields have the details. `evidence` and `against` are about `suspect`, which is not the cause if
+    inconclusive.
     `title` is the result in a few words, and `quotations` are the measurements or log lines that it rests on.
     `observed` has both in one clause. If the cause is not known, `missing_data` says what could not be read.
     `failing` identifies the service at fault when the cause is not known. `also_changed` has the metrics of the
@@ -50,6 +54,7 @@ class Explanation(Value):
     """
 
     incident: Incident
+    story: Story = Story()
     simulated: bool
     status_reason: str
     verdict: str
@@ -88,6 +93,7 @@ def build_incident_explanation(record: IncidentRecord, figure: PostmortemFigure 
     standing = None if diagnosis.verdict == "confirmed" and opinion is None else record.standing_investigation
     return Explanation(
         incident=record.incident,
+        story=build_story(record),
         simulated=record.incident.traits.simulated,
         status_reason=record.status_reason,
         verdict=diagnosis.verdict if record.diagnosis else "not diagnosed yet",

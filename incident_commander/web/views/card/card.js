@@ -18,16 +18,25 @@ function showLocally(time) {
   time.textContent = moment.toLocaleString("en-GB", { ...day, ...zone, ...clock }).replace(/ GMT(?=[+-])/, " UTC");
 }
 
+function showApproval(sentence) {
+  const done = document.getElementById("approved");
+  document.getElementById("request").remove();
+  done.hidden = false;
+  done.firstChild.textContent = sentence;
+  done.firstChild.focus();
+  history.replaceState(null, "", location.pathname); // A reload shows how far the fix is.
+}
+
 async function approve({ currentTarget: button, detail }) {
   if (detail > 1) return; // the second half of a double tap on the previous page
-  const { incident, plan, shown, steps, then } = button.dataset;
+  const { incident, plan, shown, steps, approved } = button.dataset;
   button.disabled = true;
   const response = await fetch(`../../incidents/${encodeURIComponent(incident)}/approval`, {
     method: "POST",
     headers: { "Content-Type": "application/json" },
     body: JSON.stringify({ plan, shown, steps: Number(steps) || undefined, answer: "approved" }),
   }).catch(() => null);
-  if (response?.ok) return location.replace(then);
+  if (response?.ok) return showApproval(approved);
   const problem = (await response?.json().catch(() => null))?.error?.problem ?? "the server did not answer";
   const refusal = document.getElementById("refusal");
   refusal.hidden = button.disabled = false;

@@ -8,30 +8,21 @@ from incident_commander.alerts.grouping.titles import MAX_TITLE_LENGTH
 from incident_commander.core.alert import SEVERITIES, Alert
 from incident_commander.core.fixes.approval_options import list_shown_options
 from incident_commander.core.incident import Incident
-from incident_commander.core.llm.opinion import ModelOpinion
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
+from incident_commander.core.story.sentences import describe_fix, find_cause_diagnosis
 from incident_commander.core.telemetry import Snapshot
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.diagnosis_texts import list_quotations_beyond_alert
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.texts.missing_data import describe_missing_data
-from incident_commander.core.texts.model_texts import (
-    describe_built_in_result,
-    format_model_title_label,
-    format_opinion_title,
-    format_quoted_opinion,
-    list_opinion_notes,
-    prepare_opinion_for_message,
-)
-from incident_commander.core.texts.proposal_texts import describe_fix_options, describe_hidden_details
+from incident_commander.core.texts.proposal_texts import describe_hidden_details
 from incident_commander.incidents.collecting.snapshots import load_snapshot
 from incident_commander.oncall.incident_text import (
+    build_page_story,
     describe_assignment,
-    describe_next_step,
     find_alert_text,
     find_pending_assignee,
-    summarise_cause,
 )
 from incident_commander.oncall.predictions.upcoming import UpcomingPage
 
@@ -49,13 +40,13 @@ class CardSummary:
     Attributes:
         symptom: The most severe alert's own summary, unless the title already says it.
         handover: Who has handed the incident over to whom and why, until it is acknowledged.
-        cause: The incident's answer or the best lead, without quotations.
+        cause: The headline of the story's cause.
+        basis: Who found the cause, and any disagreement.
+        fix: How far the fix is, and what blocks it.
         evidence: The log lines and measurements that the built-in checks quote.
         missing: What could not be read, if the cause is not known.
         needs_investigation: Whether the incident is open and neither the checks nor a model have found its cause.
-        cause_label: Says that `cause` is a model's own title. It is empty for any other text.
-        other_opinion: What the built-in checks say if a model's conclusion is the answer, or else that conclusion.
-        next_step: The next step, or the plans if `needs_approval` is set.
+        next_step: The one thing that a person should do. It is empty once nothing is left to do.
         escalation: The start of the sentence about the next page, whose time is `escalates_at`.
         approval_refusal: Whom to ask if the reader cannot approve the plan, or else that the kill switch is on.
     """
@@ -72,8 +63,8 @@ class CardSummary:
     escalation: str = ""
     escalates_at: datetime | None = None
     approval_refusal: str = ""
-    cause_label: str = ""
-    other_opinion: str = ""
+    basis: str = ""
+    fix: str = ""
     evidence: tuple[str, ...] = ()
     missing: str = ""
     needs_investigation: bool = False
@@ -108,45 +99,28 @@ def summary_of_record(
 ) -> CardSummary:
     """Return the card's facts, except for the next escalation."""
     incident, options = record.incident, list_shown_options(record)
-    is_open = incident.ended_at is None
-    opinion = record.model_opinion and prepare_opinion_for_message(
-        record.model_opinion, incident, may_quote=may_quote_model
-    )
-    leading = opinion if opinion and opinion.leads else None
-    has_answer = bool(record.diagnosis and record.diagnosis.cause) or leading is not None
+    story = build_page_story(record, may_quote=may_quote_model)
+    cause, diagnosis = story.cause, find_cause_diagnosis(record, story)
     worst_first = sorted(firing, key=lambda alert: SEVERITIES.index(alert.severity))
     title = text.format_as_one_line(incident.title, MAX_TITLE_LENGTH)
-    step = (
-        text.add_full_stop(describe_fix_options(options) if options else describe_next_step(record)) if is_open else ""
-    )
+    step = "" if story.next_step.kind == "none" else story.next_step.text
     _, symptom, new_step = remove_repeated_sentences(
         (title, remove_raw_labels(find_alert_text(record, worst_first)), step)
     )
+    has_own_evidence = cause.found_by not in ("model", "person")
     return CardSummary(
         severity=incident.severity,
         title=title,
         began_at=record.began_at,
         symptom=symptom,
-        cause=format_opinion_title(leading) if leading else _built_in_cause(record),
-        cause_label=format_model_title_label(leading) if leading else "",
-        other_opinion=_other_opinion(opinion),
-        evidence=list_quotations_beyond_alert(record.diagnosis),
-        missing=describe_missing_data(record.diagnosis),
+        cause=cause.headline,
+        basis=text.join_sentences(cause.basis, cause.disagreement),
+        evidence=list_quotations_beyond_alert(diagnosis) if has_own_evidence else (),
+        missing="" if cause.is_known else describe_missing_data(diagnosis),
         handover=describe_assignment(record) if find_pending_assignee(record) else "",
-        next_step=text.join_sentences(step, describe_hidden_details(options)) if options else new_step or step,
+        fix=text.join_sentences(describe_fix(story), describe_hidden_details(options)),
+        next_step=new_step or step,
         needs_approval=bool(options),
-        needs_investigation=is_open and not has_answer,
+        needs_investigation=not story.is_over and not cause.is_known,
         plot=next(iter(draw_incident_plots(record, snapshot)), None),
     )
-
-
-def _other_opinion(opinion: ModelOpinion | None) -> str:
-    if opinion is None:
-        return ""
-    if opinion.leads:
-        return text.join_sentences(*list_opinion_notes(opinion), describe_built_in_result(opinion))
-    return format_quoted_opinion(opinion, with_summary=False)
-
-
-def _built_in_cause(record: IncidentRecord) -> str:
-    return summarise_cause(record) or ("" if record.incident.ended_at else "The root cause is not known yet.")

@@ -12,8 +12,10 @@ from incident_commander.core.access.content_policy import build_content_policy, 
 from incident_commander.core.base import get_utc_now
 from incident_commander.core.oncall.trial_mode import TrialMode
 from incident_commander.core.settings import PROJECT
+from incident_commander.core.texts.wording import join_sentences
 
 from ..charts import HEIGHT, WIDTH, ChartView
+from ..incident.file_diffs import DiffRow, DiffView
 from ..local_times import WrittenTime, split_at_times
 from ..operator import ApprovalRow
 from .choices import AcknowledgementOffer, CardChoice
@@ -34,34 +36,51 @@ def render_card_page(summary: CardSummary, offer: AcknowledgementOffer) -> str:
     return _page(summary.title, content + _footer(offer), summary.severity, _details(summary))
 
 
-def render_approval_page(summary: CardSummary, options: Sequence[ApprovalRow], approver: str, incident_url: str) -> str:
-    """Return the card that shows each plan with its consequences, and the button that approves it."""
+def render_approval_page(
+    summary: CardSummary,
+    options: Sequence[ApprovalRow],
+    approver: str,
+    incident_url: str,
+    diffs: Sequence[DiffRow] = (),
+) -> str:
+    """Return the card that shows each plan with its consequences, and the button that approves it.
+
+    Args:
+        diffs: The changes of files that the approver may read.
+    """
     refusal = '<p id="refusal" role="alert" class="callout" data-tone="bad" hidden></p>'
     if len(options) > 1:
-        offered = (_option(each, _approve(each, approver, incident_url, is_primary=False)) for each in options)
+        offered = (_option(summary, option, diffs, _approve(option, approver, is_primary=False)) for option in options)
         content, buttons = f"<p>There are two fixes. Approve one of them.</p>{''.join(offered)}", []
     else:
-        content, buttons = _option(options[0]), [_approve(options[0], approver, incident_url, is_primary=True)]
+        content, buttons = _option(summary, options[0], diffs), [_approve(options[0], approver, is_primary=True)]
     may_change = not all(each.is_proposal for each in options)
     other = _choice(
         CardChoice("Deny or change the fix" if may_change else "Deny the fix", incident_url), is_primary=False
     )
     above = _heading(summary) + _warnings(summary.approval_refusal)
-    return _page(summary.title, above + content + refusal + _buttons(*buttons, other), summary.severity)
+    request = f'<div id="request">{content}{refusal}{_buttons(*buttons, other)}</div>'
+    onward = _buttons(_choice(CardChoice("Follow the fix", incident_url), is_primary=True))
+    done = f'<div id="approved" hidden><p class="callout" data-tone="good" tabindex="-1"></p>{onward}</div>'
+    return _page(summary.title, above + request + done, summary.severity)
 
 
-def _option(asked: ApprovalRow, button: str = "") -> str:
+def _option(summary: CardSummary, asked: ApprovalRow, diffs: Sequence[DiffRow], button: str = "") -> str:
     lasting = "Not every step can be undone." if asked.steps else "Cannot be undone."
     undo = f"<strong>{lasting}</strong>" if asked.irreversible else "Can be undone."
     steps = "".join(f"<li>{escape(step)}</li>" for step in asked.steps)
     denied = (f"Denied before: {each}" for each in asked.denied_before[:1])
     checks = "".join(f"<li>{escape(each)}</li>" for each in asked.checks)
-    cause = f"<h2>Root cause</h2><p>{_with_times(asked.model_cause, get_utc_now())}</p>" if asked.model_cause else ""
+    said = join_sentences(summary.cause, summary.basis, asked.model_evidence)
+    cause = said and f"<h2>Cause</h2><p>{_with_times(said, get_utc_now())}</p>"
+    restores = [diff.restore for diff in diffs if asked.plan in diff.plans and diff.restore.title]
+    unsaid = (restore.warning for restore in restores if restore.warning not in " ".join(asked.warnings))
     return (
-        f'<section class="step option"><h2>{escape(asked.source or "Proposed fix")}</h2>'
+        f'<section class="step option"><h2>{escape(asked.source or "Fix")}</h2>'
         f'<p class="cause">{escape(asked.heading)}</p>'
-        + _warnings(asked.disagreement, " ".join(asked.warnings))
+        + _warnings(asked.disagreement, join_sentences(*asked.warnings, *unsaid))
         + (steps and f"<ol>{steps}</ol>")
+        + "".join(map(_diff, restores))
         + f"<p>{escape(asked.effect)} {undo} {escape(asked.agreement)}</p>"
         + _warnings(" ".join(asked.objections), *denied)
         + f"<details><summary>Reasons and checks</summary><p>{_with_times(asked.rationale, get_utc_now())}</p>{cause}"
@@ -70,14 +89,21 @@ def _option(asked: ApprovalRow, button: str = "") -> str:
     )
 
 
-def _approve(asked: ApprovalRow, approver: str, incident_url: str, *, is_primary: bool) -> str:
+def _diff(restore: DiffView) -> str:
+    """Return the lines that a fix will remove and add. The incident's page also has the lines around them."""
+    changed = (line for line in restore.lines if line.kind != "unchanged")
+    lines = "".join(f'<span class="{line.kind}">{escape(line.text)}</span>' for line in changed)
+    return f'<p class="soft">{escape(restore.title)}: {escape(restore.summary)}</p>' + (lines and f"<pre>{lines}</pre>")
+
+
+def _approve(asked: ApprovalRow, approver: str, *, is_primary: bool) -> str:
     """Return the button that approves a plan. Where there is a choice, no button is primary, and each names its fix."""
     data = {
         "incident": asked.incident_id,
         "plan": asked.plan,
         "shown": asked.disagreement_key,
         "steps": str(len(asked.steps)),
-        "then": incident_url,
+        "approved": f"{approver} approved this fix: {asked.text}.",
     }
     attributes = " ".join(f'data-{name}="{escape(value)}"' for name, value in data.items())
     if is_primary:
@@ -125,17 +151,14 @@ def _warnings(*sentences: str) -> str:
 def _cause(summary: CardSummary) -> str:
     if not summary.cause:
         return ""
-    label = f"<h2>{escape(summary.cause_label)}</h2>" if summary.cause_label else ""
-    cause, other = (_with_times(each, summary.began_at) for each in (summary.cause, summary.other_opinion))
-    other_opinion = f'<p class="soft">{other}</p>' if other else ""
-    return f'<div class="answer">{label}<p class="cause">{cause}</p>{other_opinion}</div>'
+    cause, basis = (_with_times(sentence, summary.began_at) for sentence in (summary.cause, summary.basis))
+    return f'<div class="answer"><p class="cause">{cause}</p>' + (basis and f'<p class="soft">{basis}</p>') + "</div>"
 
 
 def _step(summary: CardSummary) -> str:
-    if not summary.next_step:
-        return ""
-    label = "Proposed fix" if summary.needs_approval else "Next step"
-    return f'<section class="step"><h2>{label}</h2><p>{_with_times(summary.next_step, summary.began_at)}</p></section>'
+    parts = (("Fix", summary.fix), ("Next step", summary.next_step))
+    content = "".join(f"<h2>{label}</h2><p>{_with_times(said, summary.began_at)}</p>" for label, said in parts if said)
+    return content and f'<section class="step">{content}</section>'
 
 
 def _details(summary: CardSummary) -> str:

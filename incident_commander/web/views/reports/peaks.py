@@ -16,7 +16,7 @@ _QUOTED_EXTREME = re.compile(
     r"a (?P<kind>peak|low) of (?P<value>[^\n]{1,40}?)(?=[.,;](?:[\s*]|$))"
 )
 """The end of the sentence that `diagnosis.words.describe_deviation` writes."""
-_START_OF_SUBJECT = r"(?:^|[-.:] |\*\*|\b(?:the|and) )"
+_START_OF_SUBJECT = r"(?:^|[-.:;] |\*\*|\b(?:the|and) )"
 
 
 def apply_plotted_peak(markdown: str, figure: PostmortemFigure | None) -> str:

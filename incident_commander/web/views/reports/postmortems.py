@@ -19,6 +19,8 @@ from incident_commander.incidents.people.versions import (
     get_version_text,
 )
 from incident_commander.incidents.postmortem import add_model_title, write_postmortem
+from incident_commander.incidents.postmortem.markdown import insert_notice
+from incident_commander.incidents.postmortem.revising import write_revision_notice
 from incident_commander.incidents.stage_context import load_record
 
 from ..incident.pins import add_pins_to_postmortem
@@ -74,8 +76,11 @@ def load_postmortem(
         generated = apply_plotted_peak(str(written.payload["markdown"]), figure)
     versions = find_report_versions(record.events, PUBLIC_POSTMORTEM if audience == "public" else POSTMORTEM)
     source = get_version_text(generated, versions, number)
-    titled = source if audience == "public" else add_pins_to_postmortem(add_model_title(source, record), pins)
-    shown = add_open_incident_notice(titled) if is_open else titled
+    shown = source
+    if audience == "internal":
+        notice = write_revision_notice(record) if number in (None, len(versions)) else ""
+        shown = add_pins_to_postmortem(add_model_title(insert_notice(source, notice), record), pins)
+    shown = add_open_incident_notice(shown) if is_open else shown
     return PostmortemVersion(source, shown, len(versions) if number is None else number, versions)
 
 
@@ -98,8 +103,5 @@ async def load_visible_pins(database: Database, incident_id: IncidentId, within:
 
 
 def add_open_incident_notice(markdown: str) -> str:
-    """Insert a notice that the incident is still open. The notice goes below the document's title, if it has one."""
-    title, _, rest = markdown.partition("\n")
-    if not title.startswith("# "):
-        return f"{STILL_OPEN}\n\n{markdown}"
-    return "\n\n".join((title, STILL_OPEN, rest.lstrip("\n")))
+    """Insert a notice that the incident is still open."""
+    return insert_notice(markdown, STILL_OPEN)

@@ -2,6 +2,7 @@
 
 from incident_commander.core.fixes.attempts import list_attempts
 from incident_commander.core.record import IncidentRecord
+from incident_commander.core.story import StoryCause, build_message_story
 from incident_commander.core.texts.fault_texts import get_fault_text
 from incident_commander.incidents.postmortem import escape_markdown
 
@@ -14,6 +15,7 @@ _EFFECTS = {"disrupted": "may have failed or been unavailable", "degraded": "may
 def draft_public_postmortem(record: IncidentRecord, components: tuple[str, ...]) -> str:
     """Return the draft in Markdown; `components` are the public names of the incident's services."""
     incident = build_public_incident(record, components)
+    cause = _select_public_cause(record)
     timeline = (f"| {each.at:%Y-%m-%d %H:%M} | {STEP_WORDS[each.step][1]} |" for each in incident.updates)
     parts = [
         f"# {escape_markdown(incident.title)} on {incident.began_at.day} {incident.began_at:%B %Y}",
@@ -21,9 +23,9 @@ def draft_public_postmortem(record: IncidentRecord, components: tuple[str, ...])
         f"## Summary\n\n{_summary(incident)}",
         f"## Impact\n\n{_impact(record, incident)}",
         "## Timeline\n\n" + "\n".join(["| Time (UTC) | Event |", "|---|---|", *timeline]),
-        f"## Cause\n\n{_cause(record)}",
-        f"## What went well\n\n{_went_well(record)}",
-        f"## What we do next\n\n{_next(record)}",
+        f"## Cause\n\n{_cause(record, cause)}",
+        f"## What went well\n\n{_went_well(record, cause)}",
+        f"## What we do next\n\n{_next(cause)}",
     ]
     return "\n\n".join(parts) + "\n"
 
@@ -43,28 +45,34 @@ def _impact(record: IncidentRecord, incident: PublicIncident) -> str:
     return f"{names} {_EFFECTS[incident.level]} during this time."
 
 
-def _cause(record: IncidentRecord) -> str:
-    diagnosis = record.diagnosis
-    if diagnosis is not None and diagnosis.place is not None:
+def _select_public_cause(record: IncidentRecord) -> StoryCause | None:
+    """Return the story's cause if it is known. A model's conclusion is published only once it is confirmed."""
+    cause = build_message_story(record, may_quote=False).cause
+    is_established = cause.certainty == "confirmed" or (cause.certainty == "likely" and cause.found_by != "model")
+    return cause if is_established and cause.fault is not None else None
+
+
+def _cause(record: IncidentRecord, cause: StoryCause | None) -> str:
+    if cause is None and record.diagnosis is not None and record.diagnosis.place is not None:
         return "We have identified the part of our system that failed, but not the reason."
-    if diagnosis is None or diagnosis.cause is None:
+    if cause is None:
         return "We have not established the cause."
-    words = get_fault_text(diagnosis.cause.fault).public
+    words = get_fault_text(cause.fault or "unknown").public
     if not words:
         return "We are not publishing details of the cause at this time."
-    return f"{'The cause was' if diagnosis.verdict == 'confirmed' else 'The likely cause was'} {words}."
+    return f"{'The cause was' if cause.certainty == 'confirmed' else 'The likely cause was'} {words}."
 
 
-def _went_well(record: IncidentRecord) -> str:
+def _went_well(record: IncidentRecord, cause: StoryCause | None) -> str:
     lines = ["- Our monitoring reported the problem."]
-    if record.diagnosis and record.diagnosis.cause:
+    if cause is not None and cause.found_by != "person":
         lines.append("- Our measurements pointed to a cause.")
     if any(attempt.proven for attempt in list_attempts(record)):
         lines.append("- We verified the fix against measurements before we closed the incident.")
     return "\n".join(lines)
 
 
-def _next(record: IncidentRecord) -> str:
-    if record.diagnosis and record.diagnosis.cause:
+def _next(cause: StoryCause | None) -> str:
+    if cause is not None:
         return "- We will review how to prevent this kind of incident."
     return "- We will look for the cause, and review how to prevent this kind of incident."

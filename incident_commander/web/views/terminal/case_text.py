@@ -19,13 +19,12 @@ from incident_commander.core.terminal.layout import (
 from incident_commander.core.texts.diagnosis_texts import (
     describe_cause_or_lead,
     describe_changed_metric,
-    describe_failing_service,
     format_quotation_lines,
 )
 from incident_commander.core.texts.fault_texts import format_hypothesis_phrase
 from incident_commander.core.texts.missing_data import describe_missing_data
 from incident_commander.core.texts.titles import NO_CAUSE_FOUND, UNCONFIRMED, format_diagnosis_title
-from incident_commander.core.texts.wording import add_full_stop, format_count, join_sentences
+from incident_commander.core.texts.wording import add_full_stop, format_count, format_probability, join_sentences
 from incident_commander.core.utilities.shortening import shorten_text
 from incident_commander.diagnosis.changes.diffs import is_quiet
 from incident_commander.telemetry.case_folder import CaseAlert
@@ -66,7 +65,7 @@ def _lines(diagnosed: DiagnosedCase) -> Iterator[str]:
         yield from wrap_paragraph(missing, "")
     yield ""
     if (quotations := format_quotation_lines(diagnosis)) and not (lead and lead.defect):
-        yield from _wrap_labelled_text("Observed", add_full_stop(", and ".join(quotations)))
+        yield from _wrap_labelled_text("Observed", add_full_stop("; ".join(quotations)))
     if lead is not None and lead.defect is not None:
         yield from _wrap_labelled_text("Defect" if diagnosis.cause else "Best guess", lead.defect.what)
         yield from format_defect_lines(lead.defect, width=_INDENT + 1)
@@ -127,7 +126,8 @@ def _data_summary(diagnosed: DiagnosedCase) -> Iterator[str]:
 def _headline(diagnosed: DiagnosedCase, lead: Hypothesis | None) -> str:
     diagnosis = diagnosed.findings.diagnosis
     if place := diagnosis.place:
-        return join_sentences(f"LOCATED: {describe_failing_service(place)}.", describe_cause_or_lead(diagnosis))
+        failing = f"{place.service} is failing ({format_probability(place.probability)} confidence)"
+        return join_sentences(f"LOCATED: {failing}; the reason is not known.", describe_cause_or_lead(diagnosis))
     if lead is None or diagnosis.cause is None:
         return _inconclusive_headline(diagnosis)
     since = f", since {_clock(lead.onset, diagnosed.case.alert.fired_at)} UTC" if lead.onset is not None else ""

@@ -9,6 +9,7 @@ from incident_commander.core.fixes.approval_options import list_shown_options
 from incident_commander.core.fixes.plan import ApprovalRequest, Receipt
 from incident_commander.core.fixes.possible_fixes import PossibleFix, PossibleFixes
 from incident_commander.core.record import IncidentRecord
+from incident_commander.core.story import build_story
 from incident_commander.core.texts.proposal_texts import DRY_RUN, describe_possible_harm
 from incident_commander.fixes.agents import diagnosis
 from incident_commander.fixes.from_model.blocked_cures import list_blocked_cures
@@ -16,10 +17,10 @@ from incident_commander.fixes.policy.policy import FilePolicy
 from incident_commander.incidents.fixing.pending_approval import build_pending_approval
 from incident_commander.incidents.model.blocked_fixes import explain_dry_run, split_blocked_fixes
 from incident_commander.incidents.model.possible_fixes import filter_runnable_fixes
-from incident_commander.oncall.incident_text import describe_action_taken, describe_next_step, find_defect_to_fix
 from incident_commander.web.views.operator import approval_row
 from tests.core.store.databases import opened
 from tests.fixes.agents.cases import case_of
+from tests.oncall.outage import write_body
 from tests.web.ui import story
 
 from .test_plans import CATALOGUE, COMPLAINTS, EDIT, NOW, ON_HOSTS, PATH, SEEN, host, observed, proposed, texts
@@ -77,7 +78,9 @@ def record_ending(ended):
         detail="", provenance=SEEN, ended=ended,
     )  # fmt: skip
     received = ("action.received", "executor", story.json(receipt), 3.0)
-    return plan, IncidentRecord(story.incident("escalated", None), story.events(*events, received))
+    requested = ("action.requested", "response", {"plan": plan.digest}, 3.0)
+    ending = ("incident.status_changed", "response", {"from": "open", "to": "escalated", "reason": "No change."}, 4.0)
+    return plan, IncidentRecord(story.incident("escalated", None), story.events(*events, requested, received, ending))
 
 
 async def test_the_approval_of_a_dry_run_begins_by_saying_so():
@@ -99,11 +102,12 @@ def test_a_dry_run_does_not_count_as_tried():
     plan, record = record_ending("dry_run")
     possible = PossibleFixes(fixes=(PossibleFix(action=plan.action, plan=plan, cause=0, description=""),))
     assert filter_runnable_fixes(possible, record, ON_HOSTS).fixes == possible.fixes
-    assert describe_action_taken(record) == "Not run: Restart app (appd) on app-1, dry run only"
+    assert build_story(record).fix.summary == "This fix has not run: Restart app (appd) on app-1."
 
 
 def test_a_restart_that_failed_is_reported_as_tried_and_is_not_recommended_again():
     _, record = record_ending("refused")
-    assert describe_action_taken(record) == "Tried: Restart app (appd) on app-1, but it failed"
-    assert describe_next_step(record).startswith("This fix was tried and failed: Restart app (appd) on app-1.")
-    assert find_defect_to_fix(record) is None
+    message = write_body(record)
+    assert "This fix failed: Restart app (appd) on app-1." in message
+    assert "Find out why the fix failed before you try it again." in message
+    assert record.diagnosis.defect.fix not in message

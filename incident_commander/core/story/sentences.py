@@ -1,0 +1,61 @@
+"""Joins the sentences of a story for messages and reports, and adds the evidence. The results are not escaped."""
+
+from ..diagnosis.findings import Diagnosis
+from ..llm.opinion import ModelOpinion
+from ..record import IncidentRecord
+from ..texts.diagnosis_texts import format_evidence_sentence
+from ..texts.missing_data import describe_missing_data
+from ..texts.model_texts import format_opinion_phrase, list_opinion_notes
+from ..texts.wording import add_full_stop, join_sentences
+from .cause import select_cause_events
+from .model import Story
+
+
+def describe_cause(story: Story) -> str:
+    """State the cause with its certainty, who found it, and any disagreement."""
+    return join_sentences(story.cause.headline, story.cause.basis, story.cause.disagreement)
+
+
+def describe_fix(story: Story) -> str:
+    """State how far the fix is, and why it is blocked or did not work."""
+    return join_sentences(story.fix.summary, story.fix.reason)
+
+
+def describe_model_words(story: Story, opinion: ModelOpinion | None, *, is_news: bool = False) -> str:
+    """Return what a model says beyond the story, labelled as its words.
+
+    Args:
+        opinion: The model's conclusion, as `prepare_opinion_for_message` returns it.
+        is_news: Whether the message reports this conclusion, so that it is stated even if the story tells another.
+    """
+    if opinion is None:
+        return ""
+    said = opinion.conclusion
+    if story.cause.found_by in ("model", "both"):
+        if story.cause.title != (said.title or format_opinion_phrase(opinion)).removesuffix("."):
+            return ""  # The story tells an earlier conclusion, which a fix has confirmed.
+        summary = said.summary and f"In the model's words: {add_full_stop(said.summary)}"
+        return join_sentences(summary, *list_opinion_notes(opinion))
+    if not is_news:
+        return ""
+    if said.title:
+        return join_sentences(f"In the model's words: {add_full_stop(said.title)}", add_full_stop(said.summary))
+    is_told = story.cause.disagreement and (opinion.disputes_cause or not opinion.faults) and not opinion.declines_fix
+    return "" if is_told else f"The model's conclusion: {format_opinion_phrase(opinion)}."
+
+
+def list_evidence_lines(record: IncidentRecord, story: Story) -> tuple[str, ...]:
+    """Return what the built-in checks quote, and what they could not read if the cause is still uncertain."""
+    diagnosis, cause = find_cause_diagnosis(record, story), story.cause
+    if diagnosis is None or cause.found_by == "person":
+        return ()
+    if cause.found_by != "model":
+        evidence = format_evidence_sentence(diagnosis)
+    else:
+        evidence = format_evidence_sentence(diagnosis, "The built-in checks saw this") if diagnosis.cause else ""
+    return tuple(filter(None, (evidence, "" if cause.is_known else describe_missing_data(diagnosis))))
+
+
+def find_cause_diagnosis(record: IncidentRecord, story: Story) -> Diagnosis | None:
+    """Return the diagnosis that belongs to the story's cause. After a fix has worked, it is the one before the fix."""
+    return (select_cause_events(record) if story.fix.state == "fixed" else record).diagnosis

@@ -1,0 +1,35 @@
+"""Says how a person can fix a defect by hand."""
+
+from incident_commander.core.diagnosis.findings import Defect
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.story import Story
+from incident_commander.core.texts.wording import format_as_one_line
+
+from .subject import determine_incident_phase
+
+MAX_SENTENCE_LENGTH = 500
+"""The characters of a piece of advice that a message has room for."""
+MAX_COMMAND_LENGTH = 1000
+
+
+def find_defect_to_fix(record: IncidentRecord, story: Story) -> Defect | None:
+    """Return the defect that a person could fix by hand.
+
+    There is none while a fix is under way, after a fix has failed, or if the story tells another cause.
+    """
+    is_idle = not story.is_over and determine_incident_phase(record) != "acting"
+    is_waiting = is_idle and story.fix.state in ("investigating", "blocked", "approve")
+    defect = record.diagnosis.defect if record.diagnosis and is_waiting else None
+    is_replaced = story.cause.found_by == "person" or (story.cause.found_by == "model" and story.cause.disagreement)
+    return None if is_replaced else defect
+
+
+def describe_manual_fix(defect: Defect, story: Story) -> str:
+    """Return what a person should do about a defect, or an empty string if the story's next step already says it."""
+    fix = format_as_one_line(defect.fix, MAX_SENTENCE_LENGTH)
+    return "" if fix.removesuffix("\N{HORIZONTAL ELLIPSIS}") in story.next_step.text else fix
+
+
+def fits_a_message(command: str) -> bool:
+    """Return whether a command fits in a message as a single, complete line of code."""
+    return len(command) <= MAX_COMMAND_LENGTH and command.isprintable() and "`" not in command

@@ -1,0 +1,53 @@
+"""Names the alerts of an incident that the subject of a notification does not mention."""
+
+from collections.abc import Iterator, Mapping, Sequence
+
+from incident_commander.alerts.grouping.titles import is_about
+from incident_commander.core.incident import Incident
+from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.core.texts.wording import format_as_one_line
+
+from ..channels.message import MAX_NOTE_CHARACTERS
+from ..decisions.history import Condition, FiringEpisode
+
+MAX_LISTED_ALERTS = 100
+MAX_ALERT_NAME_CHARACTERS = 120
+_ALERTS_PER_LINE = 5
+OtherAlerts = Mapping[str, Sequence[str]]
+"""The names of the alerts that a message lists besides its subject, by the heading of their list."""
+
+
+def name_other_alerts(
+    incident: Incident, episodes: Sequence[FiringEpisode], paged_for: Condition | None
+) -> OtherAlerts:
+    """Return the names of the alerts, except for the one in the subject of the message."""
+    firing: dict[str, None] = {}
+    resolved: dict[str, None] = {}
+    for episode in episodes:
+        name, service = episode.identity
+        is_subject = is_about(incident.title, name, service)
+        if paged_for is not None:
+            is_subject = (name, service) == (paged_for.name, paged_for.service)
+        if not is_subject:
+            names = resolved if episode.resolved_at else firing
+            names[format_as_one_line(f"{name} on {service}" if service else name, MAX_ALERT_NAME_CHARACTERS)] = None
+    groups = {"Also firing": firing, "Already resolved": resolved}
+    return {heading: list(names) for heading, names in groups.items() if names}
+
+
+def summarise_other_alerts(others: OtherAlerts) -> str:
+    """Return sentences with as many of the names as a text or a call has room for. Firing alerts come first."""
+    summary = ""
+    for heading, names in others.items():
+        counts = range(min(len(names), MAX_LISTED_ALERTS), 0, -1)
+        longer = (f"{summary} {heading}: {format_shortened_list(names, count)}.".lstrip() for count in counts)
+        summary = next((option for option in longer if len(option) <= MAX_NOTE_CHARACTERS), summary)
+    return summary
+
+
+def list_other_alert_lines(heading: str, names: Sequence[str]) -> Iterator[str]:
+    """Yield the names on several lines, because a message that is too long loses whole lines."""
+    last = (min(len(names), MAX_LISTED_ALERTS) - 1) // _ALERTS_PER_LINE * _ALERTS_PER_LINE
+    for start in range(0, last + 1, _ALERTS_PER_LINE):
+        own = names[start:] if start == last else names[start : start + _ALERTS_PER_LINE]
+        yield f"{heading}: {format_shortened_list(own, _ALERTS_PER_LINE)}"

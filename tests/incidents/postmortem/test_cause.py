@@ -1,0 +1,119 @@
+"""The postmortem tells the story's cause, also if that changes after the incident has ended."""
+
+from datetime import timedelta
+
+import pytest
+
+from incident_commander.core.privacy.log_access import limit_logs_to
+from incident_commander.core.store.manual_changes import NotPossible, record_manual_change
+from incident_commander.core.telemetry import Change
+from incident_commander.incidents.learning.labels import record_labels, withdraw_label
+from incident_commander.incidents.people.edits import edit_postmortem
+from incident_commander.incidents.people.requests import PostmortemAsked
+from incident_commander.incidents.postmortem import write_postmortem
+from incident_commander.incidents.postmortem.revising import revise_postmortem
+from incident_commander.incidents.stage_context import load_record
+from incident_commander.web.views.reports.postmortems import load_postmortem
+from tests.core.store.databases import opened
+from tests.core.story.ledgers import (
+    BEGAN,
+    MODEL_TITLE,
+    NO_ACTION,
+    NOTHING,
+    RELEASE,
+    ROLLBACK,
+    Ledger,
+)
+
+WRITE_IT_DOWN = "Write down the root cause"
+CORRECTED = "**Confirmed: bad configuration of payments.** Ben stated this cause."
+QUOTING = RELEASE.updated({"quotations": ('billing logged "card declined" at 03:10 UTC',)})
+
+
+def deploy(service, reference, minutes):
+    at = BEGAN - timedelta(minutes=minutes)
+    return Change(at=at, service=service, kind="deploy", reference=reference, summary=f"Deployed {service} {reference}")
+
+
+async def store(database, ledger):
+    """Store an incident that has ended, with its postmortem."""
+    ledger.write("postmortem.written", {"markdown": write_postmortem(ledger.incident, ledger.events)})
+    async with database.write() as unit:
+        await unit.incidents.add(ledger.incident)
+        for event in ledger.events:
+            await record_manual_change(unit, event.incident_id, event.kind, event.actor, event.payload)
+
+
+async def correct(database):
+    async with database.write() as unit:
+        await record_labels(unit, [(Ledger().label("payments", "bad_config").record.label, None)])
+
+
+def test_after_a_verified_rollback_the_cause_is_stated_once_and_the_deployment_is_a_key_event():
+    ledger = Ledger().diagnose(NOTHING).vote(NO_ACTION).start_model().finish_model(ROLLBACK)
+    ledger.run(ledger.answer("approved")).verify(works=True)
+    changes = deploy("checkout", "6", 50), deploy("checkout", "7", 2), deploy("search", "3", 1)
+    written = write_postmortem(ledger.incident, ledger.events, changes)
+    assert "**Confirmed: a bad deployment of checkout.** Found by the model. The fix undid this cause" in written
+    assert (written.count("Confirmed"), written.count("Deployed")) == (1, 1)
+    assert "| 03:09:00 | **Change**: Deployed checkout 7 |" in written
+    assert "| The model found the cause |" in written
+    doubts = (WRITE_IT_DOWN, "did not find", "no cause", "not known", "unverified", "unconfirmed", "%", MODEL_TITLE)
+    assert [words for words in doubts if words.lower() in written.lower()] == []
+    assert "The cause was a" in load_postmortem(ledger.record, "public", None).markdown
+
+
+async def test_it_follows_a_correction_and_its_withdrawal(tmp_path):
+    async with opened(tmp_path) as database:
+        await store(database, Ledger().diagnose(NOTHING).clear())
+        await correct(database)
+        corrected = (await load_record(database, "inc-1")).postmortem
+        assert (CORRECTED in corrected, WRITE_IT_DOWN in corrected, "No cause" in corrected) == (True, False, False)
+        async with database.write() as unit:
+            await withdraw_label(unit, "inc-1", "Ben", "")
+        assert "**No cause was found.**" in (await load_record(database, "inc-1")).postmortem
+
+
+async def test_it_follows_a_model_that_finishes_after_the_end(tmp_path):
+    async with opened(tmp_path) as database:
+        ledger = Ledger().diagnose(NOTHING).start_model().clear()
+        await store(database, ledger)
+        async with database.write() as unit:
+            await record_manual_change(
+                unit, "inc-1", "model.finished", "diagnosis", ledger.finish_model().events[-1].payload
+            )
+            await revise_postmortem(unit, "inc-1")
+        record = await load_record(database, "inc-1")
+    assert "**Likely: a bad deployment of checkout.** Found by the model." in record.postmortem
+    assert f"**Likely: {MODEL_TITLE}.** Found by the model." in load_postmortem(record, "internal", None).markdown
+
+
+async def test_a_persons_version_is_kept_and_read_with_the_corrected_cause(tmp_path):
+    async with opened(tmp_path) as database:
+        await store(database, Ledger().diagnose(RELEASE).clear())
+        await edit_postmortem(database, "inc-1", "Ana", PostmortemAsked(markdown="# Outage\n\nIt was the release."))
+        await correct(database)
+        shown = load_postmortem(await load_record(database, "inc-1"), "internal", None)
+    assert shown.source == "# Outage\n\nIt was the release."
+    assert f"> The cause was updated after this version was written. {CORRECTED}" in shown.markdown
+
+
+async def test_a_limited_role_cannot_store_the_redacted_text(tmp_path):
+    async with opened(tmp_path) as database:
+        ledger = Ledger().diagnose(QUOTING).clear()
+        await store(database, ledger)
+        with limit_logs_to(("checkout",)):
+            redacted = (await load_record(database, "inc-1")).postmortem
+            with pytest.raises(NotPossible, match="quotes logs that your role may not read"):
+                await edit_postmortem(database, "inc-1", "Cy", PostmortemAsked(markdown=redacted))
+            async with database.write() as unit:
+                await record_labels(unit, [(ledger.label("checkout", "bad_deploy", confirms=True).record.label, None)])
+        whole = (await load_record(database, "inc-1")).postmortem
+        assert ("card declined" in redacted, "card declined" in whole, "Ben confirmed it." in whole) == (
+            False,
+            True,
+            True,
+        )
+        with limit_logs_to(("billing", "checkout")):
+            await edit_postmortem(database, "inc-1", "Di", PostmortemAsked(markdown=f"{whole}More."))
+        assert (await load_record(database, "inc-1")).postmortem.endswith("More.")
