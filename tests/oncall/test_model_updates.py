@@ -6,9 +6,18 @@ from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.llm.investigation import ModelFix
 from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.oncall.incident_text.loading import MAX_EVENTS
-from tests.conclusions import FOUND_BY_MODEL, IN_ITS_WORDS, TITLE
 
-from ..conclusions import TITLE, UNMONITORED, WORDS, cause, conclude, diagnose, has_model_text
+from ..conclusions import (
+    FOUND_BY_MODEL,
+    IN_ITS_WORDS,
+    TITLE,
+    UNMONITORED,
+    WORDS,
+    cause,
+    conclude,
+    diagnose,
+    has_model_text,
+)
 from ..incidents.scripted import plan, vote_for
 from ..web.ui import story
 from .team import team

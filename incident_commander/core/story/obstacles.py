@@ -107,7 +107,7 @@ def _list_agents_obstacles(record: IncidentRecord) -> Iterator[_Obstacle]:
         yield _Obstacle(escalations[-1], None, read_event_reason(escalations[-1]), "fixes")
         return
     vote, plan = record.latest("quorum.reached", "quorum.failed"), record.voted_plan
-    if vote is None or plan is None or plan.action is None:
+    if vote is None or plan is None or plan.action is None or record.has_changed_since(vote):
         return
     since_vote = IncidentRecord(record.incident, tuple(e for e in record.events if e.sequence > vote.sequence))
     decision = next(iter(since_vote.of_kind("authorisation.decided")), None)

@@ -3,7 +3,7 @@
 from incident_commander.core.base import IncidentId
 from incident_commander.core.privacy.log_access import get_current_log_access, limit_logs_to
 from incident_commander.core.record import IncidentRecord
-from incident_commander.core.store import Database, Unit
+from incident_commander.core.store import Database
 from incident_commander.core.store.manual_changes import (
     NotPossible,
     record_manual_change,
@@ -13,6 +13,7 @@ from incident_commander.core.store.manual_changes import (
 from incident_commander.oncall.decisions.entitlement import Entitlement
 
 from ..postmortem import write_postmortem
+from ..stage_context import load_record
 from .requests import EditAsked, NoteAsked, PostmortemAsked, SnoozeAsked
 from .versions import POSTMORTEM, PUBLIC_POSTMORTEM, save_version
 
@@ -61,17 +62,17 @@ async def snooze_incident(database: Database, incident_id: IncidentId, by: str, 
 
 async def edit_postmortem(database: Database, incident_id: IncidentId, by: str, asked: PostmortemAsked) -> None:
     """Replace the postmortem. Earlier versions remain in the ledger."""
+    if asked.markdown and await _has_hidden_parts(database, incident_id):
+        raise NotPossible(
+            "this postmortem quotes logs that your role may not read, and saving it would delete them; "
+            "add a note instead, or ask somebody with access to all services"
+        )
     async with database.write() as unit:
         record = IncidentRecord(
             await require_real_incident(unit, incident_id), await unit.ledger.of_incident(incident_id)
         )
         if not record.postmortem:
             raise NotPossible("there is no postmortem yet; it is written when the incident ends")
-        if asked.markdown and await _has_hidden_parts(unit, record):
-            raise NotPossible(
-                "this postmortem quotes logs that your role may not read, and saving it would delete them; "
-                "add a note instead, or ask somebody with access to all services"
-            )
         await save_version(unit, POSTMORTEM, by, asked, incident_id)
 
 
@@ -82,12 +83,13 @@ async def publish_postmortem(database: Database, incident_id: IncidentId, by: st
         await save_version(unit, PUBLIC_POSTMORTEM, by, asked, incident_id)
 
 
-async def _has_hidden_parts(unit: Unit, shown: IncidentRecord) -> bool:
+async def _has_hidden_parts(database: Database, incident_id: IncidentId) -> bool:
     """Return whether the current reader sees only a redacted form of the postmortem."""
     if get_current_log_access() is None:
         return False
+    shown = await load_record(database, incident_id)
     with limit_logs_to(None):
-        whole = IncidentRecord(shown.incident, await unit.ledger.of_incident(shown.incident.id))
+        whole = await load_record(database, incident_id)
     if shown.postmortem != whole.postmortem:
         return True
     # While a reopened incident is open, its generated text comes from the current events.

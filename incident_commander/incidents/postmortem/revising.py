@@ -1,7 +1,6 @@
 """Keeps a stored postmortem in step with the story when the cause changes after an incident has ended."""
 
 from incident_commander.core.base import IncidentId
-from incident_commander.core.privacy.log_access import limit_logs_to
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit
 from incident_commander.core.store.manual_changes import record_manual_change
@@ -14,14 +13,13 @@ from .document import write_postmortem
 
 async def revise_postmortem(unit: Unit, incident_id: IncidentId) -> None:
     """Store the generated postmortem again if it has changed. A version that a person edited still takes precedence."""
-    with limit_logs_to(None):  # The text is stored for all readers, whoever has stated the cause.
-        newest = await unit.ledger.newest_of(incident_id, ("postmortem.written", "incident.status_changed"), 1)
-        if not newest or newest[0].kind != "postmortem.written":
-            return  # The last stage of the response has yet to write it.
-        incident, events = await unit.incidents.get(incident_id), await unit.ledger.of_incident(incident_id)
-        markdown = write_postmortem(incident, events, (await load_snapshot(unit, incident_id)).changes)
-        if markdown != newest[0].payload["markdown"]:
-            await record_manual_change(unit, incident_id, "postmortem.written", "communication", {"markdown": markdown})
+    newest = await unit.ledger.newest_of(incident_id, ("postmortem.written", "incident.status_changed"), 1)
+    if not newest or newest[0].kind != "postmortem.written":
+        return  # The last stage of the response has yet to write it.
+    incident, events = await unit.incidents.get(incident_id), await unit.ledger.of_incident(incident_id)
+    markdown = write_postmortem(incident, events, (await load_snapshot(unit, incident_id)).changes)
+    if markdown != newest[0].payload["markdown"]:
+        await record_manual_change(unit, incident_id, "postmortem.written", "communication", {"markdown": markdown})
 
 
 def write_revision_notice(record: IncidentRecord) -> str:

@@ -37,7 +37,7 @@ async def test_a_resolved_incident_is_an_article_with_cause_action_and_proof(hom
     assert "A demo run, simulated." in found.text
     for part in ("## Symptoms", "## Cause", "## What was done", "## Proof", "## Learned"):
         assert part in found.text
-    assert f"The diagnosis is {record.diagnosis.verdict}: a memory leak in {lead.service}." in found.text
+    assert f"**Likely: {record.diagnosis.title}.** Found by the built-in checks." in found.text
     assert escape_markdown(max(lead.evidence, key=lambda each: each.weight).what, 100).removesuffix("…") in found.text
     assert "Action applied: Restart" in found.text
     assert (

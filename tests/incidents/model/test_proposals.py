@@ -314,7 +314,7 @@ async def test_messages_and_the_card_label_it_and_show_objections_but_none_of_th
         message = write_body(await load_recent_record(unit, incident), (), "", get_utc_now())
     summary = replace(await build_card_summary(database, incident, None, may_read=False), cause="")
     card = render_approval_page(summary, build_approval_rows(asked), "Ada", "/ops")
-    assert "Approve one of two fixes, or deny them. The request expires at " in message
+    assert "Approve one of the two fixes, or deny them. The request expires at " in message
     assert ". Proposed by the model: Restart orders." in message
     assert all(f'data-plan="{each.plan}"' in card for each in asked.options)
     assert "Proposed by the model" in card

@@ -125,7 +125,7 @@ def test_a_disagreement_is_shown_next_to_a_confirmed_cause():
     explained = build_incident_explanation(shown)
     assert (explained.verdict, explained.model_headline, explained.model_disagreement) == ("confirmed", "", BOTH)
     written = write_postmortem(shown.incident, shown.events)
-    assert f"{HEADLINES[cause()]} {CHECKS_DISAGREE}" in written.partition("## Impact")[0]
+    assert "Found by the model. The built-in checks point to another cause: the connection pool" in written
     assert written.index(f"**{HEADLINES[cause()]}**") < written.index("**Result of the built-in checks: ")
 
 

@@ -6,7 +6,7 @@ import pytest
 
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.settings import RECORDINGS
-from incident_commander.core.texts.diagnosis_texts import describe_cause_or_lead
+from incident_commander.core.story import build_story
 from incident_commander.demo.replay.recording import load_recording
 from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.incidents.collecting.observe import NO_TELEMETRY
@@ -109,11 +109,13 @@ def test_without_metrics_the_page_shows_the_cause_or_best_guess_that_the_message
     assert "Unconfirmed: accounts has run out of memory" in build_answers_view(guessed).what
     assert "could not confirm the cause" in build_answers_view(guessed).obstacle.reason
     written = write_postmortem(guessed.record.incident, guessed.record.events)
-    assert written.count(describe_cause_or_lead(guessed.record.diagnosis)) == 2  # in the summary and under Root cause
+    assert written.count("Suspected: accounts has run out of memory") == 1
 
 
 def test_the_postmortem_states_the_cause_in_the_words_of_the_messages(fixed):
-    assert f"**{summarise_cause(fixed.record)}**" in write_postmortem(fixed.record.incident, fixed.record.events)
+    assert f"**{build_story(fixed.record).cause.headline}**" in write_postmortem(
+        fixed.record.incident, fixed.record.events
+    )
 
 
 def test_an_incident_that_was_fixed_has_no_obstacle(fixed):
