@@ -1,7 +1,7 @@
 """Adds notes to incidents and edits real incidents. Each function raises UnknownIncident or NotPossible."""
 
 from incident_commander.core.base import IncidentId
-from incident_commander.core.privacy.log_access import get_current_log_access, limit_logs_to
+from incident_commander.core.privacy.log_access import LogAccess, limit_logs_to
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
 from incident_commander.core.store.manual_changes import (
@@ -62,11 +62,6 @@ async def snooze_incident(database: Database, incident_id: IncidentId, by: str, 
 
 async def edit_postmortem(database: Database, incident_id: IncidentId, by: str, asked: PostmortemAsked) -> None:
     """Replace the postmortem. Earlier versions remain in the ledger."""
-    if asked.markdown and await _has_hidden_parts(database, incident_id):
-        raise NotPossible(
-            "this postmortem quotes logs that your role may not read, and saving it would delete them; "
-            "add a note instead, or ask somebody with access to all services"
-        )
     async with database.write() as unit:
         record = IncidentRecord(
             await require_real_incident(unit, incident_id), await unit.ledger.of_incident(incident_id)
@@ -83,15 +78,21 @@ async def publish_postmortem(database: Database, incident_id: IncidentId, by: st
         await save_version(unit, PUBLIC_POSTMORTEM, by, asked, incident_id)
 
 
-async def _has_hidden_parts(database: Database, incident_id: IncidentId) -> bool:
-    """Return whether the current reader sees only a redacted form of the postmortem."""
-    if get_current_log_access() is None:
-        return False
-    shown = await load_record(database, incident_id)
+async def require_readable_postmortem(database: Database, incident_id: IncidentId, access: LogAccess) -> None:
+    """Raise NotPossible if an editor with this access sees a redacted postmortem, which must not replace the whole."""
+    if access is None:
+        return
+    with limit_logs_to(access):
+        shown = await load_record(database, incident_id)
     with limit_logs_to(None):
         whole = await load_record(database, incident_id)
-    if shown.postmortem != whole.postmortem:
-        return True
-    # While a reopened incident is open, its generated text comes from the current events.
-    is_open = shown.incident.ended_at is None
-    return is_open and write_postmortem(shown.incident, shown.events) != write_postmortem(whole.incident, whole.events)
+    if _list_editable_texts(shown) != _list_editable_texts(whole):
+        raise NotPossible(
+            "this postmortem quotes logs that your role may not read, and saving it would delete them; "
+            "add a note instead, or ask somebody with access to all services"
+        )
+
+
+def _list_editable_texts(record: IncidentRecord) -> tuple[str, str]:
+    """Return the stored postmortem, and the one that is generated from the current events of a reopened incident."""
+    return record.postmortem, "" if record.incident.ended_at else write_postmortem(record.incident, record.events)

@@ -10,7 +10,7 @@ from incident_commander.core.story import Story, select_cause_events
 from incident_commander.core.story.fix_run import find_newest_run
 from incident_commander.core.telemetry import Change
 
-MAX_CHANGES = 2
+MAX_CHANGES = 3
 """The number of changes that the postmortem's two pages have room for."""
 
 

@@ -79,7 +79,8 @@ def select_key_events(
     rows += _list_findings(record, story)
     other_events = [event for event in record.of_kind(*_RANKS) if event is not response and event is not end]
     candidates = _merge_repeats(other_events, record)
-    most_important = sorted(candidates, key=lambda row: (row.rank, -row.at.timestamp()))[: MAX_KEY_EVENTS - len(rows)]
+    room = max(0, MAX_KEY_EVENTS - len(rows))
+    most_important = sorted(candidates, key=lambda row: (row.rank, -row.at.timestamp()))[:room]
     rows += [row for row in candidates if row in most_important]
     return sorted(rows, key=lambda row: (row.at, row.label in ("Recovered", "Resolved", "Closed", "Handed over")))
 

@@ -192,7 +192,17 @@ async def test_each_reader_sees_only_their_own_log_lines_diffs_and_model_text(tm
         hidden = (await team.visitor().get(f"/api/incidents/{incident}")).json()
         whole = (await team.operator.get(f"/api/incidents/{incident}")).json()
         assert hidden["diagnosis_title"] == whole["diagnosis_title"]
+        assert (MODEL in hidden["story"]["cause"]["headline"], MODEL in whole["story"]["cause"]["headline"]) == (
+            False,
+            True,
+        )
+        assert hidden["story"]["cause"]["certainty"] == whole["story"]["cause"]["certainty"] == "likely"
         assert shape_of(hidden["diagnosis"]) == shape_of(whole["diagnosis"])
+
+        editor, postmortem = await team.member("responder:orders", "Eddy"), f"/api/incidents/{incident}/postmortem"
+        saved = await editor.post(postmortem, json={"markdown": (await editor.get(postmortem)).json()["markdown"]})
+        assert (saved.status_code, "your role may not read" in saved.text) == (409, True)
+        assert OTHER_LINE in (await team.operator.get(postmortem)).text
 
     for chosen in ({"anonymous": "viewer", **ON_A_NETWORK}, {}):
         async with team_in(tmp_path, **stored, **chosen) as team:

@@ -29,8 +29,9 @@ from incident_commander.platforms.hosts.actions.executor import HostExecutor
 from incident_commander.platforms.hosts.actions.states import HostServices
 from incident_commander.web.ui.ops.incident.approvals import render_approval_request
 from incident_commander.web.views.card.content import summary_of_record
+from incident_commander.web.views.card.html import render_approval_page
 from incident_commander.web.views.incident.file_diffs import build_diff_row
-from incident_commander.web.views.operator import approval_row
+from incident_commander.web.views.operator import approval_row, build_approval_rows
 from tests.core.store.databases import incident, opened
 from tests.fixes.agents.cases import case_of
 from tests.fixes.consensus.ballot_box import INCIDENT, NOW
@@ -257,10 +258,14 @@ async def test_a_restore_that_does_not_help_is_undone_and_only_signed_in_people_
 
 async def test_the_approval_shows_the_diff_from_the_present_file_to_the_restored_one(waiting):
     opened_up = EDIT.updated({"now": EDIT.now.updated({"mode": "0666"})})
-    scripted, _ = await waiting(host(changes=(opened_up,)))
+    scripted, record = await waiting(host(changes=(opened_up,)))
     (row,) = map(build_diff_row, await read_file_diffs(scripted.database, ADA, INCIDENT))
     assert [line.text for line in row.restore.lines[1:]] == ["-port = eighty", "+port = 8080"]
     assert "from root:app 0666 to root:app 0640" in row.restore.summary
+    options = build_approval_rows(build_pending_approval(record, CATALOGUE, {}))
+    card = render_approval_page(summary_of_record(record, [ALERT], Snapshot()), options, "Ada", "/ops", [row])
+    lines = '<span class="removed">-port = eighty</span><span class="added">+port = 8080</span>'
+    assert lines in card.partition('id="approve"')[0]
 
 
 async def test_every_place_says_that_part_of_a_fix_cannot_be_shown(waiting, monkeypatch):

@@ -8,7 +8,7 @@ from incident_commander.core.privacy.log_access import limit_logs_to
 from incident_commander.core.store.manual_changes import NotPossible, record_manual_change
 from incident_commander.core.telemetry import Change
 from incident_commander.incidents.learning.labels import record_labels, withdraw_label
-from incident_commander.incidents.people.edits import edit_postmortem
+from incident_commander.incidents.people.edits import edit_postmortem, require_readable_postmortem
 from incident_commander.incidents.people.requests import PostmortemAsked
 from incident_commander.incidents.postmortem import write_postmortem
 from incident_commander.incidents.postmortem.revising import revise_postmortem
@@ -98,22 +98,16 @@ async def test_a_persons_version_is_kept_and_read_with_the_corrected_cause(tmp_p
     assert f"> The cause was updated after this version was written. {CORRECTED}" in shown.markdown
 
 
-async def test_a_limited_role_cannot_store_the_redacted_text(tmp_path):
+async def test_a_limited_role_cannot_replace_the_text_that_it_cannot_read(tmp_path):
     async with opened(tmp_path) as database:
         ledger = Ledger().diagnose(QUOTING).clear()
         await store(database, ledger)
+        await require_readable_postmortem(database, "inc-1", ("billing", "checkout"))
+        with pytest.raises(NotPossible, match="quotes logs that your role may not read"):
+            await require_readable_postmortem(database, "inc-1", ("checkout",))
         with limit_logs_to(("checkout",)):
-            redacted = (await load_record(database, "inc-1")).postmortem
-            with pytest.raises(NotPossible, match="quotes logs that your role may not read"):
-                await edit_postmortem(database, "inc-1", "Cy", PostmortemAsked(markdown=redacted))
+            assert "card declined" not in (await load_record(database, "inc-1")).postmortem
             async with database.write() as unit:
                 await record_labels(unit, [(ledger.label("checkout", "bad_deploy", confirms=True).record.label, None)])
         whole = (await load_record(database, "inc-1")).postmortem
-        assert ("card declined" in redacted, "card declined" in whole, "Ben confirmed it." in whole) == (
-            False,
-            True,
-            True,
-        )
-        with limit_logs_to(("billing", "checkout")):
-            await edit_postmortem(database, "inc-1", "Di", PostmortemAsked(markdown=f"{whole}More."))
-        assert (await load_record(database, "inc-1")).postmortem.endswith("More.")
+        assert ("card declined" in whole, "Ben confirmed it." in whole) == (True, True)

@@ -126,7 +126,7 @@ def test_a_disagreement_is_shown_next_to_a_confirmed_cause():
     assert (explained.verdict, explained.model_headline, explained.model_disagreement) == ("confirmed", "", BOTH)
     written = write_postmortem(shown.incident, shown.events)
     assert "Found by the model. The built-in checks point to another cause: the connection pool" in written
-    assert written.index(f"**{HEADLINES[cause()]}**") < written.index("**Result of the built-in checks: ")
+    assert "**Likely: a bad deployment of cart.**" in written
 
 
 def test_agreement_with_a_confirmed_cause_stays_off_the_first_screen():

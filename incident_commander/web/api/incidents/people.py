@@ -61,6 +61,8 @@ def build_people_router(services: ApiServices) -> APIRouter:
         async def changed(incident_id: IncidentKey, request: Request, operator: Acting) -> Incident:
             asked = await read_as(model, request)
             await edits.check_edit_permission(build_entitlement(services, operator), IncidentId(incident_id), asked)
+            if isinstance(asked, requests.PostmortemAsked):
+                await edits.require_readable_postmortem(database, IncidentId(incident_id), operator.log_access)
             await change(database, IncidentId(incident_id), operator.name, asked)
             async with database.read() as unit:
                 return await unit.incidents.get(IncidentId(incident_id))

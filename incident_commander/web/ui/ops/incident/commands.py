@@ -15,6 +15,7 @@ from incident_commander.core.base import Fingerprint, IncidentId
 from incident_commander.core.fixes.manual import Closure
 from incident_commander.core.fixes.plan import Argument
 from incident_commander.core.incident import SILENCE_AFTER_RESOLVE
+from incident_commander.core.privacy.log_access import LogAccess
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.texts.reader_zone import find_time_zone, parse_typed_time
@@ -61,11 +62,12 @@ async def run_incident_command(
     fields: Mapping[str, object],
     services: Collection[str] | None = None,
     readable: Within = (),
+    log_access: LogAccess = None,
 ) -> Done:
     """Run the command that is named in the form field `do`.
 
     `services` are those to which the person's role is limited, or None if it covers all services. `readable` are
-    those that the person may read, in the same form.
+    those that the person may read, in the same form, and `log_access` are those whose logs they may read.
 
     Raises ValueError if a field is invalid. Exceptions from the command are propagated.
     """
@@ -122,6 +124,7 @@ async def run_incident_command(
             return Done("The agents are investigating again.", {"withdraw": "" if form["withdraw"] else "yes"})
         case "postmortem":
             edited = {"markdown": form["markdown"], "revision": form["revision"]}
+            await edits.require_readable_postmortem(database, key, log_access)
             await edits.edit_postmortem(database, key, by, requests.PostmortemAsked.model_validate(edited))
             return Done("Saved the postmortem.")
         case "publish":

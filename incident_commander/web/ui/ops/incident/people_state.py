@@ -31,8 +31,9 @@ class PeopleState(OperatorState):
             title = await _title(operations, str(form.get("incident") or "")[:200])
             async with self:
                 self.undoable, self.about = 0, title
-            rights = CALLER.get().rights
-            done = await run_incident_command(operations, by, form, rights.within("respond"), rights.within("read"))
+            caller = CALLER.get()
+            services, readable = caller.rights.within("respond"), caller.rights.within("read")
+            done = await run_incident_command(operations, by, form, services, readable, caller.log_access)
             if done.undo is not None:
                 async with self:
                     self.undoable, self._undo = self.done + 1, {**form, **done.undo}
