@@ -1,6 +1,7 @@
 """An approved fix starts at once, whatever else the server is doing, and runs once if it is still valid."""
 
 import asyncio
+import os
 from datetime import timedelta
 
 import pytest
@@ -11,12 +12,14 @@ from incident_commander.incidents.stage_context import load_record
 from incident_commander.incidents.stages import Stages
 from incident_commander.incidents.workflows.queue import InvestigationQueue
 from incident_commander.web.views.incident.timeline import build_timeline_rows
+from tests.forked import ForkedGroup
 from tests.llm.model_server import model_server
 from tests.llm.scripted import choosing
 
 from ..model.test_model_investigations import ALERT, serving_with
 from ..model.test_proposed_fix import LeakingMill, blaming_a_leak, requested
 from ..serving import ended, first, post
+from . import approving_process
 
 pytestmark = pytest.mark.usefixtures("processes")
 
@@ -27,16 +30,13 @@ def model():
         yield server
 
 
-def hang_in(monkeypatch, stage, *, after_work=False):
-    """Make a stage never end. Return an event that is set once it has been reached."""
+def hang_in(monkeypatch, stage):
+    """Make the next run of a stage never end. Return an event that is set once it has begun."""
     reached, work = asyncio.Event(), getattr(Stages, stage)
 
     async def hang(stages, context):
-        monkeypatch.setattr(Stages, stage, work)
         if reached.is_set():
             return await work(stages, context)
-        if after_work:
-            await work(stages, context)
         reached.set()
         await asyncio.Event().wait()
 
@@ -120,20 +120,17 @@ async def test_it_does_not_run_if_the_alerts_cleared_while_the_server_was_busy(m
 
 
 @pytest.mark.full
-async def test_it_runs_once_although_the_server_stops_in_every_stage(model, tmp_path, monkeypatch):
-    mill = LeakingMill()
+async def test_it_runs_once_although_the_server_is_killed_in_every_stage(model, tmp_path):
+    for stage in ("detect", "deliberate", "authorise", "execute"):
+        command, log = [approving_process.__name__, tmp_path, stage], tmp_path / f"{stage}.log"
+        with ForkedGroup(command, log=log, env=os.environ) as server:
+            server.wait_until(lambda log=log: '"held"' in log.read_text(), 200, stage)
+            server.kill()
+    mill = approving_process.LastingMill(tmp_path)
     async with serving_with(model, mill, tmp_path) as serving:
-        (incident,) = await post(serving, ALERT)
-        asked = await requested(serving)
-        reached = hang_in(monkeypatch, "detect", after_work=True)
-        await approve(serving, asked)
-        await reached.wait()
-    for stage in ("deliberate", "authorise", "execute"):
-        reached = hang_in(monkeypatch, stage, after_work=True)
-        async with serving_with(model, mill, tmp_path):
-            await reached.wait()
-    async with serving_with(model, mill, tmp_path) as serving:
-        record = await ended(serving, incident)
+        async with serving.database.read() as unit:
+            (order,) = await unit.ledger.recent("order.given", 2)
+        record = await ended(serving, order.incident_id)
     assert (record.incident.status, len(mill.restarts), len(record.of_kind("diagnosis.made"))) == ("resolved", 1, 1)
 
 
