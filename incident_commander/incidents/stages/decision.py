@@ -134,7 +134,7 @@ class DecisionStages(BaseStages):
     async def _authorise_order(self, context: StageContext, order: Order) -> Next:
         """Check that an order may still run. A silence stops a model's fix, but not one that a person has chosen."""
         if order.is_approved_proposal and await self._is_silenced(context):
-            reason = "The approved fix did not run, because the alerts are now silenced."
+            reason = "No action was taken, because the alerts are now silenced."
             return await escalate_incident(context, reason, "silenced")
         decided = await self.gate.decide(
             context.incident, order.plan, context.environment, ordered=True, proposed=order.is_approved_proposal

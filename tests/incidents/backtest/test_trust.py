@@ -133,7 +133,7 @@ async def test_the_shadow_report_has_what_was_observed_and_is_sent_once_a_week_b
             (sent,) = (await unit.outbox.waiting()).values()
         assert [each.channel for each in sent.deliveries] == ["chat"]
         assert sent.subject == "Shadow report: the agents would have acted in 1 incident"
-        assert "Roll back orders" in sent.body
+        assert "Roll back release" in sent.body
         assert sent.body.endswith("http://ic.example/ops/settings?tab=dry-runs")
         await TrustStore(database, LADDER).report(row.episode.incident, True, "Ada", "did it by hand")
         assert (await build_shadow_report(database, DAY)).rows[0].agreed == "yes"

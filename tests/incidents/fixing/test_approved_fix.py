@@ -5,7 +5,9 @@ import os
 from datetime import timedelta
 
 import pytest
+from dbos import DBOS
 
+from incident_commander.core.incident import STAGES
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.story import build_story
 from incident_commander.incidents.stage_context import load_record
@@ -71,6 +73,9 @@ async def test_it_bypasses_the_queue_and_the_analysis_and_the_timeline_says_so(m
         monkeypatch.setattr(InvestigationQueue, "_next", lambda _: None)
         await approve(serving, asked)
         record = await ended(serving, incident)
+        steps = await DBOS.list_workflow_steps_async(f"respond/{incident}/{record.investigations[-1]}")
+    # A worker of 0.5 that resumes the workflow expects every step in its place.
+    assert [step["function_name"].partition("/")[0] for step in steps][:9] == list(STAGES[:9])
     started = [event.payload["stage"] for event in list_events_after_approval(record) if event.kind == "stage.started"]
     assert started == ["detect", "deliberate", "authorise", "execute", "verify", "communicate", "learn"]
     assert (record.incident.status, len(mill.restarts), len(record.of_kind("anomalies.detected"))) == ("resolved", 1, 1)

@@ -15,6 +15,7 @@ from incident_commander.core.llm.investigation import Citation, ModelFix
 from incident_commander.core.llm.proposals import list_proposal_outcomes
 from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.core.store.repositories.paging import PagingEvent
+from incident_commander.core.story import build_story
 from incident_commander.core.texts.proposal_texts import reword_for_one_fix
 from incident_commander.fixes.policy.gate import Unauthorised
 from incident_commander.incidents.fixing.approvals import Approvals, CannotRunNow, NotAwaiting, NotPermitted
@@ -390,8 +391,9 @@ async def test_a_silence_that_begins_after_the_approval_stops_the_fix(idle):
     await idle.answer(await idle.model_proposes())
     idle.patch.setattr("incident_commander.incidents.stages.decision.is_silenced", AsyncMock(return_value=True))
     record = await idle.world.run("deliberate", "authorise", "execute")
-    assert record.status_reason == "The approved fix did not run, because the alerts are now silenced."
-    assert idle.world.hands.asked == []
+    fix = build_story(record).fix
+    assert (fix.state, idle.world.hands.asked) == ("blocked", [])
+    assert fix.reason.endswith("No action was taken, because the alerts are now silenced.")
 
 
 async def test_a_broken_policy_file_is_the_first_warning_and_refuses_the_approval_at_once(desk):
