@@ -7,6 +7,7 @@ from playwright.sync_api import expect
 
 from tests.e2e.conftest import Server, Viewer
 from tests.e2e.operators import press, question_of, sign_in, start_for_a_person
+from tests.e2e.test_why import open_part
 from tests.running import wait_until
 
 pytestmark = pytest.mark.e2e
@@ -69,8 +70,8 @@ def test_a_person_changes_the_plan_agrees_and_it_is_voted_on_anew_and_carried_ou
     press(page, "Approve")
     expect(outcome).to_contain_text("Approved by Grace Hopper. The agents vote again on the changed fix.")
     expect(question).to_have_count(0)
-    page.get_by_role("link", name="Decision").click()
-    expect(page.locator("#action .action-text")).to_have_text(
+    open_part(page, "decision")
+    expect(page.locator("#action .fix-summary")).to_contain_text(
         "Grow the storage of core-db (by a factor of 3)", timeout=END_MS
     )
     expect(page.locator("#ballots")).to_contain_text("Round 2")
@@ -78,7 +79,7 @@ def test_a_person_changes_the_plan_agrees_and_it_is_voted_on_anew_and_carried_ou
     expect(page.locator("#incident .head-marks .status")).to_have_text(
         re.compile("Resolved|Handed to a person"), timeout=END_MS
     )
-    expect(page.locator("#action .status[data-state=applied]")).to_be_visible()
+    expect(page.locator("#action")).to_contain_text("Carried out in")
     assert viewer.errors == []
 
 
@@ -92,10 +93,10 @@ def test_a_person_refuses_with_a_reason_and_nothing_is_done(server: Server, view
     press(page, "Deny")
     expect(page.locator("#notice")).to_contain_text("Denied by Ada Lovelace")
     expect(question).to_have_count(0)
-    page.get_by_role("link", name="Decision").click()
+    open_part(page, "decision")
     expect(page.locator("#incident .head-marks .status")).to_have_text("Handed to a person", timeout=END_MS)
     expect(page.locator("#action")).to_contain_text("Denied by Ada Lovelace: we clean it up by hand")
-    expect(page.locator("#action .status[data-state=waiting]")).to_have_text("Not applied")
+    expect(page.locator("#action .fix-summary")).to_contain_text("This fix has not run")
 
     at = f"/api/incidents/{incident}/approval"
     assert server.act("POST", at, {"plan": plan, "answer": "denied", "reason": "again"}).status_code == 202

@@ -88,6 +88,6 @@ def test_a_person_follows_a_clue_filters_and_goes_back(server, viewer, axe):
     page.set_viewport_size({"width": 390, "height": 844})
     assert page.evaluate("document.documentElement.scrollWidth") <= 390
     assert axe(page) == []
-    page.get_by_role("link", name="Open the Now tab").click()
+    page.locator(".tabs a[href$='tab=now']").click()
     expect(page.locator("#clues li")).to_have_count(3)
     assert viewer.errors == []

@@ -9,6 +9,7 @@ from playwright.sync_api import expect
 from tests.e2e.conftest import Server, Viewer
 from tests.e2e.operators import press, sign_in
 from tests.e2e.test_pages import alert_body
+from tests.e2e.test_why import open_part
 from tests.running import wait_until
 from tests.telemetry.json_server import Reply, json_server
 
@@ -86,7 +87,7 @@ def test_from_the_search_to_the_postmortem(server, viewer, axe):
     assert axe(page) == []
     page.keyboard.press("Escape")
 
-    page.get_by_role("link", name="What if").click()
+    open_part(page, "what-if")
     press(page, "Vote again")
     expect(page.locator("#left-out")).to_contain_text("no vote to repeat")
     closing = press(page, "More", "Close without a fix")

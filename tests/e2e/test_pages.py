@@ -10,6 +10,7 @@ from playwright.sync_api import Page, expect
 from incident_commander.core.release import RELEASE
 from tests.e2e.conftest import Server, Viewer
 from tests.e2e.test_less_to_read import MOST_WORDS, words_by_tab
+from tests.e2e.test_why import open_part
 
 pytestmark = pytest.mark.e2e
 
@@ -72,7 +73,7 @@ def test_hostile_text_is_shown_as_text(viewer: Viewer, server: Server) -> None:
     )
     assert answer.status_code < 300, answer.text
     page.locator("#incidents li").filter(has_text=name).first.get_by_role("link").click()
-    page.get_by_role("link", name="Evidence", exact=True).click()
+    open_part(page, "evidence")
     expect(page.locator("#alerts")).to_contain_text(hostile)
     assert page.locator("main img, main script").count() == 0
     assert f"{name} {hostile}" in page.title()
@@ -87,21 +88,21 @@ def test_a_scenario_started_here_is_pushed_to_its_end_with_votes_certificate_che
     page = viewer.open("/ops/practice")
     start_scenario(page, "memory_leak", 1)
     expect(page.locator("#incident .clock[data-state=simulated]")).to_be_visible()
-    page.get_by_role("link", name="Decision").click()
-    expect(page.locator(".votes > li")).to_have_count(5)
-    expect(page.locator("#quorum-text")).to_contain_text("4 needed")
+    open_part(page, "decision")
+    expect(page.locator(".fix-vote").first.locator(".votes > li")).to_have_count(5)
+    expect(page.locator("#ballots")).to_contain_text("4 needed")
     expect(page.locator("#incident .head-marks .status")).to_have_text("Resolved", timeout=300_000)
-    expect(page.locator("#action .status[data-state=applied]")).to_be_visible()
+    expect(page.locator("#action")).to_contain_text("Carried out in")
     expect(page.locator("#action")).to_contain_text("of 5 agents signed it")
     assert page.locator(".checks > li").count() > 0
 
-    page.get_by_role("link", name="Evidence").click()
+    open_part(page, "evidence")
     first = page.locator("#hypotheses details").first
     expect(first.locator(".evidence li").first).to_be_visible()
     expect(first.locator(".sparkline").first).to_be_visible()
-    assert max(words_by_tab(page, ["now", "decision", "timeline", "postmortem", "evidence"]).values()) <= MOST_WORDS
     first.locator("summary").first.click()
     expect(first.locator(".evidence").first).to_be_hidden()
+    assert max(words_by_tab(page, ["now", "timeline", "postmortem"]).values()) <= MOST_WORDS
     page.get_by_role("link", name="Insights").click()
     page.get_by_role("link", name="Results").click()
     expect(page.locator("#practice-figures .figure-value").first).to_be_visible()

@@ -18,6 +18,7 @@ from incident_commander.demo.simulator.assumptions import load_assumptions
 from incident_commander.demo.simulator.topology import load_company
 from incident_commander.web.api.incidents.routes import IncidentDetail, IncidentPage, Timeline
 from tests.e2e.conftest import Server, Viewer
+from tests.e2e.test_why import open_part
 from tests.loopback.monitoring import Rule, alertmanager, prometheus
 from tests.running import wait_until
 
@@ -53,9 +54,9 @@ def test_prometheus_alerts_we_mend_and_prometheus_says_that_it_is_over(
         shown = page.locator(f"#incidents [data-incident='{opened.id}']")
         expect(shown).to_be_visible()
         shown.get_by_role("link").first.click()
-        page.get_by_role("link", name="Decision").click()
-        expect(page.locator(".votes > li")).to_have_count(5)
-        expect(page.locator("#action .status").first).to_be_visible()
+        open_part(page, "decision")
+        expect(page.locator(".fix-vote").first.locator(".votes > li")).to_have_count(5)
+        expect(page.locator("#action .checks .status").first).to_be_visible()
         ended = wait_until(lambda: ended_incident(server, run), ENDED_SECONDS, "the end of the incident")
         events = timeline(server, ended)
         assert ended.status == "resolved", [event.payload for event in of_kind(events, "incident.status_changed")]

@@ -26,7 +26,7 @@ def test_the_opinions_of_the_models_fix_come_before_the_vote_on_the_agents_own_f
     ledger = add_opinions(Ledger().diagnose(NOTHING).vote(NO_ACTION).start_model().finish_model(ROLLBACK), VOTERS[:4])
     expected = [
         ("4 of 5 agents agree with the model", "Roll", True, True),
-        ("5 of 5 agents agree", "Take", False, False),
+        ("5 of 5 agents chose no fix", "Take", False, False),
     ]
     assert list_votes(ledger) == expected
     assert list_votes(ledger.run(ledger.answer("approved")).verify(works=True)) == expected
@@ -46,9 +46,9 @@ def test_a_majority_is_green_only_if_its_fix_can_be_approved_or_has_started():
         ("5 of 5 agents agree", "Roll", True, False)
     ]
     undecided = Ledger().diagnose(NOTHING).vote(NO_ACTION)
-    assert list_votes(undecided) == [("5 of 5 agents agree", "Take", True, False)]
+    assert list_votes(undecided) == [("5 of 5 agents chose no fix", "Take", True, False)]
     undecided.start_model().finish_model(ROLLBACK, withheld=BLOCKED)
-    assert list_votes(undecided) == [("5 of 5 agents agree", "Take", False, False)]
+    assert list_votes(undecided) == [("5 of 5 agents chose no fix", "Take", False, False)]
 
 
 def test_each_of_two_fixes_that_can_be_approved_has_its_own_count():

@@ -35,8 +35,7 @@ _TURNING_STATUSES = ("resolved", "closed")
 def build_ranked_timeline(record: IncidentRecord, changes: Sequence[Change]) -> tuple[TimelineRow, ...]:
     """Return the timeline with the prominence of each row, and with the changes that may have caused the incident."""
     keys = {event.sequence for event in _list_key_events(record)}
-    # The request for approval and its answer have rows of their own.
-    repeated = {event.sequence for event in record.of_kind("incident.status_changed") if _is_about_approval(event)}
+    repeated = {event.sequence for event in _list_repetitions(record)}
     rows = [row.updated({"prominence": _choose_prominence(row, keys, repeated)}) for row in build_timeline_rows(record)]
     return insert_timeline_rows(rows, map(_build_change_row, _select_changes(record, changes)))
 
@@ -71,9 +70,14 @@ def _list_new_causes(record: IncidentRecord) -> Iterator[Event]:
             yield event
 
 
-def _is_about_approval(change: Event) -> bool:
-    before, after = change.payload.get("from"), change.payload["to"]
-    return after == "awaiting_approval" or (before, after) == ("awaiting_approval", "open")
+def _list_repetitions(record: IncidentRecord) -> Iterator[Event]:
+    """Yield the events that say no more than a request for approval, its answer, or the result of an action."""
+    for event in record.of_kind("incident.status_changed"):
+        before, after = event.payload.get("from"), event.payload["to"]
+        if after == "awaiting_approval" or (before, after) == ("awaiting_approval", "open"):
+            yield event
+    if result := record.latest("action.received"):
+        yield from (event for event in record.of_kind("action.requested") if event.sequence < result.sequence)
 
 
 def _select_changes(record: IncidentRecord, changes: Sequence[Change]) -> list[Change]:

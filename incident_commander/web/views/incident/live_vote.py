@@ -113,11 +113,13 @@ def _build_story_vote(record: IncidentRecord, decision: Event, rule: QuorumRule,
 
 
 def _build_other_vote(record: IncidentRecord, quorum: QuorumView, story: Story) -> FixVote:
-    vote = FixVote(quorum=quorum, headline=_format_count(quorum), is_about_story=not story.fix.description)
+    plan, last = record.voted_plan, record.latest("quorum.reached", "action.requested")
+    is_for_nothing = quorum.state == "reached" and plan is not None and plan.action is None
+    headline = f"{quorum.leading} of {quorum.n} agents chose no fix" if is_for_nothing else _format_count(quorum)
+    vote = FixVote(quorum=quorum, headline=headline, is_about_story=not story.fix.description)
     if not vote.is_about_story:
         return vote.updated({"note": _OTHER_VOTE})
-    plan, last = record.voted_plan, record.latest("quorum.reached", "action.requested")
-    is_unused = plan is not None and plan.action is not None and last is not None and last.kind == "quorum.reached"
+    is_unused = not is_for_nothing and last is not None and last.kind == "quorum.reached"
     has_stopped = quorum.state == "reached" and story.fix.state in ("blocked", "not_needed")
     return vote.updated({"note": _NOT_RUN}) if is_unused and has_stopped else vote
 

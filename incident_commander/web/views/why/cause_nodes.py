@@ -39,7 +39,7 @@ def build_cause_picture(
         ranked: The causes that the part Evidence lists. The picture has no others of the checks, and the same scores.
     """
     diagnosis = diagnosed.diagnosis or Diagnosis(verdict="inconclusive")
-    ranks = {row.rank for row in ranked}
+    ranks = {row.rank for row in ranked if row.rank == 1 or row.probability_text}  # The others name no fault.
     diagnosis = diagnosis.updated({"hypotheses": tuple(known for known in diagnosis.hypotheses if known.rank in ranks)})
     if cause.certainty is None:
         unknown = PictureNode(id="inconclusive", title=cause.headline, tone="warn", **_RANKING)
@@ -47,16 +47,17 @@ def build_cause_picture(
     told = {
         "label": cause.certainty.capitalize(),
         "title": text.format_clause_as_sentence(cause.title).removesuffix("."),
+        "notes": (cause.basis,),
         "tone": "leading",
     }
     if cause.found_by in ("checks", "both") and diagnosis.hypotheses:
         view = _draw_checks(diagnosis, ranked, traces)
         return view.updated({"causes": (view.causes[0].updated(told), *view.causes[1:])})
-    node = CauseNode(id="story", letter="A", notes=(cause.basis,), **_RANKING).updated(told)
+    node = CauseNode(id="story", letter="A", **_RANKING).updated(told)
     opinion = diagnosed.model_opinion if cause.found_by == "model" else None
     view = _draw_model(node, opinion) if opinion else PictureView(causes=(node,))
-    if diagnosis.cause is None:
-        return view  # The checks' guesses do not compete with a cause that somebody found.
+    if diagnosis.cause is None or not (cause.disagreement or cause.found_by == "person"):
+        return view  # Neither a guess nor the same problem in other words competes with the model's cause.
     return _add_rival(view, _draw_checks(diagnosis.updated({"hypotheses": (diagnosis.cause,)}), ranked, traces))
 
 
@@ -67,7 +68,7 @@ def _draw_checks(diagnosis: Diagnosis, ranked: Sequence[HypothesisRow], traces: 
     for hypothesis, node in zip(select_competing_causes(diagnosis), build_cause_nodes(diagnosis), strict=True):
         row = rows[hypothesis.rank]
         score = {"probability": row.probability, "probability_text": row.probability_text}
-        causes.append(node.updated({**score, **_RANKING, "label": "", "tone": ""}))
+        causes.append(node.updated({**score, **_RANKING, "label": "", "notes": (), "tone": ""}))
     return PictureView(evidence=tuple(node.updated(_RANKING) for node in evidence), causes=tuple(causes), lines=lines)
 
 

@@ -45,15 +45,9 @@ def build_evidence_part(data: IncidentData, diagnosed: IncidentRecord) -> OpsVie
 
 def summarise_evidence_part(part: OpsView, alert_count: int) -> str:
     """Count what the part has, in one line."""
-    counts = {
-        "ranked cause": len(part.hypotheses),
-        "alert": alert_count,
-        "change": len(part.changes),
-        "gap": len(part.gaps),
-    }
-    return ", ".join(text.format_count(count, noun) for noun, count in counts.items() if count) + (
-        " in the data" if part.gaps else ""
-    )
+    counts = {"ranked cause": len(part.hypotheses), "alert": alert_count, "change": len(part.changes)}
+    phrases = [text.format_count(count, noun) for noun, count in counts.items() if count]
+    return ", ".join([*phrases, "missing data"] if part.gaps else phrases).capitalize()
 
 
 def _list_ranked_causes(data: IncidentData, diagnosed: IncidentRecord) -> tuple[HypothesisRow, ...]:

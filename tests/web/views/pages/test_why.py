@@ -117,4 +117,4 @@ def test_the_timeline_has_the_change_and_the_turning_points_and_folds_the_machin
         "Change to checkout: Release 7",
         "Likely cause: checkout fails since its last release",
     ]
-    assert {row.kind for row in rows if row.prominence == "usual"} == {"approval.requested", "action.requested"}
+    assert {row.kind for row in rows if row.prominence == "usual"} == {"approval.requested"}
