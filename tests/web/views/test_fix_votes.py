@@ -54,6 +54,6 @@ def test_a_majority_is_green_only_if_its_fix_can_be_approved_or_has_started():
 def test_each_of_two_fixes_that_can_be_approved_has_its_own_count():
     ledger = add_opinions(Ledger().diagnose(LEAK).vote(RESTART).start_model().finish_model(ROLLBACK), VOTERS[:1])
     assert list_votes(ledger) == [
-        ("5 of 5 agents agree", "Restart", True, True),
         ("1 of 5 agents agrees with the model", "Roll", True, False),
+        ("5 of 5 agents agree", "Restart", True, True),
     ]

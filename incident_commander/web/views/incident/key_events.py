@@ -6,12 +6,14 @@ from typing import Literal
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.event import Event, EventKind
 from incident_commander.core.record import IncidentRecord
-from incident_commander.core.story import build_story
+from incident_commander.core.story import StoryCause, build_story
 from incident_commander.core.story.cause import select_cause_events
 from incident_commander.core.telemetry import Change
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.reader_zone import convert_to_reader_zone
+from incident_commander.core.texts.titles import format_diagnosis_title
 
+from ..local_times import localise_text_times
 from .findings import format_time_with_zone
 from .timeline import TimelineRow, build_timeline_rows, insert_timeline_rows
 
@@ -20,7 +22,8 @@ MAX_CHANGES = 3
 MAX_CHANGE_CHARACTERS = 160
 """About two lines of the timeline."""
 _KEY_KINDS: tuple[EventKind, ...] = (
-    "incident.declared", "cause.labelled", "approval.answered", "action.received", "rollback.received",
+    "incident.declared", "cause.labelled", "approval.answered", "order.given",
+    "action.received", "rollback.received",
 )  # fmt: skip
 _MACHINERY: tuple[EventKind, ...] = (
     "incident.opened", "round.opened", "anomalies.detected", "memory.recalled", "counsel.given", "diagnosis.made",
@@ -34,10 +37,15 @@ _TURNING_STATUSES = ("resolved", "closed")
 
 def build_ranked_timeline(record: IncidentRecord, changes: Sequence[Change]) -> tuple[TimelineRow, ...]:
     """Return the timeline with the prominence of each row, and with the changes that may have caused the incident."""
-    keys = {event.sequence for event in _list_key_events(record)}
+    cause = build_story(record).cause
+    keys = {event.sequence for event in _list_key_events(record, cause)}
     repeated = {event.sequence for event in _list_repetitions(record)}
-    rows = [row.updated({"prominence": _choose_prominence(row, keys, repeated)}) for row in build_timeline_rows(record)]
-    return insert_timeline_rows(rows, map(_build_change_row, _select_changes(record, changes)))
+    other_causes = _describe_other_causes(record, cause)
+    rows = []
+    for row in build_timeline_rows(record):
+        title = other_causes.get(row.sequence, row.title)
+        rows.append(row.updated({"title": title, "prominence": _choose_prominence(row, keys, repeated)}))
+    return insert_timeline_rows(rows, map(_build_change_row, _select_changes(record, cause, changes)))
 
 
 def _choose_prominence(row: TimelineRow, keys: set[int], repeated: set[int]) -> Literal["key", "usual", "detail"]:
@@ -49,10 +57,13 @@ def _choose_prominence(row: TimelineRow, keys: set[int], repeated: set[int]) -> 
     return "detail" if is_machinery or row.tone == "quiet" or row.sequence in repeated else "usual"
 
 
-def _list_key_events(record: IncidentRecord) -> Iterator[Event]:
-    """Yield the first alert, each new cause, the approvals, the fixes, and each end or return of the problem."""
+def _list_key_events(record: IncidentRecord, cause: StoryCause) -> Iterator[Event]:
+    """Yield the first alert, the finding of the cause, the approvals, the fixes, and each end or reopening."""
     yield from record.of_kind("alert.grouped")[:1]
-    yield from _list_new_causes(record)
+    for event in record.of_kind("diagnosis.made"):
+        if _blames_cause(Diagnosis.model_validate(event.payload), cause):
+            yield event
+            break
     concluded = {investigation.number for investigation in record.model_investigations if investigation.is_decided}
     yield from (event for event in record.of_kind("model.finished") if event.payload["number"] in concluded)
     yield from record.of_kind(*_KEY_KINDS)
@@ -61,13 +72,20 @@ def _list_key_events(record: IncidentRecord) -> Iterator[Event]:
             yield event
 
 
-def _list_new_causes(record: IncidentRecord) -> Iterator[Event]:
-    previous = None
-    for event in select_cause_events(record).of_kind("diagnosis.made"):
-        cause = Diagnosis.model_validate(event.payload).cause
-        if cause is not None and (cause.service, cause.fault) != previous:
-            previous = (cause.service, cause.fault)
-            yield event
+def _blames_cause(diagnosis: Diagnosis, cause: StoryCause) -> bool:
+    blamed = diagnosis.cause
+    return blamed is not None and (blamed.service, blamed.fault) == (cause.service, cause.fault)
+
+
+def _describe_other_causes(record: IncidentRecord, cause: StoryCause) -> dict[int, str]:
+    """Return a title for each diagnosis whose cause is not the story's, and so must not be called likely."""
+    titles = {}
+    for event in record.of_kind("diagnosis.made"):
+        diagnosis = Diagnosis.model_validate(event.payload)
+        if diagnosis.cause is not None and not _blames_cause(diagnosis, cause):
+            title = f"The built-in checks pointed to this cause: {format_diagnosis_title(diagnosis)}"
+            titles[event.sequence] = localise_text_times(title, event.occurred_at)
+    return titles
 
 
 def _list_repetitions(record: IncidentRecord) -> Iterator[Event]:
@@ -80,16 +98,17 @@ def _list_repetitions(record: IncidentRecord) -> Iterator[Event]:
         yield from (event for event in record.of_kind("action.requested") if event.sequence < result.sequence)
 
 
-def _select_changes(record: IncidentRecord, changes: Sequence[Change]) -> list[Change]:
+def _select_changes(record: IncidentRecord, cause: StoryCause, changes: Sequence[Change]) -> list[Change]:
     """Return the change that the checks blame for the story's cause, or else the last changes to its service."""
-    cause, diagnosis = build_story(record).cause, select_cause_events(record).diagnosis
+    diagnosis = select_cause_events(record).diagnosis
     found_by_checks = diagnosis.cause if diagnosis and cause.found_by in ("checks", "both") else None
     blamed = [change for change in changes if found_by_checks and change.reference == found_by_checks.change]
     if blamed:
         return blamed[:MAX_CHANGES]
     earlier = (change for change in changes if change.at <= record.incident.opened_at)
     own = (change for change in earlier if change.service is not None and change.service == cause.service)
-    return sorted(own, key=lambda change: change.at)[-MAX_CHANGES:]
+    distinct = {change.summary: change for change in sorted(own, key=lambda change: change.at)}
+    return list(distinct.values())[-MAX_CHANGES:]
 
 
 def _build_change_row(change: Change) -> TimelineRow:

@@ -24,7 +24,7 @@ _STANCES: dict[str, tuple[Literal["for", "other", "abstained"], str]] = {
     "objects": ("other", "Objects"),
     "abstains": ("abstained", "Abstained"),
 }
-_OPINIONS = "The model chose this fix, and each agent gave its opinion. That is no vote: only a person can approve it."
+_OPINIONS = "The model chose this fix. The agents do not vote on it: they give their opinions, and a person decides."
 _NOT_RUN = "A majority alone does not start a fix, and this one has not run."
 _OTHER_VOTE = "This vote was only on the agents' own fixes. It did not decide the current fix."
 
@@ -67,10 +67,12 @@ class LiveVote(Value):
 def list_fix_votes(record: IncidentRecord, story: Story, rule: QuorumRule) -> tuple[FixVote, ...]:
     """Return what the agents said about the story's fix, and then their newest vote if that is another one.
 
-    If a person has a choice of two fixes, there is an entry for each.
+    If a person has a choice of two fixes, there is an entry for each, beginning with that of whoever found the cause.
     """
     plan = find_plan(record, story.fix.plan)
-    plans = [plan] if plan else [option.plan for option in list_shown_options(record)]
+    by_model = story.cause.found_by == "model"
+    options = sorted(list_shown_options(record), key=lambda option: (option.proposal is not None) != by_model)
+    plans = [plan] if plan else [option.plan for option in options]
     run = find_newest_run(record)
     has_run = run is not None and (run.plan.digest, run.state) == (story.fix.plan, story.fix.state)
     decisions = (_find_decision(run.before if run and has_run else record, wanted) for wanted in plans)

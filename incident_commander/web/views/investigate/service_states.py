@@ -8,6 +8,9 @@ from incident_commander.incidents.summaries.content.weights import ROUTINE_WEIGH
 
 ShownState = Literal["alerting", "abnormal", "suspected", "unread", "partly_read", "normal"]
 """A service is `partly_read` if nothing stands out in it, but a source failed. Only `normal` gets a green tick."""
+_SERVICE_SOURCES = ("metrics", "logs", "traces", "cluster", "account")
+"""The kinds of telemetry in which a problem of a service would show."""
+_MACHINE_SOURCES = (*_SERVICE_SOURCES, "host")
 
 
 def decide_service_states(summary: TelemetrySummary, suspect: str | None) -> dict[str, ShownState]:
@@ -17,7 +20,7 @@ def decide_service_states(summary: TelemetrySummary, suspect: str | None) -> dic
     """
     clear = [item for item in summary.items if item.kind != "event" and item.weight >= ROUTINE_WEIGHT]
     abnormal = {item.service for item in clear} | {item.about for item in clear}
-    has_failures = bool(partition_gaps(summary.gaps)[0])
+    failed = {gap.signal for gap in partition_gaps(summary.gaps)[0]}
 
     def decide_state(service: ServiceSummary) -> ShownState:
         if service.is_alerting:
@@ -26,6 +29,7 @@ def decide_service_states(summary: TelemetrySummary, suspect: str | None) -> dic
             return "abnormal"
         if service.name.lower() == (suspect or "").lower():
             return "suspected"
-        return "partly_read" if service.state == "normal" and has_failures else service.state
+        sources = _MACHINE_SOURCES if service.is_machine else _SERVICE_SOURCES
+        return "partly_read" if service.state == "normal" and not failed.isdisjoint(sources) else service.state
 
     return {service.name: decide_state(service) for service in summary.services}

@@ -10,6 +10,7 @@ from incident_commander.core.telemetry import MetricTrace
 from incident_commander.core.texts import wording as text
 
 from ..incident.findings import HypothesisRow
+from ..local_times import Verbatim
 from ..recording.picture.causes import (
     MAX_OBSERVATIONS,
     build_cause_nodes,
@@ -27,6 +28,12 @@ _CITATION_STRENGTH = 0.5
 """A model does not weigh its evidence, so all its lines have this medium width."""
 _RANKING = {"tab": "evidence", "anchor": "hypotheses"}
 _MODEL = {"tab": "model", "anchor": "why-model"}
+
+
+class _CitationNode(EvidenceNode):
+    """A line that a model quoted. It is shown unchanged, so its times stay in UTC."""
+
+    title: Verbatim = ""
 
 
 def build_cause_picture(
@@ -78,10 +85,10 @@ def _draw_model(cause: CauseNode, opinion: ModelOpinion) -> PictureView:
     cited = dict.fromkeys(
         text.format_as_one_line(citation.line, MAX_CITATION_CHARACTERS) for citation in finding.citations
     )
-    quotations = [f"“{line}”" for line in cited][:MAX_CITATIONS]  # The times in a quotation are not converted.
+    quotations = [f"“{line}”" for line in cited][:MAX_CITATIONS]
     explanation = text.format_as_one_line(finding.explanation, MAX_CITATION_CHARACTERS)
     evidence = tuple(
-        EvidenceNode(
+        _CitationNode(
             id=f"citation-{place}",
             label="Cited by the model" if quotations else "The model",
             title=quotation,

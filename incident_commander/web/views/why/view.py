@@ -56,5 +56,5 @@ def _summarise_model_part(record: IncidentRecord) -> str:
     investigations = record.model_investigations
     if not investigations:
         return "None recorded"
-    lookups = sum(is_tool_call(step) for investigation in investigations for step in investigation.steps)
-    return f"{text.format_count(len(investigations), 'investigation')}, {text.format_count(lookups, 'lookup')}"
+    calls = sum(is_tool_call(step) for investigation in investigations for step in investigation.steps)
+    return f"{text.format_count(len(investigations), 'investigation')}, {text.format_count(calls, 'tool call')}"

@@ -84,5 +84,5 @@ def test_the_top_line_counts_the_changed_rows_including_the_slight_changes():
 
 
 def test_the_normal_line_is_marked_as_good_only_if_a_service_is_healthy():
-    assert tab().overview.has_healthy
+    assert tab(SUMMARY.updated({"gaps": ()})).overview.has_healthy
     assert not tab(SUMMARY.updated({"services": SUMMARY.services[:2]})).overview.has_healthy

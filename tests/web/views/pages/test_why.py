@@ -118,3 +118,11 @@ def test_the_timeline_has_the_change_and_the_turning_points_and_folds_the_machin
         "Likely cause: checkout fails since its last release",
     ]
     assert {row.kind for row in rows if row.prominence == "usual"} == {"approval.requested"}
+
+
+def test_the_timeline_does_not_call_a_cause_likely_that_the_story_does_not_tell():
+    ledger = propose_by_model(DATABASE)
+    ledger.answer("approved")
+    rows = show(ledger.record, "timeline").timeline[::-1]
+    assert rows[0].title == "The built-in checks pointed to this cause: the disk of orders-db is full"
+    assert [row.kind for row in rows if row.prominence == "key"] == ["model.finished", "order.given"]

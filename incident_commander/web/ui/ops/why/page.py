@@ -3,7 +3,7 @@
 import reflex as rx
 
 from incident_commander.web.ui.components.icons import render_icon
-from incident_commander.web.ui.components.model_trace import render_model_investigations
+from incident_commander.web.ui.components.model_trace import render_model_investigations, render_model_zone_note
 from incident_commander.web.ui.components.panels import render_folded_panel, render_muted_text
 from incident_commander.web.ui.reflex_internals import create_row_list_var
 from incident_commander.web.ui.transparency.details import RevealDetails
@@ -24,6 +24,7 @@ def render_why_view() -> rx.Component:
     why = LiveState.why
     picture = rx.el.section(
         render_diagram(why.picture, "?tab="),
+        rx.cond(why.cause.found_by == "model", render_model_zone_note()),
         id="picture",
         class_name="panel",
         aria_label="The reasoning, from the alert to the fix",
