@@ -236,26 +236,3 @@ function wrappableWord(word) {
   if (word.length > MAX_UNBROKEN_CHARACTERS) return word.match(/[^_,.{/]*[_,.{/]*/g).flatMap((piece) => (piece ? [piece, h("wbr")] : []));
   return /[^\w\s]./.test(word) ? h("span", { className: "unbroken" }, word) : word; // browsers wrap after some punctuation
 }
-
-export function FirstTab({ precedence, children }) {
-  const [isFirst] = useState(precedence.is_first);
-  const tab = new URLSearchParams(useLocation().search).get("tab");
-  useEffect(() => {
-    const link = [...document.querySelectorAll(".incident-page > .tabs a")].find(({ search }) => search === `?tab=${tab}`);
-    link?.parentElement.scrollTo({ left: link.offsetLeft + (link.offsetWidth - link.parentElement.offsetWidth) / 2 });
-  }, [tab]);
-  return children[isFirst ? 0 : 1];
-}
-
-export function OpeningTab({ precedence, tab, children }) {
-  const { search, hash } = useLocation();
-  const navigate = useNavigate();
-  const query = new URLSearchParams(search);
-  const [isWaiting, setWaiting] = useState(precedence.opens && !query.has("tab") && !hash);
-  useEffect(() => {
-    if (!isWaiting) return;
-    if (!query.has("tab")) navigate({ search: `tab=investigate${search.replace("?", "&")}` }, { replace: true });
-    else if (query.get("tab") === tab) setWaiting(false);
-  }, [isWaiting, search, tab]);
-  return children[isWaiting ? 1 : 0];
-}

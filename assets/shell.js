@@ -1,10 +1,11 @@
 // What only the browser can do for every page: dialogs, focus, the clipboard and announcements.
-import { Fragment, createElement as h, useEffect, useRef, useState } from "react";
+import { Fragment, createElement as h, useEffect, useLayoutEffect, useRef, useState } from "react";
 import { Link, useLocation } from "react-router";
 import { continueChoice, forgetOnCancel, openLinkedApproval, rememberChoice } from "./continuing.js";
 
 const CONFIRMATION_SECONDS = 10; // long enough to read it and reach Undo
 const NEWS_SECONDS = 15;
+const REACTION_MS = 800; // long enough to notice a change and hold back a tap
 const dialogs = (selector = "") => [...document.querySelectorAll(`dialog[open]${selector}`)];
 let announced = null; // the newest news that this tab has seen, on any page
 
@@ -234,6 +235,20 @@ export function Every({ seconds, onTick }) {
 export function WhenShown({ onShown }) {
   useEffect(() => void onShown(), []);
   return null;
+}
+
+// A tap that was aimed at what the parent showed before must not reach what it shows now.
+export function TapGuard({ content }) {
+  const [place, first] = [useRef(null), useRef(content)];
+  useLayoutEffect(() => {
+    if (content === first.current) return;
+    first.current = null;
+    const parent = place.current.parentElement;
+    parent.toggleAttribute("data-changing", true);
+    const timer = setTimeout(() => parent.toggleAttribute("data-changing", false), REACTION_MS);
+    return () => clearTimeout(timer);
+  }, [content]);
+  return h("span", { ref: place, hidden: true });
 }
 
 export function ScrollIntoView() {

@@ -27,6 +27,9 @@ def press(page: Page, *buttons: str) -> Locator:
     """Press buttons one after the other, in the open dialog if there is one; returns the dialog that is open then."""
     dialog = page.locator("dialog[open]")
     for name in buttons:
+        group = page.locator("dialog[open] .menu-group:not([open])", has=page.get_by_text(name, exact=True))
+        if group.count():
+            group.locator("summary").click()
         (dialog if dialog.count() else page).get_by_role("button", name=name, exact=True).first.click()
     return dialog
 

@@ -15,11 +15,7 @@ pytestmark = pytest.mark.e2e
 SCENARIO, SEED = "storage_failure", 1
 """Its certified plan grows a volume, which nothing takes back: a person must agree."""
 END_MS = 300_000
-SECOND_OPTION = """(option) => {
-    option.firstChild.insertAdjacentHTML("beforeend", `<p id="added">${"A warning. ".repeat(20)}</p>`);
-    option.after(option.cloneNode(true));
-}"""
-"""Adds what a model's conclusion can bring: a long warning, and another option."""
+SECOND_OPTION = "(option) => option.after(option.cloneNode(true))"
 
 
 def waiting(server: Server, run: str) -> tuple[str, str]:
@@ -35,13 +31,13 @@ def waiting(server: Server, run: str) -> tuple[str, str]:
 
 
 def assert_approve_keeps_its_place(question) -> None:
-    page, approve = question.page, question.first.get_by_role("button", name="Approve")
+    page, approve = question.page, question.first.get_by_role("button", name="Approve").first
     for width in (390, 1440):
-        page.set_viewport_size({"width": width, "height": 900})
+        page.set_viewport_size({"width": width, "height": 1000})
         before = approve.bounding_box()
         question.evaluate(SECOND_OPTION)
         assert approve.bounding_box() == before
-        page.evaluate("document.querySelectorAll('.approval + .approval, #added').forEach((each) => each.remove())")
+        page.evaluate("document.querySelectorAll('.approval + .approval').forEach((each) => each.remove())")
 
 
 def test_a_person_changes_the_plan_agrees_and_it_is_voted_on_anew_and_carried_out(
@@ -50,7 +46,7 @@ def test_a_person_changes_the_plan_agrees_and_it_is_voted_on_anew_and_carried_ou
     page = viewer.open("/ops/practice")
     incident, plan = waiting(server, start_for_a_person(page, SCENARIO, SEED))
     question = question_of(page, incident)
-    for said in ("Cannot be undone", "practice-irreversible", "agents agree", "Checks after the action", plan):
+    for said in ("This fix cannot be undone.", "practice-irreversible", "agents agree", "Checks after the fix", plan):
         expect(question).to_contain_text(said)
     assert_approve_keeps_its_place(question)
     expect(press(page, "Approve").get_by_text("Sign in to answer")).to_be_visible()
@@ -58,7 +54,7 @@ def test_a_person_changes_the_plan_agrees_and_it_is_voted_on_anew_and_carried_ou
     press(page, "Cancel")
 
     sign_in(page, "Grace Hopper")
-    press(page, "Approve").get_by_text("Change the arguments").click()
+    press(page, "Approve").get_by_text("Details and options").click()
     question.get_by_label("Factor").fill("9")
     press(page, "Approve")
     outcome = page.locator("#notice")
@@ -147,11 +143,11 @@ def test_on_a_phone_a_link_shows_the_answers_without_scrolling_and_two_taps_appr
     expect(earlier.locator("#news[aria-live=assertive]")).to_contain_text("Approval needed")
     page = earlier.context.new_page()
     page.goto(f"{server.url}/ops?incident={incident}")
-    expect(page.locator("#answers dd")).to_have_count(6)
-    answers, bar = page.locator("#answers").bounding_box(), page.locator(".approval").bounding_box()
-    assert answers["y"] + answers["height"] <= bar["y"] < 700
-    quotations = page.locator("#answers .quotation").all_text_contents()
-    expect(page.locator("#later-quotations li:visible")).to_have_text(quotations[1:])
+    for shown in ("#cause h2", ".approval .fix-steps", ".approval .consequence", ".approval > .buttons"):
+        expect(page.locator(shown).first).to_be_in_viewport(ratio=1)
+    cause, card = page.locator("#cause").bounding_box(), page.locator("#fix").bounding_box()
+    assert cause["y"] + cause["height"] <= card["y"]
+    assert card["y"] + card["height"] <= page.locator("#incident > .buttons").bounding_box()["y"]
     expect(page.locator("#plots .chart").first).to_contain_text("usual")
     expect(page.locator(".graph-path li").last).to_contain_text("core-db")
     assert axe(page) == []
@@ -159,6 +155,8 @@ def test_on_a_phone_a_link_shows_the_answers_without_scrolling_and_two_taps_appr
     assert axe(page) == []
     press(page, "Approve")
     expect(page.locator("#notice")).to_contain_text("Approved by Ada Lovelace")
+    expect(page.locator("#approver")).to_have_text("Approved by you")
+    expect(viewer.open(f"/ops/incidents/{incident}").locator("#approver")).to_have_text("Approved by Ada Lovelace")
 
     press(earlier, "Menu", "Ada Lovelace", "Sign out")
     expect(page.locator(".who").first).to_have_text("Sign in")

@@ -50,7 +50,7 @@ def test_an_answer_streams_is_remembered_and_can_be_cleared(model, server, viewe
     path = f"/ops/incidents/{outcome['incident_id']}"
     page = viewer.open(path)
     panel = page.locator("#ask")
-    expect(page.locator("#obstacle")).to_contain_text("No metrics are connected")
+    expect(page.locator("#obstacle")).to_contain_text("No metrics were connected")
     ask(page, "Is the database ok?")
     expect(panel).to_contain_text("orders-db has 1 firing alert.")
     assert not any(each.lines("question") for each in model.sent)

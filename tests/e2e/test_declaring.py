@@ -46,7 +46,7 @@ def test_declaring_an_incident_and_adding_a_responder(viewer, axe):
     press(page, "Declare incident")
     expect(page.locator("#incident-title")).to_have_text("Customers cannot pay on checkout")
     expect(page.locator("#declared")).to_contain_text("This pages ana.")
-    expect(page.locator("#answers")).to_contain_text("ana: Three customers called.")
+    expect(page.locator("#cause")).to_contain_text("ana: Three customers called.")
 
     press(page, "Acknowledge")
     expect(page.locator("span.acknowledge")).to_be_visible()

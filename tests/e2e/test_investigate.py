@@ -38,8 +38,8 @@ def unexplained_incident(server) -> str:
 def test_a_person_follows_a_clue_filters_and_goes_back(server, viewer, axe):
     incident = unexplained_incident(server)
     page = viewer.open(f"/ops/incidents/{incident}")
-    expect(page).to_have_url(re.compile(r"\?tab=investigate$"))
-    expect(page.locator(".tabs a").first).to_have_text("Investigate")
+    expect(page.locator(".tabs a")).to_have_text(["Overview", "Investigate", "Timeline"])
+    page.get_by_role("link", name="Investigate", exact=True).click()
     expect(page.locator(".clues a").last).to_be_in_viewport(ratio=1)
     assert axe(page) == []
 
@@ -88,6 +88,4 @@ def test_a_person_follows_a_clue_filters_and_goes_back(server, viewer, axe):
     page.set_viewport_size({"width": 390, "height": 844})
     assert page.evaluate("document.documentElement.scrollWidth") <= 390
     assert axe(page) == []
-    page.locator(".tabs a[href$='tab=now']").click()
-    expect(page.locator("#clues li")).to_have_count(3)
     assert viewer.errors == []

@@ -32,17 +32,18 @@ def diagnosed_server(server, tmp_path_factory):
 
 
 def test_a_correction_is_learned_from_until_the_weights_are_reset(diagnosed_server, viewer):
-    page = viewer.open("/ops/incidents/inc-1", width=390)
+    page = viewer.open("/ops/incidents/inc-1?tab=why", width=390)
     expect(page.locator("#also-changed")).to_contain_text("<b>Waits</b>")
+    page.get_by_role("link", name="Overview", exact=True).click()
     sign_in(page)
-    press(page, "Confirm")
-    expect(page.locator("#cause-label")).to_contain_text("Ada Lovelace confirmed the cause: overload of web.")
-    dialog = press(page, "Correct")
+    press(page, "Confirm cause")
+    expect(page.locator("#cause")).to_contain_text("Ada Lovelace confirmed it.")
+    dialog = press(page, "Wrong cause")
     expect(dialog.get_by_label("Kind of fault")).to_have_value("overload")
     dialog.get_by_label("Service at fault").fill("orders")
     dialog.get_by_label("Kind of fault").select_option("bad_deploy")
     press(page, "Save")
-    expect(page.locator("#cause-label")).to_contain_text("Ada Lovelace corrected the cause")
+    expect(page.locator("#cause")).to_contain_text("Ada Lovelace stated this cause.")
 
     page.goto(f"{diagnosed_server.url}/ops/settings?tab=memory")
     weights = page.locator("#learned-weights")

@@ -45,7 +45,7 @@ def incident_tabs(page):
 @pytest.mark.parametrize("name", RECORDINGS)
 def test_no_tab_of_an_incident_opens_with_too_many_words(viewer, name):
     page = viewer.open(f"/ops/incidents/recording-{name}")
-    expect(page.locator("#answers")).to_be_visible()
+    expect(page.locator("#cause")).to_be_visible()
     counts = words_by_tab(page, incident_tabs(page))
     assert max(counts.pop(("investigate", width)) for width in (390, 1440)) <= MOST_WORDS_TO_INVESTIGATE
     assert 50 < min(counts.values()) <= max(counts.values()) <= MOST_WORDS, counts

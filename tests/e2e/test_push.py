@@ -201,7 +201,7 @@ def test_somebody_who_may_not_approve_is_told_who_can_and_gets_no_form(paging, v
     page = account_page(paging, viewer, push, "Finn", width, "responder")
     page.goto(f"{paging.url}/ops/practice")
     incident, _ = waiting(paging, start_for_a_person(page, SCENARIO, SEED))
-    expect(question_of(page, incident).locator(".callout").first).to_contain_text("approve this fix. Ask Ada")
+    expect(question_of(page, incident).locator(".callout").last).to_contain_text("approve this fix. Ask Ada")
     expect(page.get_by_role("button", name="Approve", exact=True)).to_have_count(0)
     assert axe(page) == []
     expect(press(page, "See the fix").locator("form")).to_have_count(0)

@@ -118,11 +118,12 @@ def test_a_models_proposal_is_approved_on_the_phone_and_verified(night, axe):
     assert (axe(page), events("action.requested")) == ([], [])
     approve.click()
     expect(page).to_have_url(f"{night.server.url}/ops/incidents/{incident}")
-    expect(page.locator("#answers")).to_contain_text(TITLE)
+    expect(page.locator("#cause")).to_contain_text(TITLE)
+    expect(page.locator("#approver")).to_contain_text("Approved by you")
 
     wait_until(is_resolved, PATIENCE_SECONDS, "a verified fix")
     expect(page.locator("#incident .head-marks .status")).to_have_text("Resolved")
-    expect(page.locator("#answers")).to_contain_text("The checks passed.")
+    expect(page.locator("#fix-title")).to_have_text("Fixed")
     assert axe(page) == []
     (asked,), (order,) = events("approval.requested"), events("order.given")
     assert (asked["payload"]["proposal"]["number"], order["payload"]["proposal"], order["actor"]) == (1, 1, "ana")

@@ -113,7 +113,7 @@ def test_a_suggestion_is_followed_live_and_its_action_runs_as_a_persons_order(in
     expect(card.locator(".agent-steps li")).to_contain_text(STEPS)
     expect(card).to_contain_text("The model is investigating.")
     page.goto(f"{server.url}/ops/incidents/{incident}?tab=now")
-    expect(page.locator("#suggestions .model-steps li")).to_contain_text(STEPS)
+    expect(page.locator("#fix .model-steps li")).to_contain_text(STEPS)
     page.get_by_role("link", name="Investigate", exact=True).first.click()
     work = page.locator("#model-at-work")
     expect(work.get_by_role("log").locator("li")).to_contain_text(STEPS)
@@ -150,12 +150,13 @@ def test_a_suggestion_is_followed_live_and_its_action_runs_as_a_persons_order(in
     expect(trace.get_by_text("refer to the estimated onset")).to_be_visible()
     assert axe(page) == []
 
-    page.get_by_role("link", name="Now", exact=True).click()
-    suggested = page.locator("#suggestions")
+    page.get_by_role("link", name="Overview", exact=True).click()
+    expect(page.locator("#cause")).to_contain_text("Found by the model.")
+    page.goto(f"{server.url}/ops/incidents/{incident}?tab=model")
+    suggested = page.locator("#model-trace")
     expect(suggested).to_contain_text(HOSTILE)
     expect(suggested.locator("img, .suggested-causes a:not([href*='tab=investigate&cite='])")).to_have_count(0)
-    expect(suggested.locator(".cited")).to_contain_text("From the changed metrics")
-    expect(page.locator("#answers")).to_contain_text("The model suggests a problem in orders")
+    expect(suggested.locator(".cited").first).to_contain_text("From the changed metrics")
     assert axe(page) == []
     page.set_viewport_size({"width": 390, "height": 900})
     assert page.evaluate("document.documentElement.scrollWidth") <= 390
@@ -170,7 +171,7 @@ def test_a_suggestion_is_followed_live_and_its_action_runs_as_a_persons_order(in
     server.act("PUT", "/api/kill-switch", stop | {"on": False}).raise_for_status()
     press(page, "Run action")
     expect(dialog).to_have_count(0)
-    expect(suggested.get_by_role("button")).to_have_count(0)
+    expect(suggested.get_by_role("button", name="Restart orders")).to_have_count(0)
     assert [each["service"] for each in wait_until(lambda: received, 120, "the restart")] == ["orders"]
     events = server.get(f"/api/incidents/{incident}/timeline").json()["events"]
     assert [each["actor"] for each in events if each["kind"] == "order.given"] == ["Ada Lovelace"]

@@ -164,11 +164,11 @@ async def test_a_leak_is_fixed_once_after_approval_and_never_counts_as_an_incide
         assert (history.incidents, await unit.incidents.all(), await unit.incidents.count()) == ({}, (), 0)
     data = await IncidentData.of_stored(fix, at.database, at)
     tabs = {tab: build_incident_tab(data, tab, load_quorum_rule()) for tab in ("now", "why", "timeline")}
-    assert (build_incident_header(data, NOW).head.state, tabs["now"].answers.needed) == (
+    assert (build_incident_header(data, NOW).head.state, tabs["now"].fix.next_step) == (
         "Fixed ahead of time",
-        "No action is needed.",
+        "Nothing is needed from you.",
     )
-    assert tabs["now"].answers.what.startswith(risk.what)
+    assert tabs["now"].overview.cause.headline == risk.evidence
     assert build_incident_header(data, NOW).about.kind == "fix"
 
 

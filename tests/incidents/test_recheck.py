@@ -128,9 +128,10 @@ async def test_without_telemetry_there_is_no_vote_and_the_pages_say_why(
         assert "No metrics were available" in (await ended(watched.serving, watched.id)).postmortem
     assert (record.incident.status, record.all_ballots, record.plans) == ("escalated", (), ())
     now, decision = page(watched, record, "now"), page(watched, record, "why")
-    for said in (record.status_reason, now.answers.obstacle.reason, decision.why.without_vote, now.timeline[0].detail):
+    for said in (record.status_reason, decision.why.without_vote):
         assert "No metrics are connected" in said
-    assert now.answers.obstacle.href == "/ops/setup#metrics"
+    assert now.fix.reason == "No metrics were connected, so the cause could not be investigated."
+    assert now.fix.remedy.href == "/ops/setup#metrics"
     assert (now.plots, page(watched, record, "why").hypotheses) == ((), ())
 
 
@@ -191,7 +192,7 @@ async def test_an_unchanged_incident_gets_no_new_diagnosis_or_workflow_but_new_p
         async with watched.serving.database.read() as unit:
             assert (await load_snapshot(unit, watched.id)).traces != plotted or shop is CALM
             checked = await read_last_check(unit, watched.id)
-    assert page(watched, record, "now", checked.at).answers.checked.endswith(f"{checked.at:%b %H:%M} UTC")
+    assert page(watched, record, "now", checked.at).overview.checked.endswith(f"{checked.at:%b %H:%M} UTC")
     assert checked.at > datetime.now(UTC) + timedelta(minutes=60)
     assert summarise.call_count == 3  # after the diagnosis and after each check
 

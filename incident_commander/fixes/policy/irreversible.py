@@ -30,6 +30,10 @@ class PersonForIrreversible:
     def wrapped(self) -> Policy:
         return self._policy
 
+    def is_irreversible_here(self, action: Action) -> bool:
+        """Return whether this environment cannot undo an action. Raises ActionFailed if it cannot run it at all."""
+        return self._stays(action)
+
     def notices(self, now: datetime) -> tuple[Notice, ...]:
         return self._policy.notices(now)
 

@@ -73,6 +73,7 @@ def create_reflex_app(
             "/command-menu.css",
             "/landing.css",
             "/incident.css",
+            "/overview.css",
             "/investigate.css",
             "/on-call.css",
             "/settings.css",

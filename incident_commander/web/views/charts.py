@@ -146,8 +146,8 @@ def draw_line_chart(
 def compute_value_ticks(low: float, high: float) -> tuple[float, ...]:
     """Return three to six evenly spaced round values that cover the range from `low` to `high`."""
     span = high - low
-    if span < _NO_SPAN:
-        return (low, low + 1.0)
+    if span < _NO_SPAN or math.isclose(low, high, rel_tol=1e-12):  # They may differ only by a rounding error.
+        return (low, low + max(1.0, abs(low) * 1e-6))
     rough = span / 4
     step = 10.0 ** math.floor(math.log10(rough))
     step *= next(factor for factor in (1, 2, 2.5, 5, 10) if factor * step >= rough * 0.999)

@@ -35,7 +35,7 @@ from .incident.timeline import TimelineRow
 from .investigate.citations import OpenedCitation
 from .investigate.clues import ClueRow
 from .investigate.source_query import SourceQueryView
-from .investigate.tab import InvestigateView, Precedence
+from .investigate.tab import InvestigateView
 from .local_times import VERBATIM, Verbatim
 from .memory import MemoryView
 from .model.record import ModelRecordRow
@@ -43,7 +43,6 @@ from .model.suggestions import SuggestionsView
 from .model.trace import TraceRow
 from .model.work import ModelWorkView
 from .operator import (
-    ApprovalRow,
     FaultRow,
     KillSwitchView,
     QuarantineRow,
@@ -51,8 +50,9 @@ from .operator import (
 )
 from .pages.attention import News
 from .pages.demo import RecentDemoView
-from .pages.incident.inaction import InactionReason
-from .pages.incident.now import AnswersView
+from .pages.incident.fix_card import FixCard, FixOption
+from .pages.incident.overview import IncidentOverview
+from .pages.incident.remedies import Remedy
 from .pages.incident.responders import RespondersView
 from .pages.incident_list import IncidentGroupRow, IncidentSummaryRow, ListView, SectionRow
 from .pages.risks import RiskListView, RiskRow
@@ -74,8 +74,10 @@ class AboutView(Value):
         firing: How many of its alerts are firing, apart from declarations, which end when it is closed.
         close_waits, resolve_waits: How long the firing alerts are silenced after closing and after resolving the
             incident.
-        actions: The names of the actions that are set up for its services.
-        blind: Why the incident has no telemetry. The reason is empty if telemetry is available.
+        symptom: What is broken, in more words than the title has.
+        actions: The names of the actions that are set up for its services, unless the policy rules them out.
+        irreversible: Those of them that cannot be undone.
+        blind: What to do about an incident without telemetry. The text is empty if telemetry is available.
     """
 
     name: str = ""
@@ -92,7 +94,9 @@ class AboutView(Value):
     close_waits: str = ""
     resolve_waits: str = ""
     actions: tuple[str, ...] = ()
-    blind: InactionReason = InactionReason()
+    irreversible: tuple[str, ...] = ()
+    symptom: Verbatim = ""
+    blind: Remedy = Remedy()
 
 
 class RecentChangeRow(Value):
@@ -159,7 +163,6 @@ class OpsView(Value):
         hidden_notice: What the viewer may not see of real incidents, and how to see it. Empty if nothing is hidden.
         only_demo: Whether there has been no real incident yet.
         pinned: The IDs of the pinned items that the viewer may see.
-        unseen: A message about the telemetry that could not be read.
         without_changes: Why no change is listed, for when `changes` is empty.
     """
 
@@ -216,10 +219,10 @@ class OpsView(Value):
     head: IncidentSummaryRow = IncidentSummaryRow()
     about: AboutView = AboutView()
     responders: RespondersView = RespondersView()
-    approvals: tuple[ApprovalRow, ...] = ()
+    approvals: tuple[FixOption, ...] = ()
     withheld: tuple[WithheldRow, ...] = ()
-    answers: AnswersView = AnswersView()
-    precedence: Precedence = Precedence()
+    overview: IncidentOverview = IncidentOverview()
+    fix: FixCard = FixCard()
     clues: tuple[ClueRow, ...] = ()
     investigate: InvestigateView = InvestigateView()
     source_query: SourceQueryView = SourceQueryView()
@@ -232,7 +235,6 @@ class OpsView(Value):
     pinned: tuple[str, ...] = ()
     plots: tuple[ChartView, ...] = ()
     topology: TopologyView = TopologyView()
-    unseen: str = ""
     stages: tuple[StageRow, ...] = ()
     alerts: tuple[IncidentAlertRow, ...] = ()
     firing: AlertsView = AlertsView()

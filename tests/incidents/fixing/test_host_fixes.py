@@ -274,7 +274,7 @@ async def test_every_place_says_that_part_of_a_fix_cannot_be_shown(waiting, monk
     (warning,) = asked.warnings
     (row,) = map(build_diff_row, await read_file_diffs(scripted.database, ADA, INCIDENT))
     card = summary_of_record(record, [ALERT], Snapshot())
-    places = [row.restore.warning, *approval_row(asked).warnings, card.fix, write_body(record)]
+    places = [*row.restore.warnings, *approval_row(asked).warnings, card.fix, write_body(record)]
     places += [str(build_approval_message(asked, "page")), str(build_proposal_notice(asked, "page"))]
     assert warning.startswith("Part of this fix cannot be shown")
     assert [place for place in places if warning not in place] == []

@@ -108,7 +108,7 @@ async def test_a_real_incident(tmp_path, monkeypatch) -> None:
         },
     )
     first_time = r"(\d\d:\d\d)(?::\d\d)? UTC"
-    starts = {"list": ops.incidents[0].when, "incident page": incident.answers.began, "public postmortem": public}
+    starts = {"list": ops.incidents[0].when, "incident page": incident.overview.began, "public postmortem": public}
     starts |= {"postmortem": postmortem.partition("## Summary")[2], "status page": status.partition("Started")[2]}
     agree(f"{started:%H:%M}", {place: found(first_time, said) for place, said in starts.items()})
     agree(

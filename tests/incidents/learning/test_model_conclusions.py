@@ -76,7 +76,9 @@ async def test_confirming_the_model_against_the_agents_teaches_the_weights_and_m
 async def test_one_button_confirms_both_if_the_model_and_the_agents_agree(tmp_path: Path) -> None:
     async with opened(tmp_path) as database:
         await investigated(database, concluded(cause("web", "overload")))
-        assert [each.text for each in build_cause_label_view(await record_of(database)).buttons] == ["Confirm"]
+        assert [each.text for each in build_cause_label_view(await record_of(database)).buttons] == [
+            "Confirm the cause"
+        ]
         await press_first_button(database)
         label = (await record_of(database)).label
         assert (label.confirms, label.confirms_model, label.unusable) == (True, True, "")

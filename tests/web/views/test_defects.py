@@ -27,6 +27,7 @@ from incident_commander.web.views.reports.public_postmortem import draft_public_
 from tests.core.access.team import team_in
 from tests.oncall.outage import write_body, write_escalation
 from tests.web.ui import story
+from tests.web.views.pages.test_fix_card import CONNECTED
 
 SELECTOR = Defect(
     service="cart",
@@ -86,30 +87,30 @@ def message_of(data: IncidentData) -> str:
 
 def test_the_first_screen_says_once_what_is_wrong_and_how_to_fix_it():
     page = build_incident_header(data_of(), story.at(300)) | build_incident_tab(data_of(), "now", story.RULE)
-    assert page.answers.what == "The Service cart selects no pods (93% confidence)"
-    assert page.answers.quotations == (SELECTOR.what[:-1],)
-    assert (page.answers.needed, page.answers.command) == (SELECTOR.fix, SELECTOR.command)
-    assert page.answers.affected.startswith("cart, storefront.")
-    assert page.hypotheses[0].evidence[0].what == "See the finding that is quoted under Root cause."
-    assert page.unseen == "The role may not list ingresses."
+    assert page.overview.cause.headline == "Likely: the Service cart selects no pods."
+    assert page.overview.cause.quotation == f"Evidence: {SELECTOR.what}"
+    assert (page.fix.next_step, page.fix.command) == (SELECTOR.fix, SELECTOR.command)
+    assert page.overview.affected == "cart, storefront"
     shown = page.model_dump_json()
     assert [shown.count(said) for said in ("has no endpoints", SELECTOR.fix, "payroll", "No metrics")] == [1, 1, 0, 0]
 
 
-@pytest.mark.parametrize(("rollout", "link"), [("", ""), ("rev7-abcdefg", "Set up more actions")])
+@pytest.mark.parametrize(("rollout", "link"), [("", ""), ("rev7-abcdefg", "Set up fixes")])
 def test_more_actions_are_recommended_only_if_one_could_cure_the_defect(rollout, link):
     voted = next(each for each in story.TOLD if each[0] == "quorum.reached")
     data = data_of(SELECTOR.updated({"rollout": rollout}), "escalated", voted)
-    assert build_incident_tab(data, "now", story.RULE).answers.obstacle.link == link
+    assert build_incident_tab(replace(data, live=CONNECTED), "now", story.RULE).fix.remedy.link == link
 
 
 def test_while_the_agents_work_the_fix_is_offered_next_to_the_next_step():
-    answers = build_incident_tab(data_of(status="open"), "now", story.RULE).answers
-    assert (answers.fix, answers.command) == (SELECTOR.fix, SELECTOR.command)
+    card = build_incident_tab(data_of(status="open"), "now", story.RULE).fix
+    assert (card.manual_fix, card.command) == (SELECTOR.fix, SELECTOR.command)
     assert f"Manual fix: {SELECTOR.fix}\nCommand: {SELECTOR.command}\n" in message_of(data_of(status="open"))
 
 
-@pytest.mark.parametrize(("status", "more"), [("closed", ()), ("open", (("action.requested", "response", {}, 80.0),))])
+@pytest.mark.parametrize(
+    ("status", "more"), [("closed", ()), ("open", (("action.requested", "response", {"plan": "0" * 64}, 80.0),))]
+)
 def test_nobody_is_asked_to_run_the_command_during_an_action_or_after_the_end(status, more):
     assert "kubectl" not in message_of(data_of(SELECTOR, status, *more))
     assert search_incident_facts("What should I do?", data_of(SELECTOR, status, *more)).command == ""
@@ -181,7 +182,7 @@ def test_only_the_internal_postmortem_has_the_defect_and_its_texts_stay_text():
 def test_a_failed_node_is_named_as_what_failed():
     data = data_of(SELECTOR.updated({"service": "worker-3", "fault": "node_failure", "title": ""}), "closed")
     record = data.record
-    assert build_incident_tab(data, "now", story.RULE).answers.affected.startswith("cart, storefront.")
+    assert build_incident_tab(data, "now", story.RULE).overview.affected == "cart, storefront"
     assert "Likely: worker-3 has failed." in write_postmortem(record.incident, record.events)
 
 

@@ -4,7 +4,6 @@ import pytest
 
 from incident_commander.core.llm.investigation import ModelFix
 from incident_commander.core.llm.opinion import build_model_opinion
-from incident_commander.core.llm.proposals import find_proposal
 from incident_commander.core.telemetry import Snapshot
 from incident_commander.core.texts.wording import describe_plan
 from incident_commander.incidents.postmortem import write_postmortem
@@ -14,11 +13,11 @@ from incident_commander.web.views.limited import redact_record, redact_record_fo
 from incident_commander.web.views.model.suggestions import build_suggestions_view
 from incident_commander.web.views.model.trace import build_model_trace_rows
 from incident_commander.web.views.pages.incident.data import IncidentData
-from incident_commander.web.views.pages.incident.now import build_answers_view
+from incident_commander.web.views.pages.incident.page import build_incident_tab
 from incident_commander.web.views.pages.incident.questions import search_incident_facts
 from incident_commander.web.views.reports.postmortems import load_postmortem
 from incident_commander.web.views.terminal.model_report import build_model_report, format_model_report
-from tests.conclusions import COMMAND, QUOTED, SUMMARY, TITLE, WORDS, cause, concluded, has_model_text
+from tests.conclusions import COMMAND, SUMMARY, TITLE, WORDS, cause, concluded, has_model_text
 from tests.web.ui import story
 
 from .test_model_conclusion import CHECKS_DISAGREE, CONFIRMED, model
@@ -33,7 +32,7 @@ def data_of(shown):
 
 
 def page(shown):
-    return build_answers_view(data_of(shown))
+    return build_incident_tab(data_of(shown), "now", story.RULE)
 
 
 @pytest.mark.parametrize(
@@ -55,8 +54,9 @@ def test_a_conclusion_is_always_shown_but_leads_only_if_it_is_confident_and_dism
 ):
     for diagnosis in ((), (CONFIRMED,)):
         shown = record(*diagnosis, *model(found, confidence=confidence, **WORDS), **incident)
-        answers, card = page(shown), diagnosis_card(build_agent_cards([shown]))
-        assert (answers.headline == TITLE, TITLE in answers.other_opinion) == (leads, not leads)
+        told, card = page(shown).overview.cause, diagnosis_card(build_agent_cards([shown]))
+        assert (told.headline == f"Likely: {TITLE}.") is leads
+        assert "model" in f"{told.basis} {told.disagreement}"
         assert (TITLE in card.finding, TITLE in card.steps[0]) == (leads, not leads)
         assert build_incident_explanation(shown).model_opinion.leads is leads
         assert (shown.disagreement is not None) is bool(diagnosis)
@@ -87,19 +87,23 @@ def test_partial_agreement_does_not_relax_the_need_for_approval(found, agreement
 
 def test_the_title_leads_over_a_confirmed_cause_and_both_are_shown():
     shown = record(CONFIRMED, *model(cause(), **WORDS))
-    answers = page(shown)
-    assert answers.model_label == "The model's conclusion (high confidence, not verified)"
-    assert answers.model_notes == (SUMMARY,)
-    assert answers.other_opinion == CHECKS_DISAGREE
+    told = page(shown).overview.cause
+    assert (told.basis, told.model_notes) == ("Found by the model.", (SUMMARY,))
+    assert told.disagreement.startswith("The built-in checks point to another cause")
+    assert [button.text for button in (*told.confirm, *told.other_causes)] == [
+        "Confirm the model's conclusion",
+        "Confirm the built-in checks' cause",
+    ]
     for question in ("What should I do?", "status"):
-        assert f"{QUOTED} {CHECKS_DISAGREE}" in search_incident_facts(question, data_of(shown)).text
+        assert (
+            f"{told.headline} {told.basis} {told.disagreement}" in search_incident_facts(question, data_of(shown)).text
+        )
     printed = format_model_report(build_model_report(shown.standing_investigation, "live", story.DIAGNOSIS))
     assert f"Answer: The model says: {TITLE} (high confidence). {CHECKS_DISAGREE}" in " ".join(printed.split())
 
 
 def test_if_only_the_model_has_a_cause_the_next_step_is_about_that_cause():
-    assert page(record(*model(cause()), status="escalated")).needed.startswith("Check the model's evidence")
-    assert not page(record(*model(cause(), confidence="low"), status="escalated")).needed.startswith("Check the model")
+    assert page(record(*model(cause()), status="escalated")).fix.next_step.startswith("Check the model's evidence")
 
 
 def test_two_faults_a_link_and_a_continued_conclusion_are_shown_as_such_to_every_reader():
@@ -107,9 +111,9 @@ def test_two_faults_a_link_and_a_continued_conclusion_are_shown_as_such_to_every
     shown = record(CONFIRMED, *model(*faults, number=2, continues=1, **WORDS))
     both = "2 simultaneous faults: an exhausted connection pool in orders-db and a broken link between cart and edge"
     continued = "The model investigated again to take account of what happened after its earlier conclusion."
-    assert page(shown).model_notes == (SUMMARY, f"The model suggests {both}.", continued)
-    limited = page(redact_record(shown, ["cart"]))
-    assert (limited.headline, limited.model_notes) == (f"The model suggests {both} (high confidence).", (continued,))
+    assert page(shown).overview.cause.model_notes == (SUMMARY, f"The model suggests {both}.", continued)
+    limited = page(redact_record(shown, ["cart"])).overview.cause
+    assert (limited.headline, limited.model_notes) == (f"Likely: {both}.", (continued,))
     suggestions = build_suggestions_view(shown, NOW)
     assert suggestions.leads
     assert suggestions.rows[1].title == "At the same time: a broken link between cart and edge"
@@ -118,7 +122,7 @@ def test_two_faults_a_link_and_a_continued_conclusion_are_shown_as_such_to_every
 
 def test_two_faults_are_not_repeated_after_a_title_that_names_both():
     shown = record(*model(POOL, cause("edge", is_simultaneous=True), title="Both orders-db and edge fail"))
-    assert page(shown).model_notes == ()
+    assert page(shown).overview.cause.model_notes == ()
 
 
 def test_the_postmortem_is_read_with_the_title_but_is_stored_and_edited_without_it():
@@ -137,25 +141,18 @@ def test_an_answer_in_slack_quotes_the_model_only_as_a_message_may():
     off, on = (data_of(redact_record_for_messages(shown, may_quote=each)) for each in (False, True))
     for question in ("What should I do?", "What is the root cause?", "Is cart healthy?"):
         assert not has_model_text(search_incident_facts(question, off).model_dump_json())
-    assert QUOTED in search_incident_facts("What should I do?", on).text
+    assert f"{TITLE}. Found by the model." in search_incident_facts("What should I do?", on).text
 
 
 def test_without_a_proposed_fix_the_page_says_why_and_shows_the_models_steps():
     def steps(shown):
-        return page(shown).no_model_fix, page(shown).model_step
+        return page(shown).fix.reason, page(shown).fix.model_steps
 
-    fix = ModelFix(plan=story.RAISE_POOL)
-    withheld = fix.updated({"withheld": "No cited metric shows the fault in orders-db."})
-    unfitting = record(*model(cause()))
-    assert ("no available action fits" in steps(unfitting)[0], steps(unfitting)[1]) == (True, f"Run {COMMAND}")
-    assert steps(unfitting)[0].endswith("Log lines alone do not justify a fix.")
-    assert steps(record(*model(cause(), confidence="low")))[0].endswith("because its confidence is low.")
-    assert steps(record(*model(cause(), fix=withheld))) == (
-        f"The model chose this fix: {describe_plan(fix.plan)}. That fix is not proposed. {withheld.withheld}",
-        f"Run {COMMAND}",
-    )
-    plan = find_proposal(concluded(cause(), fix=fix)).plan
-    refused = ("proposal.refused", "policy", {"plan": plan.digest, "fix": "", "reason": "The policy denies it."}, 90)
-    assert steps(record(*model(cause(), fix=fix), refused))[0].endswith("not proposed. The policy denies it.")
-    for shown in (record(*model(cause(), fix=fix)), record(*model(cause()), **CLOSED), redact_record(unfitting, ())):
-        assert steps(shown) == ("", "")
+    withheld = ModelFix(plan=story.RAISE_POOL, withheld="No cited metric shows the fault in orders-db.")
+    unfitting = record(*model(cause()), status="escalated")
+    assert steps(unfitting) == ("None of the fixes that are set up fits this cause and its evidence.", f"Run {COMMAND}")
+    blocked = record(*model(cause(), fix=withheld), status="escalated")
+    assert steps(blocked) == (withheld.withheld, f"Run {COMMAND}")
+    assert [step.text for step in page(blocked).fix.steps] == [describe_plan(withheld.plan)]
+    for shown in (record(*model(cause()), **CLOSED), redact_record(unfitting, ())):
+        assert steps(shown)[1] == ""

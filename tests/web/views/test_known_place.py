@@ -44,7 +44,7 @@ def record_of(diagnosis: Diagnosis, status: str = "escalated") -> IncidentRecord
 def test_the_page_names_the_service_and_what_else_changed() -> None:
     record = record_of(LOCATED)
     page = story.all_tabs(record.events, shown=record.incident)
-    assert page.answers.what == f"{FAILING}."
+    assert page.overview.cause.headline.startswith("Suspected: tariffs ")
     assert page.about.verdict == "located"
     assert (page.hypotheses[0].fault, page.hypotheses[0].probability_text) == ("reason not known", "93%")
     assert FAILING in [row.title for row in page.timeline]
@@ -54,7 +54,9 @@ def test_the_page_names_the_service_and_what_else_changed() -> None:
 
 def test_after_the_end_the_service_is_still_named() -> None:
     record = record_of(LOCATED, "closed")
-    assert story.all_tabs(record.events, shown=record.incident).answers.what.startswith("tariffs was failing;")
+    assert story.all_tabs(record.events, shown=record.incident).overview.cause.headline.startswith(
+        "Suspected: tariffs "
+    )
     assert summarise_for_memory(record, ()).suspected.service == "tariffs"
     written = write_postmortem(record.incident, record.events)
     assert "**Suspected: tariffs is failing; the reason is not known.**" in written
@@ -74,7 +76,7 @@ def test_the_status_reason_and_the_assistant_name_the_service() -> None:
 def test_a_service_that_is_only_a_guess_is_not_called_failing() -> None:
     record = record_of(LOCATED.updated({"location": LOCATED.location.updated({"verdict": "inconclusive"})}))
     page = story.all_tabs(record.events, shown=record.incident)
-    assert page.answers.what == "Not known yet. Unconfirmed: the problem is at or behind tariffs."
+    assert page.overview.cause.headline == "Suspected: the problem is at or behind tariffs."
     assert page.also_changed
 
 

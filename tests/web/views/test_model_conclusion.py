@@ -19,7 +19,6 @@ from incident_commander.web.views.pages.address import INCIDENT_VIEWS, PageAddre
 from incident_commander.web.views.pages.loading import Pages
 from incident_commander.web.views.reports.public_postmortem import draft_public_postmortem
 from tests.conclusions import (
-    COMMAND,
     HOST,
     PRIVATE,
     TITLE,
@@ -172,7 +171,7 @@ async def test_the_page_the_list_and_the_api_follow_the_conclusion(tmp_path):
         database = team.commander.database
 
         async def shown():
-            answers = (await pages.page(PageAddress("incident", incident, "now"))).answers
+            answers = (await pages.page(PageAddress("incident", incident, "now"))).overview.cause
             (row,) = (await pages.page(PageAddress("list"))).incidents
             listed = (await team.operator.get("/api/incidents")).json()["model_conclusions"]
             opinions = (await team.operator.get("/api/incidents")).json()["model_opinions"]
@@ -180,20 +179,20 @@ async def test_the_page_the_list_and_the_api_follow_the_conclusion(tmp_path):
             return answers, listed.get(incident), (await team.operator.get(f"/api/incidents/{incident}")).json()
 
         await diagnose(database, incident, UNSURE)
+        unsure = (await shown())[0].headline
         await conclude(database, incident, "cannot_tell")
         answers, listed, detail = await shown()
-        assert (answers.headline, listed, detail["model_headline"]) == ("", None, "")
-        assert (answers.model_step, "cannot tell" in answers.no_model_fix) == (f"Run {COMMAND}", True)
+        assert (answers.headline, listed, detail["model_headline"]) == (unsure, None, "")
 
         await conclude(database, incident, cause())
         answers, listed, detail = await shown()
-        assert answers.headline == listed == detail["model_headline"] == HEADLINES[cause()]
-        assert answers.other_opinion == "The built-in checks found no cause."
+        assert listed == detail["model_headline"] == HEADLINES[cause()]
+        assert (answers.certainty, answers.basis, answers.disagreement) == ("likely", "Found by the model.", "")
 
         await diagnose(database, incident, story.DIAGNOSIS)
         answers, listed, detail = await shown()
-        assert (answers.headline, answers.other_opinion, listed) == (HEADLINES[cause()], CHECKS_DISAGREE, DISAGREES)
-        assert story.DATABASE in answers.what
+        assert (answers.basis, listed) == ("Found by the model.", DISAGREES)
+        assert story.DATABASE in answers.disagreement
         assert (detail["model_headline"], detail["model_disagreement"]) == ("", BOTH)
 
 

@@ -76,7 +76,7 @@ def surfaces(diagnosis: Diagnosis, tmp_path) -> dict[str, str]:
     explained = build_incident_explanation(record)
     resolved = record_of(diagnosis, "resolved")
     return {
-        "summary": f"{page.answers.what} {page.answers.missing}",
+        "summary": f"{page.overview.cause.headline} {page.overview.cause.missing}",
         "timeline": describe_ledger_event(record.events[-1]).line,
         "notification": write_body(record, (), "https://ops.example", NOW),
         "Slack": str(write_escalation(record)),
@@ -114,7 +114,7 @@ def test_a_cause_without_a_kind_of_fault_has_the_same_title_everywhere(read_only
     }
     assert [name for name, said in texts.items() if READ_ONLY not in said] == []
     assert [name for name, said in texts.items() if "unknown" in said.lower() or "not known" in said] == []
-    assert "--read-only option" in page.answers.quotations[0]
+    assert "--read-only option" in page.overview.cause.quotation
 
 
 def test_the_quotations_follow_the_title_and_the_headline_has_both(read_only):

@@ -85,6 +85,14 @@ class WhenShown(_InBrowser):
     on_shown: rx.EventHandler[no_args_event_spec]  # type: ignore[type-arg, valid-type]
 
 
+class TapGuard(_InBrowser):
+    """Makes its parent's buttons ignore taps for a moment after `content` has changed, because they may have moved."""
+
+    tag = "TapGuard"
+
+    content: rx.Var[str]
+
+
 class ScrollIntoView(_InBrowser):
     """Scrolls the page as little as possible to show this place, when it appears and whenever its key changes."""
 

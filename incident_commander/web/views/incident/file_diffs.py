@@ -3,6 +3,7 @@
 import re
 import unicodedata
 from collections import Counter
+from itertools import takewhile
 from typing import Literal
 
 from incident_commander.core.base import Value
@@ -14,6 +15,10 @@ from incident_commander.core.texts.reader_zone import format_local_date_time
 from incident_commander.core.texts.unseen_changes import warn_of_unseen_file_change
 from incident_commander.incidents.collecting.file_diffs import FileDiff
 
+MAX_BRIEF_LINES = 4
+"""How many changed lines of a file the fix card shows, so that its button stays on a phone's first screen."""
+_MAX_SHARED_CHARACTERS = 24
+"""Half a line on a phone. After a longer common start, the difference between two lines would be out of sight."""
 _KINDS: dict[str, Literal["added", "removed"]] = {"+": "added", "-": "removed"}
 _VISIBLE_WHITESPACE = str.maketrans({" ": "\N{MIDDLE DOT}", "\t": "\N{RIGHTWARDS ARROW}"})
 _BLANK_NAMES = ("VARIATION SELECTOR", "FILLER", "BLANK", "GRAPHEME JOINER")
@@ -26,12 +31,22 @@ class DiffLine(Value):
 
 
 class DiffView(Value):
-    """A diff with its heading. `warning` says what it leaves out, and which configuration manager owns the file."""
+    """A diff with its heading.
+
+    Attributes:
+        warnings: What it leaves out, and which configuration manager owns the file.
+        changed_lines: `lines` without the unchanged ones around them.
+        brief_lines: The first changed lines, in which a long start that two of them share is left out.
+        other_change: What happens to the file besides that, such as a new owner.
+    """
 
     title: str = ""
     summary: str = ""
-    warning: str = ""
+    warnings: tuple[str, ...] = ()
     lines: tuple[DiffLine, ...] = ()
+    changed_lines: tuple[DiffLine, ...] = ()
+    brief_lines: tuple[DiffLine, ...] = ()
+    other_change: str = ""
 
 
 class DiffRow(DiffView):
@@ -58,13 +73,23 @@ def build_diff_row(diff: FileDiff) -> DiffRow:
         earlier = f"Its owner and mode were {format_file_permissions(change.before)}."
     when = text.describe_time_range(change.earliest, change.at, format_local_date_time)
     return DiffRow(
-        title=f"{change.subject} on {diff.host} {when}",
+        title=f"{format_file_title(change.subject, diff.host)} {when}",
         summary=text.join_sentences(f"The file was {what}.", owner, earlier),
-        warning=format_managed_file_warning(change.manager, change.subject) if change.manager else "",
+        warnings=_warn_of_manager(diff),
         lines=_format_lines(change.diff),
         plans=diff.plans,
         restore=_restore_view(diff),
     )
+
+
+def format_file_title(path: str, host: str) -> str:
+    """Return the title of the diff that a fix applies to a file."""
+    return f"{path} on {host}"
+
+
+def _warn_of_manager(diff: FileDiff) -> tuple[str, ...]:
+    change = diff.change
+    return (format_managed_file_warning(change.manager, change.subject),) if change.manager else ()
 
 
 def _restore_view(diff: FileDiff) -> DiffView:
@@ -73,18 +98,32 @@ def _restore_view(diff: FileDiff) -> DiffView:
         return DiffView()
     omissions = find_omissions(restore.diff)
     warnings = [warn_of_unseen_file_change(omission, change.subject, [diff.host]) for omission in omissions]
-    content = "Lines with - will be removed, and lines with + will be added."
+    content = "The fix removes the lines with -, and adds the lines with +." if restore.diff else "No line will change."
+    permissions, lines = _describe_permissions(restore.current_permissions, change.before), _format_lines(restore.diff)
+    changed = tuple(line for line in lines if line.kind != "unchanged")
     return DiffView(
-        title=f"{change.subject} on {diff.host}",
-        summary=text.join_sentences(
-            _describe_permissions(restore.current_permissions, change.before),
-            content if restore.diff else "No line will change.",
-        ),
-        warning=text.join_sentences(
-            *warnings, format_managed_file_warning(change.manager, change.subject) if change.manager else ""
-        ),
-        lines=_format_lines(restore.diff),
+        title=format_file_title(change.subject, diff.host),
+        summary=text.join_sentences(permissions, content),
+        warnings=(*warnings, *_warn_of_manager(diff)),
+        lines=lines,
+        changed_lines=changed,
+        brief_lines=tuple(_skip_shared_start(line, changed) for line in changed[:MAX_BRIEF_LINES]),
+        other_change="" if change.before and restore.current_permissions == change.before else permissions,
     )
+
+
+def _skip_shared_start(line: DiffLine, changed: tuple[DiffLine, ...]) -> DiffLine:
+    """Keep a line's first word, and continue at the word in which it differs from the most similar opposite line."""
+    words = line.text[1:].split()
+    opposite = (other.text[1:].split() for other in changed if other.kind != line.kind)
+    shared = max((_count_shared_words(words, others) for others in opposite), default=0)
+    if shared < 2 or shared == len(words) or len(" ".join(words[:shared])) <= _MAX_SHARED_CHARACTERS:
+        return line
+    return line.updated({"text": f"{line.text[0]}{words[0]} [\N{HORIZONTAL ELLIPSIS}] {' '.join(words[shared:])}"})
+
+
+def _count_shared_words(words: list[str], others: list[str]) -> int:
+    return len(list(takewhile(lambda pair: pair[0] == pair[1], zip(words, others, strict=False))))
 
 
 def _describe_permissions(present: Permissions | None, restored: Permissions | None) -> str:

@@ -51,9 +51,13 @@ class LearningView(Value):
 
 
 class ConfirmButton(Value):
-    """A button that confirms the diagnosis with the digest `diagnosis`, or the conclusion of `model_investigation`."""
+    """A button that confirms the diagnosis with the digest `diagnosis`, or the conclusion of `model_investigation`.
+
+    It `is_separate` unless the built-in checks and the model have the same answer.
+    """
 
     text: str
+    is_separate: bool = True
     diagnosis: str = ""
     model_investigation: str = ""
 
@@ -124,13 +128,15 @@ def _answers(record: IncidentRecord) -> list[_Answer]:
     has_conclusion = standing is not None and standing.is_decided
     answers = []
     if found and (diagnosed := find_diagnosed_fault(found)):
-        words = "Confirm the built-in checks' cause" if has_conclusion else "Confirm"
-        answers.append(_Answer(ConfirmButton(text=words, diagnosis=found.content_digest()), (diagnosed,)))
+        button = ConfirmButton(text="Confirm the built-in checks' cause", diagnosis=found.content_digest())
+        answers.append(_Answer(button, (diagnosed,)))
     if standing is None or not has_conclusion:
         return answers
     concluded, number = list_concluded_faults(standing), str(standing.number)
     if answers and answers[0].faults == concluded:
-        return [_Answer(ConfirmButton(text="Confirm", model_investigation=number), concluded)]
+        return [
+            _Answer(ConfirmButton(text="Confirm the cause", model_investigation=number, is_separate=False), concluded)
+        ]
     of_model = _Answer(ConfirmButton(text="Confirm the model's conclusion", model_investigation=number), concluded)
     opinion = record.model_opinion
     return [of_model, *answers] if opinion and opinion.leads else [*answers, of_model]

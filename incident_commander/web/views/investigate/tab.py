@@ -23,13 +23,6 @@ _ONLY_PUBLIC = "You see the metrics and changes of this incident's services. You
 _ONLY_QUERIED = "Part of this time range was read only by live queries, so other rows may be missing."
 
 
-class Precedence(Value):
-    """Whether Investigate is the first tab of an incident, and whether an address without a tab opens it."""
-
-    is_first: bool = False
-    opens: bool = False
-
-
 class Filter(Value):
     """A filter that is applied, and the address that removes it."""
 
@@ -101,20 +94,6 @@ def build_investigate_view(data: IncidentData, address: PageAddress) -> Investig
         focused=selection.item if summary.item(selection.item) else "",
         coverage=_coverage(summary),
     )
-
-
-def decide_tab_precedence(data: IncidentData, *, awaits_approval: bool) -> Precedence:
-    """Put Investigate first if a diagnosis with telemetry has found no cause, and no model or person has named one."""
-    record, opinion = data.record, data.record.model_opinion
-    if record.diagnosis is None or record.incident.risk is not None:
-        return Precedence()
-    is_known = record.diagnosis.cause is not None or record.label is not None or (opinion is not None and opinion.leads)
-    has_clues = data.summary is not None and bool(data.summary.clues)
-    if is_known or (data.is_blind and not has_clues):
-        return Precedence()
-    if record.incident.ended_at is not None:
-        return Precedence(is_first=True)
-    return Precedence(is_first=True, opens=has_clues and not awaits_approval)
 
 
 def _why_nothing(data: IncidentData, address: PageAddress) -> tuple[str, str]:

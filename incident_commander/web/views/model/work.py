@@ -1,4 +1,4 @@
-"""What a model is doing or has done for an incident, in short, for the Now and Investigate tabs."""
+"""What a model is doing or has done for an incident, in short, for the Overview and Investigate tabs."""
 
 from datetime import datetime
 

@@ -29,7 +29,7 @@ The prefix is followed by the backtest's ID and the name of an episode.
 """
 
 TABS: dict[Page, dict[str, str]] = {
-    "incident": {"now": "Now", "investigate": "Investigate", "timeline": "Timeline", "postmortem": "Postmortem"},
+    "incident": {"now": "Overview", "investigate": "Investigate", "timeline": "Timeline", "postmortem": "Postmortem"},
     "insights": {"results": "Results", "report": "Report"},
     "settings": {
         "trust": "Allowed fixes", "dry-runs": "Dry runs", "agents": "Agents", "memory": "Memory", "ai": "AI services",

@@ -6,6 +6,8 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Anomaly, ChangedMetric, Diagnosis
 from incident_commander.core.llm.investigation import SuggestedCause
 from incident_commander.core.record import IncidentRecord
+from incident_commander.core.story import build_story
+from incident_commander.core.story.sentences import describe_cause
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.diagnosis_texts import describe_failing_service, format_evidence_sentence
 from incident_commander.core.texts.missing_data import describe_missing_data
@@ -13,7 +15,6 @@ from incident_commander.core.texts.model_texts import format_suggested_cause_phr
 from incident_commander.core.texts.titles import format_diagnosis_title
 from incident_commander.diagnosis.call_graph import find_service_names_in_text
 from incident_commander.diagnosis.vocabulary import build_word_set
-from incident_commander.oncall.incident_text import format_cause_lines
 
 from ..model.suggestions import is_cause_settled
 from .incident.data import IncidentData
@@ -64,7 +65,7 @@ def answer_health_question(question: str, data: IncidentData) -> str:
     if corrected := describe_corrected_cause(data.record):
         parts.insert(0, corrected)
     elif (opinion := data.record.model_opinion) and opinion.leads:
-        parts += format_cause_lines(data.record, opinion)
+        parts.append(describe_cause(build_story(data.record)))
     elif found and found.cause and found.cause.service not in services:
         parts.append(_cause(found, data))
     parts += (describe_suggested_cause(each) for each in list_open_suggestions(data.record) if each.service in services)

@@ -31,13 +31,11 @@ from ..incident.learning import build_learning_view
 from ..insights.results import load_period_tab
 from ..investigate.clues import build_clue_rows
 from ..investigate.selection import InvestigateSelection
-from ..investigate.tab import decide_tab_precedence
 from ..limited import Within, redact_record
 from ..local_times import localise_view_times
 from ..memory import build_memory_views
 from ..operations import Operations
 from ..operator import (
-    build_approval_rows,
     build_fault_rows,
     build_kill_switch_view,
     build_quarantine_rows,
@@ -54,6 +52,7 @@ from .attention import News, find_newest_announcement
 from .demo import build_demo_views
 from .hidden import describe_hidden
 from .incident.data import IncidentData
+from .incident.fix_card import build_fix_options
 from .incident.page import build_incident_header
 from .incident.postmortem import build_postmortem_view
 from .incident.responders import build_responders_view
@@ -65,7 +64,6 @@ from .risks import Risks
 _RECENT = 30
 _MAX_DASHBOARDS = 200
 """How many dashboards are cached. There is one for each combination of rights and time zone."""
-_TABS_WITH_SUMMARY = ("investigate", "now")
 _TABS_WITH_PINS = ("investigate", "timeline", "postmortem")
 
 
@@ -202,7 +200,7 @@ class Pages:
                 address.incident,
                 address.within,
                 is_signed_in=address.is_signed_in,
-                needs_summary=address.tab in _TABS_WITH_SUMMARY,
+                needs_summary=address.tab == "investigate",
             )
         except (UnknownIncident, UnreadableRecording, UnknownBacktest) as error:
             return OpsView(missing=str(error))
@@ -212,17 +210,14 @@ class Pages:
         asked = await operations.approvals.of_incident(incident)
         view = OpsView(
             missing="",
-            approvals=build_approval_rows(asked) if asked else (),
+            approvals=build_fix_options(data.record, asked),
             hidden_notice="" if incident.traits.simulated else describe_hidden(address),
-            precedence=decide_tab_precedence(data, awaits_approval=asked is not None),
             responders=build_responders_view(
                 data.record, operations.notifications.routing, is_signed_in=address.is_signed_in
             ),
         )
         if data.summary is not None:
-            # Without a whole summary, the diagnosis's list of what else changed says more than the clues.
-            has_clues = address.tab == "investigate" or not data.summary.is_partial
-            view |= OpsView(clues=build_clue_rows(data.summary, InvestigateSelection.of(address)) if has_clues else ())
+            view |= OpsView(clues=build_clue_rows(data.summary, InvestigateSelection.of(address)))
         if address.tab == "why":
             view |= await self._insights(data, address.within)
         has_pins = address.tab in _TABS_WITH_PINS and data.name == incident.id

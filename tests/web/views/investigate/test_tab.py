@@ -24,10 +24,10 @@ from incident_commander.web.views.investigate.excerpts import extract_log_excerp
 from incident_commander.web.views.investigate.plots import draw_line_plot
 from incident_commander.web.views.investigate.rows import EVENT_NAMES, ORIGIN_NAMES
 from incident_commander.web.views.investigate.selection import InvestigateSelection
-from incident_commander.web.views.investigate.tab import build_investigate_view, decide_tab_precedence
+from incident_commander.web.views.investigate.tab import build_investigate_view
 from incident_commander.web.views.pages.address import PageAddress
 from incident_commander.web.views.pages.incident.data import IncidentData
-from tests.core.store.databases import NOON, alert, incident
+from tests.core.store.databases import alert, incident
 from tests.web.ui import story
 
 from .sample import FULL_DISK, INCONCLUSIVE, SUMMARY, log, metric, period, trace
@@ -265,21 +265,6 @@ def test_an_empty_tab_says_why():
     limited = replace(address, within=("cart",))
     assert build_investigate_view(data_of(empty), limited).nothing == "You do not have access to this telemetry"
     assert tab(SUMMARY.updated({"is_partial": True})).notices[0].startswith("Only the plots and changes")
-
-
-@pytest.mark.parametrize(
-    ("data", "awaits_approval", "expected"),
-    [
-        (data_of(), False, (True, True)),
-        (data_of(), True, (True, False)),
-        (data_of(SUMMARY.updated({"clues": ()})), False, (True, False)),
-        (data_of(status="closed", ended_at=NOON), False, (True, False)),
-        (data_of(diagnosis=story.DIAGNOSIS), False, (False, False)),
-    ],
-)
-def test_the_tab_comes_first_while_the_cause_is_unknown(data, awaits_approval, expected):
-    found = decide_tab_precedence(data, awaits_approval=awaits_approval)
-    assert (found.is_first, found.opens) == expected
 
 
 def list_service_states(view):

@@ -6,6 +6,8 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from incident_commander.core.fixes.plan import Action
+from incident_commander.fixes.policy.policy import FilePolicy
+from incident_commander.fixes.policy.rules import Rule
 from incident_commander.web.ui.ops.incident.commands import _order, run_incident_command
 from incident_commander.web.views.pages.address import PageAddress
 from incident_commander.web.views.pages.candidates import find_target_incidents
@@ -50,12 +52,12 @@ async def run(team, do, incident, **fields):
     return await run_incident_command(team.commander.operations, "Ada", {"do": do, "incident": incident, **fields})
 
 
-async def test_now_shows_what_the_alerts_say_and_the_labels_that_tell_them_apart(team):
+async def test_the_overview_shows_what_the_alerts_say_and_the_labels_that_tell_them_apart(team):
     said = {"summary": "No node runs.", "description": "Requests fail.", "runbook_url": "https://wiki.example/down"}
     down = alert("RabbitmqNodeDown", "shop", annotations={**said, "dashboard_url": "javascript:alert(1)"})
     pods = [alert("PodNotReady", "shop", "warning", job="kube", pod=f"shop-{n}") for n in range(2)]
     view = await page(team, await fire(team, *pods, down))
-    assert view.answers.firing == "3 alerts are firing. The most severe one says: No node runs."
+    assert "No node runs." in f"{view.head.title}. {view.about.symptom}"
     assert (view.firing.title, view.firing.labels) == ("3 firing alerts", ("cluster=eu", "service=shop"))
     first, second = view.rules
     assert (first.summary, first.description) == ("No node runs.", "Requests fail.")
@@ -99,10 +101,10 @@ async def test_closing_needs_a_reason_and_the_page_then_warns_that_an_alert_fire
     with pytest.raises(ValueError, match="Choose a reason"):
         await run(team, "close", incident)
     await run(team, "close", incident, closure="false_alarm")
-    answers = (await page(team, incident)).answers
-    assert answers.warning.startswith("1 alert is still firing.")
-    assert "reopen the incident" in answers.needed
-    assert "false alarm" in answers.doing
+    view = await page(team, incident)
+    assert view.overview.warning.startswith("1 alert is still firing.")
+    assert "the incident reopens" in view.fix.next_step
+    assert "false alarm" in view.fix.summary
 
 
 async def test_a_resolved_incident_reopens_after_15_minutes_if_its_alert_keeps_firing(team, monkeypatch):
@@ -136,14 +138,17 @@ async def test_the_picker_suggests_related_incidents_that_the_viewer_may_change_
         assert [each.id for each in await found(outage, written)] == [unrelated]
         assert await found(outage, written, within=("shop",)) == []
     await run(team, "merge", outage, other=old)
-    assert (await page(team, old)).answers.successor == f"/ops/incidents/{outage}"
+    assert (await page(team, old)).fix.successor == f"/ops/incidents/{outage}"
 
 
-async def test_only_actions_that_are_set_up_are_offered(team):
+async def test_only_actions_that_are_set_up_and_allowed_are_offered(team):
     data = await pages(team).incident(await fire(team, alert("Down", "shop")))
     assert build_incident_header(data, datetime.now(UTC)).about.actions == ()
     live = replace(data.live, executor=object(), offers=lambda action: action == Action(name="restart", target="shop"))
-    assert build_incident_header(replace(data, live=live), datetime.now(UTC)).about.actions == ("restart",)
+    assert build_incident_header(replace(data, live=live), datetime.now(UTC)).about.actions == ()  # no policy
+    policy = FilePolicy(name="ours", rules=(Rule(id="restarts", decision="allow", actions=("restart", "scale_out")),))
+    about = build_incident_header(replace(data, live=replace(live, policy=policy)), datetime.now(UTC)).about
+    assert (about.actions, about.irreversible) == (("restart",), ("restart",))
 
 
 def test_an_order_takes_the_fields_of_its_own_action_only():

@@ -9,6 +9,7 @@ from incident_commander.core.telemetry import AlertTrace, Change, Window
 from incident_commander.demo.replay.recording import load_recording
 from incident_commander.web.views.pages.incident.data import IncidentData
 from incident_commander.web.views.pages.incident.page import build_incident_tab
+from incident_commander.web.views.pages.incident.plots import draw_incident_plots
 from incident_commander.web.views.pages.incident.questions import search_incident_facts
 from incident_commander.web.views.pages.topology import build_topology_view
 from tests.web.ui import story
@@ -25,7 +26,7 @@ def leak():
 def test_the_first_plot_and_the_end_of_the_path_are_at_the_cause(leak):
     view, cause = build_incident_tab(leak, "now", story.RULE), leak.record.diagnosis.cause
     assert view.plots[0].title.startswith(f"{cause.service} memory")
-    assert [mark.text for mark in view.plots[0].marks] == ["alert", "action"]
+    assert [mark.text for mark in view.plots[0].marks] == ["alert", "fix"]
     assert view.plots[0].bands[0].name.startswith("usual ")
     assert (view.topology.path[-1].name, view.topology.path[-1].role) == (cause.service, "cause")
 
@@ -33,9 +34,20 @@ def test_the_first_plot_and_the_end_of_the_path_are_at_the_cause(leak):
 def test_the_alerts_signal_is_plotted_first_with_its_threshold(leak):
     trace = leak.snapshot.traces[0].updated({"metric": "Leak", "service": "orders", "unit": "percent"})
     snapshot = leak.snapshot.updated({"alert": AlertTrace(name="Leak", key="1", trace=trace, threshold=95)})
-    first, *others = build_incident_tab(replace(leak, snapshot=snapshot), "now", story.RULE).plots
+    first, *others = draw_incident_plots(leak.record, snapshot)
     assert (first.title, first.bands[-1].name) == ("Alert Leak: orders", "threshold 95%")
     assert ([curve.tone for curve in first.curves], len(others)) == (["ours", "limit"], len(snapshot.traces))
+
+
+def test_a_point_in_time_is_not_plotted_as_a_duration(leak):
+    started = leak.snapshot.traces[0].updated({"unit": "seconds", "values": (1.8e9, 1.8e9 + 60)})
+    assert draw_incident_plots(leak.record, leak.snapshot.updated({"traces": (started,)})) == ()
+
+
+def test_values_that_differ_only_by_a_rounding_error_can_be_plotted(leak):
+    steady = leak.snapshot.traces[0].updated({"values": (0.3, 0.1 + 0.2) * 60})
+    (plot,) = draw_incident_plots(leak.record, leak.snapshot.updated({"traces": (steady,)}))
+    assert plot.value_ticks[0].text != plot.value_ticks[-1].text
 
 
 def test_services_that_call_each_other_are_drawn_once(leak):
@@ -47,7 +59,7 @@ def test_services_that_call_each_other_are_drawn_once(leak):
 
 
 def test_a_question_gets_the_evidence_or_is_told_that_there_is_none(leak):
-    assert search_incident_facts("Why?", leak).facts[0].text.startswith("Root cause: accounts has run out of memory")
+    assert search_incident_facts("Why?", leak).facts[0].text.startswith("Cause. Likely: accounts has run out of memory")
     assert search_incident_facts("is it raining", leak).facts == ()
 
 

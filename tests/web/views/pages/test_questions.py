@@ -21,7 +21,7 @@ from incident_commander.telemetry.unconfigured import build_live_environment
 from incident_commander.web.views.pages.incident.data import IncidentData
 from incident_commander.web.views.pages.incident.questions import search_incident_facts
 
-from .test_inaction import escalated
+from .test_fix_card import escalated
 
 DISK_FULL = "a disk volume of core-db is full or filling up. Evidence: disk utilization of core-db"
 WHAT_TO_DO = (
@@ -54,7 +54,9 @@ def test_rewordings_get_the_same_answer():
     data = awaiting_approval()
     (what_to_do,) = {search_incident_facts(each, data).text for each in WHAT_TO_DO}
     (database,) = {search_incident_facts(each, data).text for each in DATABASE}
-    assert what_to_do.startswith("Approve or deny: Grow the storage of core-db")
+    assert what_to_do.startswith(
+        "Approve or deny the fix. This fix is waiting for approval: Grow the storage of core-db"
+    )
     assert database.startswith(f"The root cause is in core-db: {DISK_FULL}")
     assert search_incident_facts("Does it have to do with a deploy?", data).text != what_to_do
 
@@ -62,7 +64,7 @@ def test_rewordings_get_the_same_answer():
 def test_after_the_end_the_answers_say_what_was_done():
     data = recorded("storage_failure")
     assert search_incident_facts("What should I do?", data).text.startswith(
-        "No action is needed. Done: Grow the storage of core-db"
+        "Nothing is needed from you. This fix worked: Grow the storage of core-db"
     )
     assert search_incident_facts("Is core-db ok?", data).text.startswith(f"The root cause was in core-db: {DISK_FULL}")
     assert search_incident_facts("Is it fixed?", data).text.startswith("Status: Resolved.")

@@ -11,7 +11,6 @@ from incident_commander.core.telemetry import Gap, MetricTrace, Snapshot
 from incident_commander.core.texts.diagnosis_texts import format_quotation_lines
 from incident_commander.incidents.postmortem import write_postmortem
 from incident_commander.web.views.pages.incident.data import IncidentData
-from incident_commander.web.views.pages.incident.now import build_answers_view
 from incident_commander.web.views.pages.incident.page import build_incident_tab
 from tests.diagnosis.observations.test_walk import FAILING, POOL_FULL, found
 from tests.web.ui import story
@@ -38,7 +37,7 @@ def trace_of(service):
 def test_a_failure_to_look_comes_before_the_sources_that_are_not_connected():
     diagnosis = CONFIRMED.updated({"gaps": (NEVER_REPORTED, NO_TRACES, TIMEOUT)})
     assert [row.signal for row in tab("why", diagnosis).gaps] == ["metrics", "changes", "traces"]
-    assert tab("now", diagnosis).unseen == "Prometheus timed out. Not connected: changes and traces."
+    assert "Prometheus timed out" in tab("now", UNKNOWN.updated({"gaps": diagnosis.gaps})).overview.cause.missing
 
 
 @pytest.mark.parametrize(
@@ -61,26 +60,33 @@ def test_the_map_shows_no_effect_only_for_a_measured_service(gaps, note):
     assert {each.name: each.note for each in nodes if each.role == "near"} == {"cache": note, "queue": "not measured"}
 
 
-def test_a_lead_has_the_same_title_on_now_evidence_the_map_and_the_timeline():
+def test_a_lead_has_the_same_title_on_the_overview_the_evidence_the_map_and_the_timeline():
     lead = found(replace(FAILING, logs=POOL_FULL))
     now = tab("now", lead, calls=FAILING.topology.calls)
     note = next(each.note for each in now.topology.nodes if each.name == "web")
-    texts = (now.answers.what, tab("why", lead).hypotheses[0].title, note, now.timeline[0].title)
-    assert [each for each in texts if lead.title not in each.lower()] == []
+    texts = (
+        now.overview.cause.headline,
+        tab("why", lead).hypotheses[0].title,
+        note,
+        tab("timeline", lead).timeline[0].title,
+    )
+    assert [each for each in texts if "web has exhausted a pool" not in each.lower()] == []
 
 
 def test_the_first_plot_is_about_the_faulty_service_or_there_is_none():
     traces = (trace_of("bystander"), trace_of("tariffs"))
-    assert [plot.title.split()[0] for plot in tab("now", LOCATED, traces=traces).plots] == ["tariffs", "bystander"]
+    assert [plot.title.split()[0] for plot in tab("now", LOCATED, traces=traces).plots] == ["tariffs"]
     assert tab("now", UNKNOWN, traces=traces).plots == ()
 
 
-def test_now_and_the_postmortem_begin_with_the_first_sign_of_the_problem():
+def test_the_overview_and_the_postmortem_begin_with_the_first_sign_of_the_problem():
     alerted = record_of(LOCATED).incident.began_at
     since = alerted - timedelta(minutes=6)
     record = record_of(LOCATED.updated({"location": LOCATED.location.updated({"since": since})}))
     record = IncidentRecord(record.incident.updated({"practice_run": None, "clock": "wall"}), record.events)
-    assert build_answers_view(IncidentData("inc", record, (), Snapshot(), "needs_you")).began == (
+    assert build_incident_tab(
+        IncidentData("inc", record, (), Snapshot(), "needs_you"), "now", story.RULE
+    ).overview.began == (
         f"{since:%d %b %H:%M} UTC, when the problem first showed in the telemetry. "
         f"The first alert began to fire at {alerted:%H:%M} UTC."
     )

@@ -18,12 +18,14 @@ from incident_commander.web.ui.components.operator import (
 )
 from incident_commander.web.ui.components.panels import render_expandable, render_fact, render_muted_text, render_rows
 from incident_commander.web.views.operator import ApprovalRow, ArgumentRow
+from incident_commander.web.views.pages.incident.fix_card import FixOption, FixStepRow
 
 from ...components.panels import render_warning
 from ..controls_state import APPROVALS, ARGUMENT, ControlState
 from ..state import LiveState
 from .approvers_state import ApproversState
-from .file_diffs import DiffsState, render_plan_file_changes
+from .file_diffs import DiffsState, render_changed_files, render_step_changes
+from .manual_fix import render_manual_fix
 from .people import IS_REAL
 
 _GUARDS_NOTE = (
@@ -31,15 +33,28 @@ _GUARDS_NOTE = (
 )
 
 
-def render_approval_request() -> rx.Component:
-    """Render the incident's approval request, with a section for each of its options.
+def render_approval_options() -> rx.Component:
+    """Render a section of the fix card for each option of the approval request.
 
     If the plan changes or a model disagrees, the dialogs are replaced so that nobody approves what they have not read.
     """
     return rx.el.div(rx.foreach(LiveState.approvals, _approval), class_name="approvals")
 
 
-def _approval(row: ApprovalRow, position: int) -> rx.Component:
+def render_approval_bar() -> rx.Component:
+    """Render the line that tells the readers of the other tabs about an approval request."""
+    options = rx.Var.create(LiveState.approvals)
+    first = LiveState.approvals[0]
+    waiting = rx.cond(
+        options.length() > 1,
+        rx.el.p(rx.el.strong("One of two fixes can be approved.")),
+        rx.el.p(rx.el.strong("Waiting for approval: ", first.heading, ". "), first.consequence),
+    )
+    review = rx.el.a("Review the fix", href="?tab=now", class_name="secondary")
+    return rx.cond(options, rx.el.div(waiting, review, id="approval-bar"))
+
+
+def _approval(row: FixOption, position: int) -> rx.Component:
     """Render one option. Only the oldest has the primary button, so that nothing changes when another one arrives."""
     answers = rx.fragment(
         render_dialog_button("Deny", "deny", "danger"),
@@ -48,13 +63,11 @@ def _approval(row: ApprovalRow, position: int) -> rx.Component:
     )
     return rx.el.section(
         rx.el.div(
-            rx.el.h2(row.heading),
-            _disagreement(row),
-            _warnings(row),
-            _steps(row),
-            _summary(row),
-            _objections(row),
+            _steps(row, is_brief=True),
+            _warnings(row.first_warnings),
+            _summary(row, " ", row.more_warnings),
             _refusal(row),
+            class_name="approval-facts",
         ),
         rx.el.div(
             rx.cond(_is_refused(row), render_dialog_button("See the fix", "approve"), answers), class_name="buttons"
@@ -100,97 +113,83 @@ def _refusal(row: ApprovalRow) -> rx.Component:
     return rx.cond(_has_refusal(row), shown)
 
 
-def _warnings(row: ApprovalRow) -> rx.Component:
-    listed = rx.el.div(rx.foreach(row.warnings, rx.el.p))
-    return rx.cond(row.warnings, render_warning(listed, "callout harms"))
+def _warnings(warnings: tuple[str, ...]) -> rx.Component:
+    return rx.cond(warnings, render_warning(rx.el.div(rx.foreach(warnings, rx.el.p)), "callout harms"))
 
 
-def _steps(row: ApprovalRow) -> rx.Component:
-    return rx.cond(row.steps, render_rows(row.steps, rx.el.li, ordered=True, class_name="approval-steps"))
+def _steps(row: FixOption, *, is_brief: bool) -> rx.Component:
+    def render_step(step: FixStepRow) -> rx.Component:
+        return rx.el.li(rx.el.p(step.text), render_step_changes(row, step, is_brief=is_brief))
+
+    return rx.el.ol(rx.foreach(row.step_rows, render_step), class_name="fix-steps")
 
 
-def _summary(row: ApprovalRow) -> rx.Component:
-    lasting = rx.cond(row.steps, "Not every step can be undone.", "Cannot be undone.")
-    undo = rx.cond(row.irreversible, rx.el.strong(lasting), rx.el.span("Can be undone."))
-    source = rx.cond(row.source != "", rx.el.strong(row.source, ". "))
-    return rx.el.p(source, row.effect, " ", undo, " ", row.agreement)
-
-
-def _objections(row: ApprovalRow) -> rx.Component:
-    listed = render_rows(row.objections, rx.el.li, class_name=None)
-    return rx.cond(row.objections, render_warning(listed, "callout objections"))
-
-
-def _disagreement(row: ApprovalRow) -> rx.Component:
-    return rx.cond(row.disagreement != "", render_warning(rx.el.p(row.disagreement)))
-
-
-def _approve(row: ApprovalRow) -> rx.Component:
-    return render_dialog(
-        "approve",
-        "Approve this fix",
-        rx.el.h3(row.heading, class_name="approval-what", tab_index=-1, data_first=""),
-        _disagreement(row),
-        _warnings(row),
-        _steps(row),
-        _summary(row),
-        _objections(row),
-        _refusal(row),
-        render_plan_file_changes(row.plan),
-        rx.el.dl(
-            render_fact("Why", row.rationale),
-            rx.cond(row.model_cause != "", render_fact("Root cause", row.model_cause)),
-            render_fact("Also affected", row.blast_radius),
-            rx.cond(row.undo != "", render_fact("Undo", row.undo)),
-            rx.cond(
-                (_of_option(ApproversState.names, row) != "") & ~_has_refusal(row),
-                render_fact("Who may approve", _of_option(ApproversState.names, row)),
-            ),
-            render_fact(
-                "Checks after the action",
-                rx.fragment(
-                    render_rows(row.checks, rx.el.li, class_name="approval-checks"),
-                    render_muted_text(_GUARDS_NOTE),
-                ),
-            ),
-            rx.cond(
-                row.denied_before,
-                render_fact("Denied before", render_rows(row.denied_before, rx.el.li, class_name="problem")),
-            ),
-            class_name="facts stacked",
-        ),
-        render_expandable(
-            "Why this needs approval",
-            rx.el.p(row.reason),
-            rx.el.p(row.votes, ". Answer by ", row.expires, "."),
-            rx.el.p("Fingerprint: ", rx.el.code(row.plan)),
-        ),
-        rx.cond(~_is_refused(row), _approval_form(row)),
+def _summary(row: FixOption, *more: str) -> rx.Component:
+    return rx.el.p(
+        rx.cond(row.source != "", rx.el.span(row.source, ". ")),
+        rx.el.span(row.consequence, data_irreversible=row.irreversible),
+        *more,
+        class_name="consequence",
     )
 
 
-def _approval_form(row: ApprovalRow) -> rx.Component:
+def _approve(row: FixOption) -> rx.Component:
+    denials = render_rows(row.denied_before, rx.el.li, class_name="problem")
+    return render_dialog(
+        "approve",
+        "Approve this fix",
+        rx.el.div(
+            _steps(row, is_brief=False),
+            _warnings(row.all_warnings),
+            _summary(row),
+            rx.cond(row.denied_before, rx.el.dl(render_fact("Denied before", denials), class_name="facts stacked")),
+            _refusal(row),
+            class_name="approval-facts",
+        ),
+        rx.cond(_is_refused(row), render_expandable("Details", _details(row)), _approval_form(row)),
+    )
+
+
+def _details(row: FixOption) -> rx.Component:
+    approvers = _of_option(ApproversState.names, row)
+    checks = rx.fragment(
+        render_rows(row.checks, rx.el.li, class_name="approval-checks"), render_muted_text(_GUARDS_NOTE)
+    )
+    return rx.fragment(
+        rx.el.dl(
+            render_fact("Why", row.rationale),
+            rx.cond(row.model_cause != "", render_fact("Cause", row.model_cause)),
+            render_fact("Also affected", row.blast_radius),
+            rx.cond(row.undo != "", render_fact("Undo", row.undo)),
+            render_fact("Checks after the fix", checks),
+            render_fact("Why it needs approval", rx.el.p(row.reason, " Answer by ", row.expires, ".")),
+            rx.cond(
+                row.votes != "",
+                render_fact("The agents", rx.fragment(rx.el.p(row.votes, "."), rx.foreach(row.objections, rx.el.p))),
+            ),
+            rx.cond((approvers != "") & ~_has_refusal(row), render_fact("Who may approve", approvers)),
+            render_fact("Fingerprint", rx.el.code(row.plan)),
+            class_name="facts stacked",
+        ),
+        render_changed_files(row.plan),
+        render_manual_fix(),
+    )
+
+
+def _approval_form(row: FixOption) -> rx.Component:
+    covers_class = render_checkbox(
+        "Also approve later fixes with the action ", row.action, " for this incident", name="class", wide=True
+    )
     return render_control_form(
         _about(row),
         render_hidden_field("shown", row.disagreement_key),
         render_expandable(
-            rx.cond(row.is_proposal, "Add a reason", "Change the arguments, or add a reason"),
+            "Details and options",
+            _details(row),
             rx.cond(row.arguments, render_muted_text("If you change the fix, the agents vote on it again.")),
             rx.foreach(row.arguments, _argument),
             render_reason_field("Reason (optional)", required=False),
-        ),
-        rx.cond(
-            row.may_cover_class & (LiveState.about.kind != "fix"),
-            render_checkbox(
-                "Also approve later fixes with the action ",
-                row.action,
-                " for this incident",
-                name="class",
-                wide=True,
-            ),
-        ),
-        rx.cond(
-            row.is_proposal, render_muted_text("The agents have not voted for this fix. It will run as your order.")
+            rx.cond(row.may_cover_class & (LiveState.about.kind != "fix"), covers_class),
         ),
         render_control_error(APPROVALS),
         render_operator_controls(render_submit_button("Approve", APPROVALS), to="answer", right="approve"),

@@ -2,7 +2,10 @@
 
 import reflex as rx
 
+from incident_commander.core.fixes.plan import ActionName
 from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.proposal_texts import describe_irreversibility
+from incident_commander.fixes.actions.kind import get_named_kind
 from incident_commander.fixes.catalogue import ActionSpec, ChoiceArgument, NumberArgument, TextArgument, load_catalogue
 from incident_commander.web.ui.components.operator import (
     render_checkbox,
@@ -12,33 +15,40 @@ from incident_commander.web.ui.components.operator import (
     render_text_field,
 )
 from incident_commander.web.ui.components.panels import render_muted_text
-from incident_commander.web.views.pages.incident.inaction import ACTIONS
+from incident_commander.web.views.pages.incident.remedies import ACTIONS
 
 from ...components.panels import render_warning
 from ..state import LiveState
 from .commands import format_argument_field_name
+
+_RUNBOOK_UNDO = "This fix can be undone only if the runbook has an undo."
 
 
 def render_action_fields() -> rx.Component:
     """Render a selector for the configured actions. A field is shown for each argument of the selected action."""
     offered = rx.Var.create(LiveState.about.actions)
     actions = (rx.cond(offered.contains(name), _action(name, spec)) for name, spec in load_catalogue().actions.items())
-    return rx.el.fieldset(rx.el.legend("Action"), *actions, class_name="options")
+    return rx.el.fieldset(rx.el.legend("Fix"), *actions, class_name="options")
 
 
 def render_no_actions_message() -> rx.Component:
     """Render the message that the dialog shows when no action is available."""
     return rx.el.div(
-        rx.el.p("No actions are set up for the services of this incident."),
-        render_muted_text("Connect a cluster or an AWS account, and choose which actions may run there."),
-        rx.el.a("Set up actions", href=ACTIONS, class_name="primary", data_closes=""),
+        rx.el.p("No fix is set up and allowed for the services of this incident."),
+        render_muted_text("Connect a host, a cluster or an AWS account, and choose which fixes may run there."),
+        rx.el.a("Set up fixes", href=ACTIONS, class_name="primary", data_closes=""),
         class_name="no-actions",
     )
 
 
-def _action(name: str, spec: ActionSpec) -> rx.Component:
+def _action(name: ActionName, spec: ActionSpec) -> rx.Component:
+    lasting = _RUNBOOK_UNDO if get_named_kind(name).has_own_terms else describe_irreversibility(1)
     chosen = render_choice_option(
-        "action", name, text.format_as_label(spec.word), rx.el.small(text.format_clause_as_sentence(spec.summary))
+        "action",
+        name,
+        text.format_as_label(spec.word),
+        rx.el.small(text.format_clause_as_sentence(spec.summary)),
+        rx.cond(rx.Var.create(LiveState.about.irreversible).contains(name), rx.el.small(lasting, class_name="lasting")),
     )
     fields = [
         _argument(format_argument_field_name(name, key), text.format_as_label(key), each)

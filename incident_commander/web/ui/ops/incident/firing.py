@@ -1,6 +1,6 @@
 """The panels that show an incident's alerts.
 
-The first tab groups the alerts by rule. The alerts are also listed individually next to the evidence.
+The Overview tab groups the alerts by rule. The alerts are also listed individually next to the evidence.
 """
 
 import reflex as rx
@@ -14,6 +14,7 @@ from incident_commander.web.ui.components.panels import (
     render_expandable,
     render_expandable_line,
     render_first_rows,
+    render_folded_panel,
     render_muted_text,
     render_panel,
     render_rows,
@@ -36,22 +37,16 @@ _UNFOLDED = 3
 
 
 def render_firing_alerts() -> rx.Component:
-    """Render the panel that summarises the firing alerts."""
+    """Render the line that counts the firing alerts, and opens to show them."""
     shown, rules = LiveState.firing, create_row_list_var(LiveState.rules)
-    count = rx.Var.create(LiveState.rules).length()
-    rest = render_expandable(f"Show more alert rules ({count - _UNFOLDED})", render_rows(rules[_UNFOLDED:], _rule))
-    return rx.cond(
-        LiveState.rules,
-        render_panel(
-            shown.title,
-            rx.cond(shown.labels, _labels(shown.labels, "Shared labels")),
-            render_rows(rules[:_UNFOLDED], _rule),
-            rx.cond(count > _UNFOLDED, rest),
-            rx.cond(shown.more != "", rx.el.p(rx.el.a(shown.more, href="?tab=evidence"))),
-            name="firing",
-            aside=rx.el.a("All alerts", href="?tab=evidence", class_name="quiet-button"),
-        ),
+    folded = render_folded_panel(
+        shown.title,
+        rx.cond(shown.labels, _labels(shown.labels, "Shared labels")),
+        render_rows(rules, _rule),
+        rx.el.p(rx.el.a(rx.cond(shown.more != "", shown.more, "All alerts"), href="?tab=evidence#alerts")),
+        name="firing",
     )
+    return rx.cond(LiveState.rules, folded)
 
 
 def render_alert_links(found: tuple[LinkRow, ...]) -> rx.Component:

@@ -15,7 +15,7 @@ from incident_commander.web.views.incident.learning import ConfirmButton, Correc
 
 from ..memory_state import CAUSES, KINDS, MAX_NAME_LENGTH
 from ..state import LiveState
-from .people import IS_REAL, render_command_button, render_command_dialog
+from .people import IS_REAL, render_command_button, render_command_dialog, render_icon_label
 
 _OFFERED = (~SIGNED_IN | has_viewer_right("approve")) & ~rx.Var.create(LiveState.head.asks)
 """Whether to show the controls for confirming or correcting the cause.
@@ -25,28 +25,33 @@ They are hidden while a fix awaits approval, so that the page asks for only one 
 
 
 def render_cause_controls() -> rx.Component:
-    """Render a person's feedback on the cause of a real incident, or the feedback buttons."""
-    label = LiveState.label
-    correct = rx.match(
-        rx.Var.create(label.buttons).length(), (0, "State the cause"), (1, "Correct"), "Correct the cause"
-    )
+    """Render the buttons with which a person confirms the cause of a real incident, or says that it is wrong."""
+    label, cause = LiveState.label, LiveState.overview.cause
     initial = {name: getattr(label.form, name) for name in CorrectionForm.model_fields}
     buttons = rx.el.div(
-        rx.cond(
-            label.said != "", render_command_button("Withdraw", "withdraw-label"), rx.foreach(label.buttons, _confirm)
+        rx.foreach(cause.confirm, lambda button: _confirm(button, render_icon_label("check", "Confirm cause"))),
+        render_dialog_button(
+            rx.cond(
+                cause.certainty == "",
+                render_icon_label("pencil", "State the cause"),
+                render_icon_label("x", "Wrong cause"),
+            ),
+            "correct-cause",
+            "quiet-button",
+            **initial,
         ),
-        render_dialog_button(correct, "correct-cause", "quiet-button", **initial),
+        rx.cond(label.said != "", render_command_button("Withdraw", "withdraw-label")),
         role="group",
-        aria_label="Root cause",
+        aria_label="Your answer about the cause",
+        id="cause-label",
         class_name="buttons",
     )
-    shown = rx.el.div(rx.cond(label.said != "", rx.el.p(label.said)), rx.cond(_OFFERED, buttons), id="cause-label")
-    return rx.cond(IS_REAL, shown)
+    return rx.cond(IS_REAL & _OFFERED, buttons)
 
 
-def _confirm(button: ConfirmButton) -> rx.Component:
+def _confirm(button: ConfirmButton, label: rx.Component | str, style: str = "quiet-button") -> rx.Component:
     fields = {"diagnosis": button.diagnosis, "model_investigation": button.model_investigation}
-    return render_command_button(button.text, "confirm-cause", **fields)
+    return render_command_button(label, "confirm-cause", style, **fields)
 
 
 def render_correct_cause_dialog() -> rx.Component:
@@ -61,12 +66,18 @@ def render_correct_cause_dialog() -> rx.Component:
     )
     return render_command_dialog(
         "correct-cause",
-        "Correct the cause",
+        "State the cause",
         render_text_field("Service at fault", "service", max_length=MAX_NAME_LENGTH),
         render_choice_field("Kind of fault", "fault", CAUSES),
         link_or_second_fault,
         render_reason_field("Reason (optional)", required=False),
         render_muted_text("The agents use your answer to improve future diagnoses. You can withdraw it at any time."),
+        above=rx.el.div(
+            rx.foreach(
+                LiveState.overview.cause.other_causes, lambda button: _confirm(button, button.text, "secondary")
+            ),
+            class_name="buttons",
+        ),
         button="Save",
         right="approve",
     )

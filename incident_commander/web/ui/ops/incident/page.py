@@ -7,7 +7,6 @@ from incident_commander.web.ui.components.browser import LongName, TabTitle
 from incident_commander.web.ui.components.dialogs import render_dialog_button
 from incident_commander.web.ui.components.panels import (
     render_muted_text,
-    render_placeholder,
     render_question,
     render_tabs,
 )
@@ -16,15 +15,13 @@ from incident_commander.web.views.pages.address import PATHS, TABS
 from ..declaring import render_declaration_result
 from ..frame import render_hidden_notice, render_live_page, render_page_message
 from ..incident_list import render_incident_time
-from ..investigate.browser import FirstTab, OpeningTab
 from ..investigate.tab import render_investigate_tab
 from ..state import LiveState
 from ..timeline import render_timeline_tab
 from ..why.page import render_why_view
 from . import learning, people, review
-from .approvals import render_approval_request
-from .file_diffs import render_changed_files
-from .now import render_now_tab
+from .approvals import render_approval_bar
+from .overview import render_overview_tab
 from .responders import VIEWER_IS_ASKED
 from .suggestions import render_order_dialog
 
@@ -33,16 +30,15 @@ _NOT_REAL = {"recording": "Recorded demo", "backtest": "Backtest (no action ran)
 
 def render_incident_page() -> rx.Component:
     """Render one live, demo or recorded incident."""
-    tab = rx.el.div(_tab(), class_name="column", data_tab=LiveState.tab)
     shown = rx.el.div(
         TabTitle.create(text=LiveState.head.title),
         _head(),
         render_declaration_result(),
-        render_approval_request(),
-        render_changed_files(),
-        render_hidden_notice(),
         _tabs(),
-        OpeningTab.create(tab, render_placeholder(6), precedence=LiveState.precedence, tab=LiveState.tab),
+        rx.el.div(
+            rx.cond(LiveState.tab != "now", render_approval_bar()), _tab(), class_name="column", data_tab=LiveState.tab
+        ),
+        render_hidden_notice(),
         rx.cond(people.IS_STORED, people.render_note_dialog()),
         rx.cond(
             people.IS_REAL,
@@ -65,11 +61,10 @@ def render_incident_page() -> rx.Component:
 
 
 def _tabs() -> rx.Component:
-    only_if = dict.fromkeys(("investigate", "postmortem"), LiveState.about.kind != "fix")
-    usual = TABS["incident"]
-    orders = ({"investigate": usual["investigate"], **usual}, usual)
-    bars = (render_tabs(each, LiveState.tab, "?tab=", "Parts of the incident", **only_if) for each in orders)
-    return FirstTab.create(*bars, precedence=LiveState.precedence)
+    is_incident = LiveState.about.kind != "fix"
+    has_postmortem = is_incident & (LiveState.about.ended | (LiveState.tab == "postmortem"))
+    only_if = {"investigate": is_incident, "postmortem": has_postmortem}
+    return render_tabs(TABS["incident"], LiveState.tab, "?tab=", "Parts of the incident", **only_if)
 
 
 def _head() -> rx.Component:
@@ -89,6 +84,7 @@ def _head() -> rx.Component:
             class_name="head-marks",
         ),
         rx.el.h1(LongName.create(text=head.title), id="incident-title"),
+        rx.cond(about.symptom != "", rx.el.p(about.symptom, id="symptom")),
         rx.el.div(
             rx.el.button(
                 people.render_icon_label("link", "Copy link"),
@@ -146,6 +142,6 @@ def _tab() -> rx.Component:
             *cases,
             ("investigate", render_investigate_tab()),
             ("why", render_why_view()),
-            render_now_tab(),
+            render_overview_tab(),
         )
     )

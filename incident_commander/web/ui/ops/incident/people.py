@@ -87,37 +87,9 @@ def render_note_dialog() -> rx.Component:
 
 
 def render_command_menu() -> rx.Component:
-    """Render the menu of all commands for the current incident."""
+    """Render the menu of commands for the current incident. Those that are seldom needed are in two groups."""
     head, about = LiveState.head, LiveState.about
-    while_open = rx.fragment(
-        rx.cond(
-            ((head.taken_by != "") | VIEWER_HAS_JOINED) & (head.taken_by != OperatorState.operator),
-            render_command_button(render_icon_label("hand", "Take over"), "take", "", take_over="yes"),
-        ),
-        rx.cond(
-            head.taken_by == "",
-            render_command_button(render_icon_label("hand", "Acknowledge for all teams"), "take", "", all_teams="yes"),
-        ),
-        render_colleagues_button(render_icon_label("user-round-plus", "Add a responder"), "add-responder"),
-        render_colleagues_button(render_icon_label("arrow-right-left", "Hand over"), "hand-over"),
-        rx.cond(
-            about.snoozed != "",
-            render_command_button(render_icon_label("alarm-clock-off", "End the snooze"), "snooze", ""),
-            render_dialog_button(render_icon_label("alarm-clock", "Snooze"), "snooze", ""),
-        ),
-        render_dialog_button(render_icon_label("bell-off", "Silence"), "bulk-silence", ""),
-        rx.el.hr(),
-        render_command_button(render_icon_label("refresh-cw", "Investigate again"), "investigate", ""),
-        render_dialog_button(render_icon_label("lightbulb", "Give the agents a hint"), "hint", ""),
-        render_dialog_button(render_icon_label("play", "Run an action"), "order", "", target=about.service),
-        rx.el.hr(),
-        render_picker_button(render_icon_label("git-merge", "Merge with another incident"), "merge", ""),
-        render_dialog_button(render_icon_label("circle-x", "Close without a fix"), "close", ""),
-    )
-    return render_dialog(
-        "more",
-        "This incident",
-        render_dialog_button(render_icon_label("message-square-plus", "Add note"), "note", ""),
+    editing = (
         render_dialog_button(
             render_icon_label("pencil", "Change title or severity"),
             "edit",
@@ -130,9 +102,46 @@ def render_command_menu() -> rx.Component:
             render_command_button(render_icon_label("lock", "Make private"), "edit", "", public="false"),
             render_dialog_button(render_icon_label("globe", "Make public"), "make-public", ""),
         ),
+    )
+    while_open = rx.fragment(
+        rx.cond(
+            ((head.taken_by != "") | VIEWER_HAS_JOINED) & (head.taken_by != OperatorState.operator),
+            render_command_button(render_icon_label("hand", "Take over"), "take", "", take_over="yes"),
+        ),
+        render_colleagues_button(render_icon_label("user-round-plus", "Add a responder"), "add-responder"),
+        render_colleagues_button(render_icon_label("arrow-right-left", "Hand over"), "hand-over"),
+        render_command_button(render_icon_label("refresh-cw", "Investigate again"), "investigate", ""),
+        render_dialog_button(render_icon_label("lightbulb", "Give the agents a hint"), "hint", ""),
+        render_dialog_button(render_icon_label("play", "Run a fix"), "order", "", target=about.service),
         rx.el.hr(),
-        rx.cond(IS_OPEN, while_open, render_dialog_button(render_icon_label("rotate-ccw", "Reopen"), "reopen", "")),
-        kind="menu",
+        _render_menu_group("Stop notifications", *_render_quiet_commands()),
+        _render_menu_group(
+            "Edit, merge or close",
+            *editing,
+            render_picker_button(render_icon_label("git-merge", "Merge with another incident"), "merge", ""),
+            render_dialog_button(render_icon_label("circle-x", "Close without a fix"), "close", ""),
+        ),
+    )
+    after_end = rx.fragment(*editing, render_dialog_button(render_icon_label("rotate-ccw", "Reopen"), "reopen", ""))
+    return render_dialog("more", "This incident", rx.cond(IS_OPEN, while_open, after_end), kind="menu")
+
+
+def _render_menu_group(title: str, *commands: rx.Component) -> rx.Component:
+    return rx.el.details(rx.el.summary(title), *commands, class_name="menu-group")
+
+
+def _render_quiet_commands() -> tuple[rx.Component, ...]:
+    return (
+        rx.cond(
+            LiveState.head.taken_by == "",
+            render_command_button(render_icon_label("hand", "Acknowledge for all teams"), "take", "", all_teams="yes"),
+        ),
+        rx.cond(
+            LiveState.about.snoozed != "",
+            render_command_button(render_icon_label("alarm-clock-off", "End the snooze"), "snooze", ""),
+            render_dialog_button(render_icon_label("alarm-clock", "Snooze"), "snooze", ""),
+        ),
+        render_dialog_button(render_icon_label("bell-off", "Silence"), "bulk-silence", ""),
     )
 
 
@@ -234,14 +243,14 @@ def render_command_dialogs() -> rx.Component:
             LiveState.about.actions,
             render_command_dialog(
                 "order",
-                "Run an action",
+                "Run a fix",
                 render_action_fields(),
                 render_text_field("Service", "target", required=True),
                 render_reason_field(),
                 render_order_help(),
-                button="Run action",
+                button="Run fix",
             ),
-            render_dialog("order", "Run an action", render_no_actions_message()),
+            render_dialog("order", "Run a fix", render_no_actions_message()),
         ),
         _postmortem(
             "postmortem", "internal", "Save the postmortem", "Markdown (leave it empty to restore the generated text)"
@@ -357,6 +366,6 @@ def render_order_help() -> rx.Component:
 
 def _safeguards() -> rx.Component:
     return render_muted_text(
-        "The action runs without a vote. The policy and the kill switch still apply. If its checks fail, it is rolled "
-        "back. Some actions, such as a restart or a webhook, cannot be rolled back."
+        "The fix runs without a vote. The policy and the kill switch still apply. If its checks fail, it is undone. "
+        "Some fixes, such as a restart or a webhook, cannot be undone."
     )

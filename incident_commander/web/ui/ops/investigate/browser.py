@@ -3,7 +3,6 @@
 import reflex as rx
 
 from incident_commander.web.views.investigate.axis import AxisView
-from incident_commander.web.views.investigate.tab import Precedence
 
 
 class _InBrowser(rx.Component):
@@ -41,26 +40,3 @@ class Wrappable(_InBrowser):
     tag = "Wrappable"
 
     text: rx.Var[str]
-
-
-class FirstTab(_InBrowser):
-    """Shows its first child if Investigate was the first tab when the page opened, and its second child otherwise.
-
-    The tabs therefore never change places under the reader. On a phone, it also scrolls the current tab into view.
-    """
-
-    tag = "FirstTab"
-
-    precedence: rx.Var[Precedence]
-
-
-class OpeningTab(_InBrowser):
-    """Replaces an address without a tab by that of Investigate, if the incident opens with that tab.
-
-    It does so only when the page opens. It shows its second child until that tab has arrived, and then its first child.
-    """
-
-    tag = "OpeningTab"
-
-    precedence: rx.Var[Precedence]
-    tab: rx.Var[str]

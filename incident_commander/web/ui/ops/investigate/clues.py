@@ -1,27 +1,17 @@
-"""Renders the first clues, for the Investigate tab and the Now tab."""
+"""Renders the first clues of the Investigate tab."""
 
 import reflex as rx
 
-from incident_commander.web.ui.components.panels import render_folded_panel, render_panel
 from incident_commander.web.views.investigate.clues import ClueRow
 
 from ..state import LiveState
-from .browser import FirstTab, Wrappable
+from .browser import Wrappable
 from .links import render_selection_link
 
 
 def render_clues() -> rx.Component:
     """Render the clues as a list of links to their rows."""
     return rx.el.ol(rx.foreach(LiveState.clues, _clue), class_name="clues")
-
-
-def render_clues_panel() -> rx.Component:
-    """Render the clues for the Now tab. They are folded if the cause is known."""
-    link = rx.el.a("Investigate", href="?tab=investigate", class_name="quiet-button")
-    unfolded = render_panel("Clues", render_clues(), name="clues", aside=link)
-    return FirstTab.create(
-        unfolded, render_folded_panel("Clues", render_clues(), link, name="clues"), precedence=LiveState.precedence
-    )
 
 
 def _clue(clue: ClueRow) -> rx.Component:

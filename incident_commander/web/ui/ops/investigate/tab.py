@@ -5,7 +5,7 @@ import reflex as rx
 from incident_commander.web.ui.components.icons import render_icon
 from incident_commander.web.ui.components.panels import render_muted_text, render_panel
 
-from ..incident.now import render_inaction_explanation
+from ..incident.fix_card import render_remedy
 from ..state import LiveState
 from .board import render_telemetry_board
 from .clues import render_clues
@@ -76,7 +76,7 @@ def _nothing() -> rx.Component:
     return rx.el.section(
         rx.el.h2(view.nothing),
         rx.cond(view.nothing_detail != "", render_muted_text(view.nothing_detail)),
-        render_inaction_explanation(LiveState.about.blind),
+        render_remedy(LiveState.about.blind),
         *(
             part
             for signal in ("metrics", "logs")

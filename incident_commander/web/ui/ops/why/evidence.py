@@ -19,7 +19,7 @@ from incident_commander.web.ui.components.panels import (
 from incident_commander.web.ui.reflex_internals import create_row_list_var
 from incident_commander.web.views.incident.findings import ChangedRow, DefectRow, EvidenceRow, HypothesisRow
 from incident_commander.web.views.ops import HintRow, RecentChangeRow
-from incident_commander.web.views.pages.incident.inaction import METRICS
+from incident_commander.web.views.pages.incident.remedies import METRICS
 
 from ..ai import render_incident_ai_answers
 from ..incident.firing import render_incident_alerts

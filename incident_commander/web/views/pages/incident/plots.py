@@ -1,4 +1,4 @@
-"""Plots the anomalous metrics, each with its usual range, the suspected change, the alert and the action."""
+"""Plots the anomalous metrics, each with its usual range, the suspected change, the alert and the fix."""
 
 from datetime import datetime, timedelta
 from math import ceil
@@ -6,6 +6,8 @@ from math import ceil
 import numpy as np
 
 from incident_commander.core.record import IncidentRecord
+from incident_commander.core.story import Story, build_story
+from incident_commander.core.story.fix_run import find_newest_run, find_plan
 from incident_commander.core.telemetry import Change, MetricTrace, Snapshot
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.reader_zone import convert_to_reader_zone, format_zone_name
@@ -19,6 +21,8 @@ from incident_commander.web.views.charts import (
 )
 
 _BEFORE_SECONDS = 1200
+_MIN_TIMESTAMP_SECONDS = 1e9
+"""More than 30 years. No duration is that long, so such a value counts the seconds since 1970."""
 _MIN_BASELINE_SAMPLES = 5
 """The minimum number of samples needed to draw a metric's usual range. Only samples from before the problem count."""
 
@@ -42,7 +46,7 @@ def draw_incident_plots(record: IncidentRecord, snapshot: Snapshot) -> tuple[Cha
 
 def draw_metric_plots(record: IncidentRecord, snapshot: Snapshot) -> tuple[ChartView, ...]:
     """Return a chart for each stored metric, most informative first."""
-    traces = [trace for trace in snapshot.traces if any(value is not None for value in trace.values)]
+    traces = [trace for trace in snapshot.traces if _is_worth_plotting(trace)]
     return tuple(_plot(f"plot-{number}", trace, record, snapshot.changes) for number, trace in enumerate(traces))
 
 
@@ -50,8 +54,43 @@ def _related_first(record: IncidentRecord, traces: tuple[MetricTrace, ...]) -> t
     """Put the metrics of the faulty and the alerting services first. Return none if there are only other metrics."""
     faulty = (record.diagnosis.cause or record.diagnosis.place) if record.diagnosis else None
     services = {*record.incident.services, *([faulty.service] if faulty else [])}
-    related = [each for each in traces if each.service in services and any(value is not None for value in each.values)]
+    related = [trace for trace in traces if trace.service in services and _is_worth_plotting(trace)]
     return (*related, *(each for each in traces if each.service not in services)) if related else ()
+
+
+def _list_marks(record: IncidentRecord, changes: tuple[Change, ...]) -> list[tuple[datetime, str, Tone]]:
+    """Return the alert, the change that is blamed or undone, and the newest fix with its undo."""
+    marks: list[tuple[datetime, str, Tone]] = [(record.began_at, "alert", "plain")]
+    story, run = build_story(record), find_newest_run(record)
+    if change := _find_blamed_change(record, story, changes):
+        marks.append((change.at, "release" if change.kind == "deploy" else "change", "plain"))
+    if run is not None and not run.was_dry_run:
+        marks.append((run.request.occurred_at, "fix", "ours"))
+        marks += [(event.occurred_at, "undone", "plain") for event in run.since.of_kind("rollback.received")[-1:]]
+    return marks
+
+
+def _find_blamed_change(record: IncidentRecord, story: Story, changes: tuple[Change, ...]) -> Change | None:
+    """Return the change that the fix undoes, or else the one that the story's cause is about."""
+    plan = find_plan(record, story.fix.plan)
+    cause = record.diagnosis.cause if record.diagnosis and story.cause.found_by in ("checks", "both") else None
+    references, files = {cause.change if cause else None}, []
+    for action in plan.actions if plan else ():
+        references.add(str(action.arguments.get("reference", "")) or None)
+        files += [f"{host}:{file.path}@" for host, file in action.restored_files]
+    before_alert = (change for change in changes if change.at <= record.began_at)
+    newest_first = sorted(before_alert, key=lambda change: change.at, reverse=True)
+    blamed = [change for change in changes if change.reference in references]
+    blamed += [change for change in newest_first if change.reference.startswith(tuple(files))]
+    if story.cause.found_by == "model" and story.cause.fault == "bad_deploy":
+        blamed += [c for c in newest_first if (c.kind, c.service) == ("deploy", story.cause.service)]
+    return next(iter(blamed), None)
+
+
+def _is_worth_plotting(trace: MetricTrace) -> bool:
+    """Return whether a metric has values, and is not a point in time, such as the start of a process."""
+    known = [value for value in trace.values if value is not None]
+    return bool(known) and not (trace.unit == "seconds" and max(known) >= _MIN_TIMESTAMP_SECONDS)
 
 
 def _plot(
@@ -68,12 +107,9 @@ def _plot(
         start = trace.start + timedelta(seconds=first * trace.interval_seconds)
         trace = trace.updated({"start": start, "values": trace.values[first:]})
     known = [value for value in trace.values if value is not None]
-    marks: list[tuple[float, str, Tone]] = [(after(record.began_at), "alert", "plain")]
-    marks += [(after(event.occurred_at), "action", "ours") for event in record.of_kind("action.requested")[-1:]]
-    cause = record.diagnosis.cause if record.diagnosis else None
-    marks += [(after(each.at), each.kind, "plain") for each in changes if cause and each.reference == cause.change][:1]
-    # The alert is often a few seconds newer than the last sample.
-    missing = ceil(after(record.began_at) / trace.interval_seconds) + 1 - len(trace.values)
+    marks = [(after(moment), label, tone) for moment, label, tone in _list_marks(record, changes)]
+    # The alert and the fix are often a few seconds newer than the last sample.
+    missing = ceil(max(at for at, _, _ in marks) / trace.interval_seconds) + 1 - len(trace.values)
     trace = trace.updated({"values": trace.values + (None,) * min(missing, len(trace.values))})
     low, high, last = (text.format_quantity(value, trace.unit) for value in (min(known), max(known), known[-1]))
     limits: tuple[ChartSeries, ...] = ()

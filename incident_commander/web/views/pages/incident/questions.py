@@ -9,14 +9,14 @@ from functools import partial
 from incident_commander.core.base import get_utc_now
 from incident_commander.core.llm.questions import CitableFact, LocalAnswer
 from incident_commander.core.record import IncidentRecord
+from incident_commander.core.story import build_story
+from incident_commander.core.story.sentences import describe_cause
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.diagnosis_texts import describe_changed_metric
-from incident_commander.core.texts.model_texts import format_opinion_and_agreement
 from incident_commander.diagnosis.call_graph import find_service_names_in_text
 from incident_commander.diagnosis.vocabulary import build_word_set
 from incident_commander.incidents.event_text import describe_ledger_event
 from incident_commander.incidents.event_text.words import describe_prediction
-from incident_commander.oncall.incident_text import format_cause_lines
 from incident_commander.web.views.incident.alerts import index_latest_alerts
 from incident_commander.web.views.incident.findings import build_side_note_rows
 from incident_commander.web.views.model.suggestions import build_suggestions_view
@@ -24,13 +24,14 @@ from incident_commander.web.views.model.suggestions import build_suggestions_vie
 from ..address import build_incident_href
 from ..health_answers import (
     answer_health_question,
-    describe_corrected_cause,
     describe_suggested_cause,
     find_mentioned_services,
     list_open_suggestions,
 )
 from .data import IncidentData
-from .now import build_answers_view
+from .fix_card import build_fix_card
+from .overview import build_incident_overview, describe_symptom
+from .remedies import explain_missing_telemetry
 
 MAX_CITED_FACTS = 5
 _MAX_REASONS = 4
@@ -89,7 +90,7 @@ def search_incident_facts(question: str, data: IncidentData) -> LocalAnswer:
     """
     facts, by = list_incident_facts(data), "From a search of this incident's evidence"
     if _WHAT_TO_DO.search(question.lower()):
-        return LocalAnswer(text=_what_to_do(data), command=build_answers_view(data).command, by=by)
+        return _advise(data, by)
     if "change" not in _words(question):
         said = answer_health_question(question, data) or (_status(data) if _STATUS.search(question.lower()) else "")
         about = " ".join(find_mentioned_services(question, data))
@@ -121,21 +122,23 @@ def rank_facts(question: str, facts: Sequence[CitableFact]) -> list[CitableFact]
     return sorted((fact for fact in scores if scores[fact] > least), key=lambda fact: -scores[fact])
 
 
-def _what_to_do(data: IncidentData) -> str:
-    record, now = data.record, build_answers_view(data)
-    found, is_over = record.diagnosis, record.incident.ended_at is not None
-    if now.successor:
-        return "The alerts of this incident were moved to another incident. Continue there."
-    if is_over:
-        left = found.next_question if found and record.incident.status == "escalated" else ""
-        parts = [now.needed, text.format_clause_as_sentence(left) if left else now.doing]
-    else:
-        runbook = "The alert links to a runbook." if any(link.name == "Runbook" for link in now.links) else ""
-        parts = [now.needed, now.fix and f"Manual fix: {now.fix}", runbook]
-    if corrected := describe_corrected_cause(record):
-        parts.insert(0, corrected if is_over else f"{corrected} The following advice is based on the built-in checks.")
-    else:
-        parts += _cause_for_advice(data)
+def _advise(data: IncidentData, by: str) -> LocalAnswer:
+    record, story = data.record, build_story(data.record)
+    fix, overview, is_over = build_fix_card(data, story), build_incident_overview(data, story), story.is_over
+    if fix.successor:
+        return LocalAnswer(text="The alerts of this incident were moved to another incident. Continue there.", by=by)
+    has_runbook = not is_over and any(link.name == "Runbook" for link in overview.links)
+    parts = [
+        overview.assignment,
+        fix.next_step,
+        fix.manual_fix and f"Manual fix: {fix.manual_fix}",
+        "The alert links to a runbook." if has_runbook else "",
+        fix.summary,
+        fix.reason,
+        describe_cause(story),
+        overview.cause.missing,
+        explain_missing_telemetry(data).text if data.is_blind else fix.remedy.text,
+    ]
     for each in () if is_over else list_open_suggestions(record)[:1]:
         parts.append(describe_suggested_cause(each))
         # The step may contain a command or a link, and this answer may be posted in Slack.
@@ -143,24 +146,15 @@ def _what_to_do(data: IncidentData) -> str:
         offered = [offer for row in build_suggestions_view(record, get_utc_now()).rows for offer in row.offers]
         own = [offer.text for offer in offered if offer.text in map(text.describe_action, each.actions)]
         parts += (f"You can order this action on the incident's page: {action}." for action in own[:1])
-    return " ".join(part for part in (*parts, now.obstacle.reason, now.obstacle.remedy, now.warning) if part)
-
-
-def _cause_for_advice(data: IncidentData) -> tuple[str, ...]:
-    """Return the incident's answer. The agents' part is left out if they had no data, or if their fix explains it."""
-    found, opinion = data.record.diagnosis, data.record.model_opinion
-    if data.is_blind or (found and found.defect):
-        return (format_opinion_and_agreement(opinion),) if opinion else ()
-    return format_cause_lines(data.record, opinion)
+    return LocalAnswer(text=text.join_sentences(*parts, overview.warning), command=fix.command, by=by)
 
 
 def _status(data: IncidentData) -> str:
-    now, status = build_answers_view(data), text.format_incident_status(data.record.incident)
-    cause = describe_corrected_cause(data.record) or text.join_sentences(
-        *format_cause_lines(data.record, data.record.model_opinion)
-    )
-    parts = (f"Status: {status}.", now.firing, cause, now.doing, now.warning)
-    return " ".join(part for part in parts if part)
+    story, status = build_story(data.record), text.format_incident_status(data.record.incident)
+    overview = build_incident_overview(data, story)
+    cause = describe_cause(story), overview.cause.missing
+    parts = (describe_symptom(data), *cause, story.fix.summary, story.fix.reason, overview.warning)
+    return text.join_sentences(f"Status: {status}.", *parts)
 
 
 def _statements(data: IncidentData) -> Iterator[tuple[str, str]]:
@@ -171,7 +165,7 @@ def _statements(data: IncidentData) -> Iterator[tuple[str, str]]:
         ("evidence", _evidence(record)),
         ("evidence", _context(record)),
         ("evidence", _alert_states(data)),
-        ("now", _predictions(record)),
+        ("evidence", _predictions(record)),
         ("timeline", _timeline(record)),
     ):
         for statement in statements:
@@ -179,20 +173,13 @@ def _statements(data: IncidentData) -> Iterator[tuple[str, str]]:
 
 
 def _overview(data: IncidentData) -> Iterator[str]:
-    record, now = data.record, build_answers_view(data)
-    cause = f"{now.what}. {now.obstacle.reason}" if data.is_blind else now.what
-    opinion = record.model_opinion
-    if opinion and opinion.leads:
-        yield f"Root cause: {format_opinion_and_agreement(opinion)}"
-    yield f"Root cause according to the built-in checks: {cause}" if now.headline else f"Root cause: {cause}"
-    yield f"Started: {now.began}"
-    yield f"Affected: {now.affected}"
-    yield f"Action: {now.doing}"
-    yield f"Next step: {now.needed or 'Continue in the incident that these alerts were moved to.'}"
-    if corrected := describe_corrected_cause(record):
-        yield corrected
-    if opinion and not opinion.leads:
-        yield f"Another opinion on the root cause: {format_opinion_and_agreement(opinion)}"
+    record, story = data.record, build_story(data.record)
+    overview = build_incident_overview(data, story)
+    yield f"Cause. {describe_cause(story)}"
+    yield f"Started: {overview.began}"
+    yield text.join_sentences(f"Affected: {text.add_full_stop(overview.affected)}", describe_symptom(data))
+    yield text.join_sentences(f"Fix: {story.fix.summary}", story.fix.reason)
+    yield f"Next step: {story.next_step.text}"
     for suggestion in list_open_suggestions(record):
         yield describe_suggested_cause(suggestion)
 

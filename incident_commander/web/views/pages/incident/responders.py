@@ -48,7 +48,7 @@ def build_responders_view(record: IncidentRecord, routing: Routing, *, is_signed
 def describe_declarations(alerts: Sequence[Alert]) -> tuple[str, ...]:
     """Return a line for each declaration among an incident's alerts, with its author and its description."""
     return tuple(
-        f"By {each.annotations[DECLARED_BY]}: {each.annotations.get('description') or each.name}"
+        f"Declared by {each.annotations[DECLARED_BY]}: {each.annotations.get('description') or each.name}"
         for each in alerts
         if each.is_declared
     )

@@ -1,0 +1,202 @@
+"""Builds the fix card of an incident, and the options of its approval request."""
+
+from typing import Literal
+
+from incident_commander.core.base import Digest, Value
+from incident_commander.core.fixes.ballot import VOTERS
+from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.story import FixState, Story, StoryCheck, StoryFix
+from incident_commander.core.story.fix_run import find_plan
+from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.model_texts import FIX_DECLINED, format_opinion_phrase
+from incident_commander.core.texts.proposal_texts import DRY_RUN, REVISED, describe_irreversibility
+from incident_commander.core.texts.reader_zone import format_local_time
+from incident_commander.core.texts.unseen_changes import NOT_SHOWN
+from incident_commander.incidents.event_text.base import capitalise_prose
+from incident_commander.incidents.fixing.pending_approval import PendingApproval
+from incident_commander.oncall.incident_text.manual_fix import find_defect_to_fix
+from incident_commander.web.views.incident.file_diffs import format_file_title
+from incident_commander.web.views.local_times import ModelText, Verbatim
+from incident_commander.web.views.operator import ApprovalRow, build_approval_rows
+
+from ..address import build_incident_href
+from .data import IncidentData
+from .remedies import Remedy, find_remedy
+
+FixTone = Literal["working", "attention", "good", "bad", "quiet"]
+_TONES: dict[FixState, FixTone] = {
+    "investigating": "working", "approved": "working", "running": "working", "recovering": "working",
+    "blocked": "attention", "approve": "attention", "unproven": "attention", "undoing": "attention",
+    "undone": "bad", "failed": "bad", "fixed": "good", "not_needed": "quiet", "merged": "quiet",
+}  # fmt: skip
+_APPLYING = StoryCheck(condition="The fix is being applied", state="waiting")
+_APPLIED = StoryCheck(condition="The fix was applied", state="passed")
+_FIRST_CHECKS: dict[FixState, StoryCheck] = {
+    "approved": StoryCheck(condition="The fix is starting", state="waiting"),
+    "running": _APPLYING,
+    "recovering": _APPLIED,
+    "fixed": _APPLIED,
+}
+_UNFIXED: tuple[FixState, ...] = ("blocked", "failed", "undone")
+"""The states in which it is up to a person to fix the problem."""
+
+
+class FixStepRow(Value):
+    """One step of a fix. `files` has the titles of the diffs of the files that it restores."""
+
+    text: str
+    files: tuple[str, ...] = ()
+
+
+class FixOption(ApprovalRow):
+    """An option of an approval request, as the fix card shows it.
+
+    Attributes:
+        consequence: The disruption while the fix runs, and whether it can be undone.
+        all_warnings: Everything that speaks against the fix, the most serious first.
+        first_warnings: Those that the card shows. The dialog shows all of them before the fix is approved.
+        more_warnings: A sentence that counts the others. It is empty if there are none.
+    """
+
+    step_rows: tuple[FixStepRow, ...]
+    consequence: str
+    all_warnings: tuple[str, ...]
+    first_warnings: tuple[str, ...]
+    more_warnings: str
+
+
+class FixCard(Value):
+    """The story's fix and next step, with what a person needs to fix the problem by hand.
+
+    Attributes:
+        steps: What the fix does. It is empty if no fix is known, or if there is a choice. `summary` is shown then.
+        may_order: Whether a person can run this fix although it is blocked.
+        successor: The address of the incident to which the alerts were moved.
+        manual_fix, command: How to remove the defect that the built-in checks have found.
+        model_steps: The model's steps for a person. They are not checked, and may contain commands.
+    """
+
+    state: str = ""
+    tone: str = ""
+    label: str = ""
+    summary: str = ""
+    plan: str = ""
+    description: str = ""
+    steps: tuple[FixStepRow, ...] = ()
+    reason: str = ""
+    remedy: Remedy = Remedy()
+    may_order: bool = False
+    approved_by: Verbatim = ""
+    approved_at: str = ""
+    checks: tuple[StoryCheck, ...] = ()
+    earlier: tuple[str, ...] = ()
+    next_step: str = ""
+    needs_person: bool = False
+    successor: str = ""
+    manual_fix: str = ""
+    command: Verbatim = ""
+    model_steps: ModelText = ""
+
+
+def build_fix_card(data: IncidentData, story: Story) -> FixCard:
+    """Return the fix card for an incident's story."""
+    record, fix = data.record, story.fix
+    plan, successor = find_plan(record, fix.plan), record.coded_status_reason.successor
+    defect = find_defect_to_fix(record, story)
+    # The time of an approval is real time, which would not fit the other times of a demo.
+    approved_at = fix.approved_at if record.incident.clock == "wall" else None
+    return FixCard(
+        state=fix.state,
+        tone=_TONES[fix.state],
+        label=fix.label,
+        summary=fix.summary,
+        plan=fix.plan or "",
+        description=fix.description,
+        steps=_list_steps(plan, fix.description),
+        reason=fix.reason,
+        remedy=find_remedy(data, story),
+        may_order=_may_order(record, fix),
+        approved_by=fix.approved_by,
+        approved_at=format_local_time(approved_at, "%H:%M") if approved_at else "",
+        checks=_list_checks(fix),
+        earlier=fix.earlier,
+        next_step=story.next_step.text,
+        needs_person=story.next_step.kind in ("acknowledge", "approve", "act"),
+        successor=build_incident_href(successor) if successor else "",
+        manual_fix=defect.fix if defect and defect.fix.rstrip(".") not in story.next_step.text else "",
+        command=defect.command if defect else "",
+        model_steps=_find_model_steps(record) if fix.state in _UNFIXED and not story.is_over else "",
+    )
+
+
+def build_fix_options(record: IncidentRecord, asked: PendingApproval | None) -> tuple[FixOption, ...]:
+    """Return the options of an incident's approval request, oldest first."""
+    return tuple(_build_option(record, row) for row in build_approval_rows(asked)) if asked else ()
+
+
+def _build_option(record: IncidentRecord, row: ApprovalRow) -> FixOption:
+    # A dry run, a hidden part of the fix and a model's disagreement change what an approval means.
+    essential = [warning for warning in row.warnings if warning.startswith((DRY_RUN, NOT_SHOWN))]
+    harms = [warning for warning in row.warnings if warning not in essential]
+    if row.disagreement:
+        essential.insert(0, _summarise_disagreement(record, row))
+    if row.objections:
+        harms.append(f"{len(row.objections)} of the {len(VOTERS)} agents advised against this fix.")
+    undo = describe_irreversibility(len(row.steps)) if row.irreversible else "It can be undone."
+    return FixOption(
+        **dict(row),
+        step_rows=_list_steps(record.plan(Digest(row.plan)), row.text),
+        consequence=text.join_sentences(row.effect, undo),
+        all_warnings=(*essential, *harms),
+        first_warnings=(*essential, *harms[:1]),
+        more_warnings=f"The next screen has {text.format_count(len(harms) - 1, 'more warning')}." if harms[1:] else "",
+    )
+
+
+def _summarise_disagreement(record: IncidentRecord, row: ApprovalRow) -> str:
+    """Say in one sentence how the other side objects to an option. The request's own text has both scores."""
+    opinion = record.disagreement
+    if opinion is None or (row.is_proposal and row.disagreement_key):
+        return REVISED if row.is_proposal else "The model disagrees with the cause that this fix is for."
+    if opinion.declines_fix and not opinion.disputes_cause:
+        return "The model advises against the agents' own fix." if row.is_proposal else FIX_DECLINED
+    if row.is_proposal:
+        return "The built-in checks point to another cause."
+    verb = "points to another cause:" if opinion.faults else "concludes that"
+    return text.join_sentences(
+        f"The model {verb} {format_opinion_phrase(opinion)}.", FIX_DECLINED if opinion.declines_fix else ""
+    )
+
+
+def _list_steps(plan: Plan | None, description: str) -> tuple[FixStepRow, ...]:
+    """Return the steps of a fix. A model's fix that was never proposed has only its description."""
+    if plan is None:
+        return (FixStepRow(text=description),) if description else ()
+    steps = []
+    for action in plan.actions:
+        files = tuple(format_file_title(file.path, host) for host, file in action.restored_files)
+        steps.append(FixStepRow(text=text.describe_action(action), files=files))
+    return tuple(steps)
+
+
+def _list_checks(fix: StoryFix) -> tuple[StoryCheck, ...]:
+    checks = tuple(check.updated({"condition": capitalise_prose(check.condition)}) for check in fix.checks)
+    return (_FIRST_CHECKS[fix.state], *checks) if fix.state in _FIRST_CHECKS else checks
+
+
+def _may_order(record: IncidentRecord, fix: StoryFix) -> bool:
+    """Return whether an order could run a blocked fix. It replaces the vote and the trust level, but no setting."""
+    if fix.state != "blocked" or fix.plan is None or fix.remedy_place not in ("trust", "why"):
+        return False
+    return any(plan.digest == fix.plan and not plan.steps for plan in record.plans)
+
+
+def _find_model_steps(record: IncidentRecord) -> str:
+    """Return the model's steps for a person, unless a person or the built-in checks have a better answer."""
+    standing, opinion = record.standing_investigation, record.model_opinion
+    if standing is None or standing.conclusion is None:
+        return ""
+    is_replaced = record.label is not None and (opinion is None or opinion.is_replaced)
+    is_explained_by_checks = not standing.is_decided and bool(record.diagnosis and record.diagnosis.cause)
+    return "" if is_replaced or is_explained_by_checks else standing.conclusion.check_next
