@@ -370,12 +370,9 @@ class Lifecycle:
             if stage in _ANALYSIS:
                 await self.queue.make_way(incident_id)
             record = await load_record(self._database, incident_id)
-            finished = record.stage_event("stage.finished", stage, round)
-            if finished is not None:
-                return TypeAdapter[Next](Next).validate_python(finished.payload["next"])
             is_ordered = record.is_following_order(self._database.now())
-            if is_ordered and stage in _SKIPPED_FOR_ORDER and not record.stage_event("stage.started", stage, round):
-                return "go_on"
+            if settled := _find_settled_result(record, stage, round, is_ordered=is_ordered):
+                return settled
             context = await open_context(self._database, self._environments, record, stage, round, part)
             if self._pace is not None:
                 context = await self._pace(context, part)
@@ -412,6 +409,14 @@ class Lifecycle:
             return await retry_during_outage(work)
 
         return await DBOS.run_step_async(options, step)
+
+
+def _find_settled_result(record: IncidentRecord, stage: Stage, round: int, *, is_ordered: bool) -> Next | None:
+    """Return the result of a stage that has finished, or that need not begin because of an order. Otherwise, None."""
+    if (finished := record.stage_event("stage.finished", stage, round)) is not None:
+        return TypeAdapter[Next](Next).validate_python(finished.payload["next"])
+    is_skipped = is_ordered and stage in _SKIPPED_FOR_ORDER and not record.stage_event("stage.started", stage, round)
+    return "go_on" if is_skipped else None
 
 
 def _why(error: dbos_error.DBOSMaxStepRetriesExceeded) -> str:
