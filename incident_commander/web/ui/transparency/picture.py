@@ -132,8 +132,7 @@ def _evidence(node: EvidenceNode, tabs_href: str) -> rx.Component:
 def _cause(node: CauseNode, tabs_href: str) -> rx.Component:
     probability = rx.el.p(
         rx.el.span(class_name="share-bar", style={"--share": f"{node.probability}"}, aria_hidden="true"),
-        rx.el.strong(node.probability_text),
-        rx.el.span(" probability", class_name="sr-only"),
+        rx.el.span(rx.el.small("Score "), rx.el.strong(node.probability_text)),
         class_name="node-probability",
     )
     letter = rx.el.span(class_name="node-letter", data_letter=node.letter, aria_hidden="true")

@@ -93,7 +93,7 @@ def _rule(row: RuleRow) -> rx.Component:
             rx.cond(row.description != "", rx.el.p(row.description, class_name="alert-text")),
             rx.cond(row.labels, _labels(row.labels)),
             render_rows(row.instances, _instance, class_name="instances"),
-            rx.cond(row.more > 0, rx.el.p(rx.el.a(row.more, " more of this rule", href="?tab=evidence"))),
+            rx.cond(row.more > 0, rx.el.p(rx.el.a(row.more, " more of this rule", href="?tab=evidence#alerts"))),
             render_alert_links(row.links),
             open=rx.Var.create(LiveState.rules).length() == 1,
         ),

@@ -32,7 +32,7 @@ def render_evidence_part() -> rx.Component:
     return render_columns(
         [
             _render_ranked_causes(),
-            render_changed_metrics(),
+            _render_changed_metrics(),
             _render_predictions(),
             _render_side_notes(),
             render_incident_ai_answers(),
@@ -131,7 +131,7 @@ def _evidence(row: EvidenceRow) -> rx.Component:
     return rx.el.li(render_expandable_line([rx.el.span(row.what), render_sparkline(row.plot)], about))
 
 
-def render_changed_metrics(*more: rx.Component) -> rx.Component:
+def _render_changed_metrics() -> rx.Component:
     """Render the suspected services' metrics that changed when the problem began.
 
     Render nothing if there are none.
@@ -142,7 +142,6 @@ def render_changed_metrics(*more: rx.Component) -> rx.Component:
             "These metrics changed when the problem began. Each may be a cause or an effect.", class_name="row-meta"
         ),
         render_rows(LiveState.also_changed, _render_changed_metric),
-        *more,
         name="also-changed",
     )
     return rx.cond(LiveState.also_changed, shown)
