@@ -91,7 +91,7 @@ export function RevealDetails({ tabPrefix }) {
     if (!id) return;
     const look = () => {
       const element = document.getElementById(id);
-      if (!element?.closest(".tab, .why")) return;
+      if (!element?.closest(".tab, .why-view")) return;
       loading.disconnect();
       reveal(element);
     };

@@ -13,7 +13,7 @@ INCIDENT = f"/ops/incidents/recording-{QUICK}"
 
 def open_part(page: Page, part: str) -> None:
     """Go from an incident's Overview to a part of "Why?"."""
-    if not page.locator(".why").count():
+    if not page.locator(".why-view").count():
         page.get_by_role("link", name="Why?").first.click()
     page.locator(f"#why-{part} summary").first.click()
 

@@ -40,7 +40,7 @@ def render_why_view() -> rx.Component:
             class_name="why-parts",
         ),
         RevealDetails.create(tab_prefix=_PART_PREFIX),
-        class_name="why column",
+        class_name="why-view column",
     )
 
 
