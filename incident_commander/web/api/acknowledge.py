@@ -31,7 +31,8 @@ from incident_commander.oncall.service import Notifications
 from ..views.card.approval import KILL_SWITCH_IS_ON, describe_approval_refusal
 from ..views.card.choices import CardChoice, build_card_offer, build_incident_link
 from ..views.card.content import build_card_summary
-from ..views.card.html import render_approval_page, render_card_page, render_refusal_page
+from ..views.card.html import render_card_page, render_refusal_page
+from ..views.card.review import render_approval_page
 from ..views.incident.file_diffs import build_diff_row
 from ..views.operator import ApprovalRow, build_approval_rows
 from .cards import build_card_response

@@ -11,6 +11,7 @@ from incident_commander.core.fixes.voter_faults import VoterFault
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.proposal_texts import DRY_RUN, describe_proposer
 from incident_commander.core.texts.reader_zone import format_local_date_time
+from incident_commander.core.texts.unseen_changes import NOT_SHOWN
 from incident_commander.fixes.actions.kind import get_named_kind
 from incident_commander.fixes.policy.trust import DEFAULT_LEVEL
 from incident_commander.incidents.fixing.pending_approval import ArgumentField, PendingApproval
@@ -281,3 +282,12 @@ def _progress(row: TrustRow) -> str:
     if row.level == "approve":
         return f"Automatic after {text.format_count(missing, 'more approval')}"
     return f"Next level after {text.format_count(missing, 'more confirmation')}"
+
+
+def split_approval_warnings(row: ApprovalRow) -> tuple[list[str], list[str]]:
+    """Return what changes the meaning of an approval, and the possible harms with the most serious first.
+
+    The former are a dry run and a hidden part of the fix. They must never be folded away.
+    """
+    essential = [warning for warning in row.warnings if warning.startswith((DRY_RUN, NOT_SHOWN))]
+    return essential, [warning for warning in row.warnings if warning not in essential]

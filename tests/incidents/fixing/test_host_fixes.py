@@ -29,7 +29,7 @@ from incident_commander.platforms.hosts.actions.executor import HostExecutor
 from incident_commander.platforms.hosts.actions.states import HostServices
 from incident_commander.web.ui.ops.incident.approvals import render_approval_request
 from incident_commander.web.views.card.content import summary_of_record
-from incident_commander.web.views.card.html import render_approval_page
+from incident_commander.web.views.card.review import render_approval_page
 from incident_commander.web.views.incident.file_diffs import build_diff_row
 from incident_commander.web.views.operator import approval_row, build_approval_rows
 from tests.core.store.databases import incident, opened

@@ -22,7 +22,7 @@ from incident_commander.incidents.people.manual import ManualControl
 from incident_commander.incidents.people.permission import _covers
 from incident_commander.incidents.stage_context import open_context
 from incident_commander.web.views.card.content import build_card_summary
-from incident_commander.web.views.card.html import render_approval_page
+from incident_commander.web.views.card.review import render_approval_page
 from incident_commander.web.views.incident.decision import build_action_view, check_rows
 from incident_commander.web.views.operator import build_approval_rows
 from tests.conclusions import conclude

@@ -30,7 +30,7 @@ from incident_commander.oncall.decisions.history import PagingHistory
 from incident_commander.oncall.incident_text import load_recent_record
 from incident_commander.web.api.acknowledge import _to_approve
 from incident_commander.web.views.card.content import build_card_summary
-from incident_commander.web.views.card.html import render_approval_page
+from incident_commander.web.views.card.review import render_approval_page
 from incident_commander.web.views.limited import redact_record
 from incident_commander.web.views.model.suggestions import build_suggestions_view
 from incident_commander.web.views.operator import build_approval_rows

@@ -2,22 +2,17 @@
 
 import re
 from base64 import b64encode
-from collections.abc import Sequence
 from datetime import datetime
 from functools import cache
 from html import escape
 from pathlib import Path
 
 from incident_commander.core.access.content_policy import build_content_policy, hash_inline_scripts
-from incident_commander.core.base import get_utc_now
 from incident_commander.core.oncall.trial_mode import TrialMode
 from incident_commander.core.settings import PROJECT
-from incident_commander.core.texts.wording import join_sentences
 
 from ..charts import HEIGHT, WIDTH, ChartView
-from ..incident.file_diffs import DiffRow, DiffView
 from ..local_times import WrittenTime, split_at_times
-from ..operator import ApprovalRow
 from .choices import AcknowledgementOffer, CardChoice
 from .content import CardSummary
 
@@ -29,106 +24,33 @@ _BRAND = "Incident Commander"
 def render_card_page(summary: CardSummary, offer: AcknowledgementOffer) -> str:
     """Return the card. What a person needs in order to respond comes before the buttons, and the details follow."""
     symptom = f"<p>{escape(summary.symptom)}</p>" if summary.symptom else ""
-    content = _heading(summary) + symptom + _cause(summary) + _step(summary)
-    content += _warnings(summary.approval_refusal, summary.handover)
+    content = render_card_heading(summary) + symptom + _cause(summary) + _step(summary)
+    content += render_card_warnings(summary.approval_refusal, summary.handover)
     if summary.escalates_at is not None:
         content += f'<p class="soft">{escape(summary.escalation)} at {_time(summary.escalates_at)}.</p>'
-    return _page(summary.title, content + _footer(offer), summary.severity, _details(summary))
-
-
-def render_approval_page(
-    summary: CardSummary,
-    options: Sequence[ApprovalRow],
-    approver: str,
-    incident_url: str,
-    diffs: Sequence[DiffRow] = (),
-) -> str:
-    """Return the card that shows each plan with its consequences, and the button that approves it.
-
-    Args:
-        diffs: The changes of files that the approver may read.
-    """
-    refusal = '<p id="refusal" role="alert" class="callout" data-tone="bad" hidden></p>'
-    if len(options) > 1:
-        offered = (_option(summary, option, diffs, _approve(option, approver, is_primary=False)) for option in options)
-        content, buttons = f"<p>There are two fixes. Approve one of them.</p>{''.join(offered)}", []
-    else:
-        content, buttons = _option(summary, options[0], diffs), [_approve(options[0], approver, is_primary=True)]
-    may_change = not all(each.is_proposal for each in options)
-    other = _choice(
-        CardChoice("Deny or change the fix" if may_change else "Deny the fix", incident_url), is_primary=False
-    )
-    above = _heading(summary) + _warnings(summary.approval_refusal)
-    request = f'<div id="request">{content}{refusal}{_buttons(*buttons, other)}</div>'
-    onward = _buttons(_choice(CardChoice("Follow the fix", incident_url), is_primary=True))
-    done = f'<div id="approved" hidden><p class="callout" data-tone="good" tabindex="-1"></p>{onward}</div>'
-    return _page(summary.title, above + request + done, summary.severity)
-
-
-def _option(summary: CardSummary, asked: ApprovalRow, diffs: Sequence[DiffRow], button: str = "") -> str:
-    lasting = "Not every step can be undone." if asked.steps else "Cannot be undone."
-    undo = f"<strong>{lasting}</strong>" if asked.irreversible else "Can be undone."
-    steps = "".join(f"<li>{escape(step)}</li>" for step in asked.steps)
-    denied = (f"Denied before: {each}" for each in asked.denied_before[:1])
-    checks = "".join(f"<li>{escape(each)}</li>" for each in asked.checks)
-    said = join_sentences(summary.cause, summary.basis, asked.model_evidence)
-    cause = said and f"<h2>Cause</h2><p>{_with_times(said, get_utc_now())}</p>"
-    restores = [diff.restore for diff in diffs if asked.plan in diff.plans and diff.restore.title]
-    unsaid = (restore.warning for restore in restores if restore.warning not in " ".join(asked.warnings))
-    return (
-        f'<section class="step option"><h2>{escape(asked.source or "Fix")}</h2>'
-        f'<p class="cause">{escape(asked.heading)}</p>'
-        + _warnings(asked.disagreement, join_sentences(*asked.warnings, *unsaid))
-        + (steps and f"<ol>{steps}</ol>")
-        + "".join(map(_diff, restores))
-        + f"<p>{escape(asked.effect)} {undo} {escape(asked.agreement)}</p>"
-        + _warnings(" ".join(asked.objections), *denied)
-        + f"<details><summary>Reasons and checks</summary><p>{_with_times(asked.rationale, get_utc_now())}</p>{cause}"
-        f"<h2>Also affected</h2><p>{escape(asked.blast_radius)}</p>"
-        f"<h2>Checks after the action</h2><ul>{checks}</ul></details>{button}</section>"
-    )
-
-
-def _diff(restore: DiffView) -> str:
-    """Return the lines that a fix will remove and add. The incident's page also has the lines around them."""
-    changed = (line for line in restore.lines if line.kind != "unchanged")
-    lines = "".join(f'<span class="{line.kind}">{escape(line.text)}</span>' for line in changed)
-    return f'<p class="soft">{escape(restore.title)}: {escape(restore.summary)}</p>' + (lines and f"<pre>{lines}</pre>")
-
-
-def _approve(asked: ApprovalRow, approver: str, *, is_primary: bool) -> str:
-    """Return the button that approves a plan. Where there is a choice, no button is primary, and each names its fix."""
-    data = {
-        "incident": asked.incident_id,
-        "plan": asked.plan,
-        "shown": asked.disagreement_key,
-        "steps": str(len(asked.steps)),
-        "approved": f"{approver} approved this fix: {asked.text}.",
-    }
-    attributes = " ".join(f'data-{name}="{escape(value)}"' for name, value in data.items())
-    if is_primary:
-        return f'<button id="approve" class="primary" {attributes}>Approve as {escape(approver)}</button>'
-    return f'<button class="secondary" {attributes}>Approve as {escape(approver)}: {escape(asked.text)}</button>'
+    return render_card_document(summary.title, content + _footer(offer), summary.severity, _details(summary))
 
 
 def add_trial_mode_notice(page: str, trial: TrialMode | None) -> str:
     """Add the notice that paging is off to the top of any of these pages, if trial mode is on."""
     if trial is None:
         return page
-    notice = f'<p class="callout" data-tone="warn" id="trial-banner">{_with_times(trial.headline, trial.ends_at)}</p>'
+    notice = (
+        f'<p class="callout" data-tone="warn" id="trial-banner">{render_with_times(trial.headline, trial.ends_at)}</p>'
+    )
     start = page.index(">", page.index("<main ")) + 1
     return page[:start] + notice + page[start:]
 
 
 def render_refusal_page(heading: str, reason: str, *choices: CardChoice) -> str:
     """Return the page for a link that cannot be used."""
-    buttons = _buttons(*(_choice(each, is_primary=True) for each in choices))
-    return _page(heading, f"<h1>{escape(heading)}</h1><p>{escape(reason)}</p>{buttons}")
+    buttons = render_card_buttons(*(render_card_choice(each, is_primary=True) for each in choices))
+    return render_card_document(heading, f"<h1>{escape(heading)}</h1><p>{escape(reason)}</p>{buttons}")
 
 
 def render_offer_page(title: str, content: str, offer: AcknowledgementOffer) -> str:
     """Return a page in the card's style that belongs to no incident. `content` is HTML."""
-    return _page(title, content + _footer(offer))
+    return render_card_document(title, content + _footer(offer))
 
 
 @cache
@@ -137,27 +59,29 @@ def build_card_security_policy() -> str:
     return build_content_policy(*hash_inline_scripts(_head().encode()))
 
 
-def _heading(summary: CardSummary) -> str:
+def render_card_heading(summary: CardSummary) -> str:
     return (
         f'<p class="soft"><span class="severity">{summary.severity.capitalize()}</span> since '
         f"{_time(summary.began_at)}</p><h1>{escape(summary.title)}</h1>"
     )
 
 
-def _warnings(*sentences: str) -> str:
+def render_card_warnings(*sentences: str) -> str:
     return "".join(f'<p class="callout" data-tone="warn">{escape(each)}</p>' for each in sentences if each)
 
 
 def _cause(summary: CardSummary) -> str:
     if not summary.cause:
         return ""
-    cause, basis = (_with_times(sentence, summary.began_at) for sentence in (summary.cause, summary.basis))
+    cause, basis = (render_with_times(sentence, summary.began_at) for sentence in (summary.cause, summary.basis))
     return f'<div class="answer"><p class="cause">{cause}</p>' + (basis and f'<p class="soft">{basis}</p>') + "</div>"
 
 
 def _step(summary: CardSummary) -> str:
     parts = (("Fix", summary.fix), ("Next step", summary.next_step))
-    content = "".join(f"<h2>{label}</h2><p>{_with_times(said, summary.began_at)}</p>" for label, said in parts if said)
+    content = "".join(
+        f"<h2>{label}</h2><p>{render_with_times(said, summary.began_at)}</p>" for label, said in parts if said
+    )
     return content and f'<section class="step">{content}</section>'
 
 
@@ -165,8 +89,8 @@ def _details(summary: CardSummary) -> str:
     """Return the plot, the missing data and the evidence, as a panel below the card."""
     content = _plot(summary.plot) if summary.plot else ""
     if summary.missing:
-        content += f'<p class="soft">{_with_times(summary.missing, summary.began_at)}</p>'
-    if quotations := "".join(f"<p>{_with_times(each, summary.began_at)}</p>" for each in summary.evidence):
+        content += f'<p class="soft">{render_with_times(summary.missing, summary.began_at)}</p>'
+    if quotations := "".join(f"<p>{render_with_times(each, summary.began_at)}</p>" for each in summary.evidence):
         content += f'<details class="soft"><summary>Evidence</summary>{quotations}</details>'
     return f'<aside aria-label="Details">{content}</aside>' if content else ""
 
@@ -174,8 +98,8 @@ def _details(summary: CardSummary) -> str:
 def _footer(offer: AcknowledgementOffer) -> str:
     tone = "good" if offer.is_done else "warn"
     state = f'<p role="status" class="callout" data-tone="{tone}">{escape(offer.state)}</p>' if offer.state else ""
-    choices = (_choice(each, is_primary=place == 0) for place, each in enumerate(offer.choices))
-    return f"<footer>{state}{_buttons(*choices)}</footer>"
+    choices = (render_card_choice(each, is_primary=place == 0) for place, each in enumerate(offer.choices))
+    return f"<footer>{state}{render_card_buttons(*choices)}</footer>"
 
 
 def _plot(chart: ChartView) -> str:
@@ -193,14 +117,14 @@ def _plot(chart: ChartView) -> str:
     )
 
 
-def _choice(choice: CardChoice, *, is_primary: bool) -> str:
+def render_card_choice(choice: CardChoice, *, is_primary: bool) -> str:
     style, url, label = "primary" if is_primary else "secondary", escape(choice.url), escape(choice.label)
     if choice.method == "post":
         return f'<form method="post" action="{url}"><button class="{style}">{label}</button></form>'
     return f'<a class="{style}" href="{url}">{label}</a>'
 
 
-def _buttons(*buttons: str) -> str:
+def render_card_buttons(*buttons: str) -> str:
     return f'<div class="buttons">{"".join(buttons)}</div>'
 
 
@@ -209,7 +133,7 @@ def _time(at: datetime, form: str = "%H:%M") -> str:
     return f'<time datetime="{at.isoformat(timespec="seconds")}">{at:{form}}&nbsp;UTC</time>'
 
 
-def _with_times(sentence: str, near: datetime) -> str:
+def render_with_times(sentence: str, near: datetime) -> str:
     """Escape a sentence, and mark its times so that they are shown in local time too."""
     parts = split_at_times(sentence, near)
     return "".join(escape(each) if isinstance(each, str) else _written_time(each) for each in parts)
@@ -223,7 +147,7 @@ def _written_time(time: WrittenTime) -> str:
     return _time(time.moment, form).replace("<time", f"<time data-{kind}")
 
 
-def _page(title: str, content: str, severity: str = "", details: str = "") -> str:
+def render_card_document(title: str, content: str, severity: str = "", details: str = "") -> str:
     visible_text = re.sub(r"<details.*?</details>|<[^>]*>", "", content)
     characters = len(visible_text) + len(title)  # the heading's large type needs twice the room
     density = "dense" if characters > _MAX_ROOMY_CHARACTERS else "roomy"

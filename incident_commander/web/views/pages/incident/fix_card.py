@@ -10,15 +10,14 @@ from incident_commander.core.story import FixState, Story, StoryCheck, StoryFix
 from incident_commander.core.story.fix_run import find_plan
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.model_texts import FIX_DECLINED, format_opinion_phrase
-from incident_commander.core.texts.proposal_texts import DRY_RUN, REVISED, describe_irreversibility
+from incident_commander.core.texts.proposal_texts import REVISED, describe_irreversibility
 from incident_commander.core.texts.reader_zone import format_local_time
-from incident_commander.core.texts.unseen_changes import NOT_SHOWN
 from incident_commander.incidents.event_text.base import capitalise_prose
 from incident_commander.incidents.fixing.pending_approval import PendingApproval
 from incident_commander.oncall.incident_text.manual_fix import find_defect_to_fix
 from incident_commander.web.views.incident.file_diffs import format_file_title
 from incident_commander.web.views.local_times import ModelText, Verbatim
-from incident_commander.web.views.operator import ApprovalRow, build_approval_rows
+from incident_commander.web.views.operator import ApprovalRow, build_approval_rows, split_approval_warnings
 
 from ..address import build_incident_href
 from .data import IncidentData
@@ -136,9 +135,7 @@ def build_fix_options(record: IncidentRecord, asked: PendingApproval | None) -> 
 
 
 def _build_option(record: IncidentRecord, row: ApprovalRow) -> FixOption:
-    # A dry run, a hidden part of the fix and a model's disagreement change what an approval means.
-    essential = [warning for warning in row.warnings if warning.startswith((DRY_RUN, NOT_SHOWN))]
-    harms = [warning for warning in row.warnings if warning not in essential]
+    essential, harms = split_approval_warnings(row)
     if row.disagreement:
         essential.insert(0, _summarise_disagreement(record, row))
     if row.objections:
