@@ -15,6 +15,7 @@ const SHORTCUTS = [
   ["/", "Search the incident list"],
   ["j and k", "Move to the next or previous incident"],
   ["x", "Select the incident"],
+  ["a", "Acknowledge the incident, or all selected incidents"],
   ["Escape", "Close a dialog, or clear the selection"],
 ];
 

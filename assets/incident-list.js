@@ -23,7 +23,10 @@ function select(rows, on) {
 
 const clear = () => select([...selected.values()], false);
 const isSelectable = (row) => !row.practice && row.group !== "over";
-const actionOf = (row) => (row.asks ? "review" : ["needs_you", "low"].includes(row.group) ? "acknowledge" : "");
+function actionOf(row) {
+  if (row.asks) return "review";
+  return row.needs_acknowledgement || ["needs_you", "low"].includes(row.group) ? "acknowledge" : "";
+}
 
 // The selected incidents. Those that the last of the viewer's `commands` has `finished` leave the selection.
 export function useSelection(finished, commands) {
@@ -135,6 +138,7 @@ function pressed(list, event) {
   if (key === "/") document.querySelector(".incident-search [name=q]")?.focus();
   else if (key === "Escape") clear();
   else if (row && key.toLowerCase() === "x") toggle(list, row, event);
+  else if (key === "a" && !event.repeat) acknowledge(row);
   else if (step && (row || key.length === 1)) {
     const next = elements()[elements().indexOf(row) + step];
     const both = list.layout.flatMap(({ rows }) => rows).filter(({ id }) => id === idOf(row) || id === idOf(next));
@@ -142,6 +146,12 @@ function pressed(list, event) {
     focusRow(next);
   } else return;
   event.preventDefault();
+}
+
+// Presses the button of the selection, or else that of the row with the focus. A visitor is asked to sign in.
+function acknowledge(row) {
+  const button = selected.size ? document.querySelector("#selection [data-acknowledges]") : row?.querySelector(".incident-next > button");
+  button?.click();
 }
 
 function closeFilters() {
@@ -160,6 +170,7 @@ function listen(list) {
   on("keydown", (event) => pressed(list, event));
   on("click", (event) => {
     if (event.target.closest(`${ROWS} .select`)) toggle(list, event.target, event);
+    if (event.target.closest("[data-skips-to-incident]")) elements()[0]?.querySelector(".incident-title").focus();
     if (event.target.closest("[data-deselects]")) clear();
     if (!event.target.closest(".incident-search details")) closeFilters();
   });

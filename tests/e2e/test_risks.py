@@ -58,7 +58,7 @@ def test_a_risk_is_snoozed_after_a_sign_in_restored_dismissed_and_fixed(risks, v
     page.get_by_text("Snoozed and dismissed: 1").click()
     press(page, "Restore")
     page.get_by_role("link", name="Risks 4").click()
-    expect(page.locator("#risks-tab")).to_be_in_viewport(ratio=1)
+    expect(page.get_by_role("link", name="Incidents", exact=True)).to_be_in_viewport(ratio=1)
     expect(rows).to_have_count(4)
 
     first.get_by_role("button", name="I fixed it").click()

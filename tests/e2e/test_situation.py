@@ -51,16 +51,25 @@ def test_an_outage_stands_out_from_old_warnings(browser, tmp_path, request, axe,
     expect(page.locator("#status-band[data-tone=critical]")).to_contain_text("not acknowledged")
     card = page.locator("[data-large=true]")
     expect(card).to_contain_text("CheckoutDown")
-    expect(page.locator("[data-agent=diagnosis]")).to_contain_text("CheckoutDown")
+    expect(page.locator("#agents .panel-head")).to_contain_text("CheckoutDown")
+    expect(page.locator(".introduction")).to_have_count(0)
     assert axe(page) == []
 
     sign_in(page)
-    card.get_by_role("button", name="Acknowledge").click()
+    page.get_by_role("link", name="Skip to content").press("Enter")
+    for key in ("Tab", "Enter"):
+        page.keyboard.press(key)
+    expect(card.get_by_role("link")).to_be_focused()
+    page.keyboard.press("a")
     expect(page.locator("#status-band")).to_contain_text("acknowledged by Ada Lovelace")
     page.get_by_role("link", name="Mine").click()
     expect(page.locator("#incidents li")).to_have_count(1)
     expect(page.locator("#incidents li")).to_contain_text("CheckoutDown")
     expect(card).to_be_visible()
+    page.get_by_text("Filters", exact=True).click()
+    page.get_by_label("Status").select_option(label="Acknowledged (1)")
+    page.get_by_role("button", name="Apply").click()
+    expect(page.get_by_role("link", name="Remove the filter Status: Acknowledged")).to_be_visible()
     wall = viewer.open("/ops?view=wall")
     expect(wall.locator("html[data-wall] [data-large=true]")).to_be_visible()
     assert wall.evaluate("document.documentElement.scrollHeight") <= 900

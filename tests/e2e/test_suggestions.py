@@ -110,7 +110,7 @@ def test_a_suggestion_is_followed_live_and_its_action_runs_as_a_persons_order(in
     incident = server.post("/api/alerts/alertmanager", alert).json()["outcomes"][0]["incident_id"]
 
     card = page.locator(".agent-cards [data-agent=diagnosis]")
-    expect(card.locator(".agent-steps li")).to_contain_text(STEPS)
+    expect(card.locator(".agent-steps li")).to_contain_text(STEPS[-1:])
     expect(card).to_contain_text("The model is investigating.")
     page.goto(f"{server.url}/ops/incidents/{incident}?tab=now")
     expect(page.locator("#fix .model-steps li")).to_contain_text(STEPS)

@@ -4,7 +4,7 @@ import logging
 import math
 import re
 from collections.abc import Callable, Sequence
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 
 from ..base import Digest
@@ -16,6 +16,8 @@ from ..utilities.shortening import flatten_text, shorten_text
 
 _log = logging.getLogger(__name__)
 _ACRONYM = re.compile(r"\b(?:cpu|db|dns|gc|http|io|iops|jvm|oom|rss|tcp|tls)\b")
+_MIN_EPOCH_SECONDS, _MAX_EPOCH_SECONDS = 1e9, 4e9
+"""Seconds in this range are a Unix time between 2001 and 2096. As a duration, they would be more than 30 years."""
 NO_ACTION_HELPS = "No available action would help."
 AGENT_WORK = {
     "detection": "Finds abnormal metrics",
@@ -87,7 +89,7 @@ def format_number(value: float) -> str:
 def format_quantity(value: float, unit: str) -> str:
     """Format a value with its unit.
 
-    Ratios become percentages, seconds become durations, and small USD amounts include cents.
+    Ratios become percentages, seconds become durations or times, and small USD amounts include cents.
     """
     match unit:
         case "ratio":
@@ -102,6 +104,8 @@ def format_quantity(value: float, unit: str) -> str:
             return f"{_size(value)}/s"
         case "count" | "":
             return format_number(value)
+        case "seconds" if _MIN_EPOCH_SECONDS <= value < _MAX_EPOCH_SECONDS:
+            return f"{datetime.fromtimestamp(value, UTC):%d %b %Y %H:%M} UTC"
         case "seconds":
             return format_duration(value)
         case "USD":

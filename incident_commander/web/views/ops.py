@@ -14,7 +14,7 @@ from .ai import AiView
 from .backtest import BacktestReportView, BacktestView
 from .board import AgentRow
 from .charts import ChartView
-from .dashboard.cards import AgentCard
+from .dashboard.cards import AgentCard, IncidentLink
 from .dashboard.health import HealthSummary
 from .dashboard.key_figures import KeyFigure
 from .dashboard.situation import OutageView, StatusBand
@@ -161,6 +161,7 @@ class OpsView(Value):
     Attributes:
         missing: Why the requested incident was not found. It is empty if the incident exists.
         hidden_notice: What the viewer may not see of real incidents, and how to see it. Empty if nothing is hidden.
+        followed: The incident that most of the agents' cards are about.
         only_demo: Whether there has been no real incident yet.
         pinned: The IDs of the pinned items that the viewer may see.
         without_changes: Why no change is listed, for when `changes` is empty.
@@ -188,6 +189,7 @@ class OpsView(Value):
     outage: OutageView = OutageView()
     outage_plot: ChartView = ChartView()
     cards: tuple[AgentCard, ...] = ()
+    followed: IncidentLink = IncidentLink()
     vote: VoteView = VoteView()
     key_figures: tuple[KeyFigure, ...] = ()
     tiles: tuple[Tile, ...] = ()

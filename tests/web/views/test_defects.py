@@ -14,7 +14,7 @@ from incident_commander.incidents.postmortem import write_postmortem
 from incident_commander.oncall.channels.message import NO_COMMAND
 from incident_commander.telemetry.unconfigured import build_live_environment
 from incident_commander.web.api.mcp.answers import build_incident_explanation
-from incident_commander.web.views.dashboard.findings import summarise_agent_finding
+from incident_commander.web.views.dashboard.cards import build_agent_cards
 from incident_commander.web.views.markdown import convert_markdown_to_html
 from incident_commander.web.views.pages.address import PageAddress
 from incident_commander.web.views.pages.incident.data import IncidentData
@@ -117,7 +117,7 @@ def test_nobody_is_asked_to_run_the_command_during_an_action_or_after_the_end(st
 
 
 def test_the_dashboard_and_the_timeline_say_what_is_wrong():
-    assert summarise_agent_finding("diagnosis", data_of().record).text == f"Root cause: {SELECTOR.title}."
+    assert build_agent_cards([data_of().record])[1].finding == f"Likely: {SELECTOR.title}."
     (row,) = build_incident_tab(data_of(), "timeline", story.RULE).timeline
     assert (row.title, row.detail) == (f"Likely cause: {SELECTOR.title}", f"Evidence: {SELECTOR.what}")
 
@@ -202,7 +202,7 @@ async def test_the_list_shows_the_newest_defect_and_a_limited_role_sees_only_its
         async with team.commander.database.read() as unit:
             incident = (await unit.incidents.get(key)).updated({"verdict": "likely"})
             (row,) = await add_alert_details(unit, await build_incident_rows(unit, [incident], "needs_you"), "")
-        assert row.summary == "The Service cart selects no pods"
+        assert row.summary == f"Likely: {SELECTOR.title}."
         for path in (f"/api/incidents/{key}", f"/api/incidents/{key}/timeline"):
             whole, limited = (await team.operator.get(path)).text, (await member.get(path)).text
             assert all(said in whole for said in ("payroll", "storefront"))

@@ -57,7 +57,7 @@ def test_a_conclusion_is_always_shown_but_leads_only_if_it_is_confident_and_dism
         told, card = page(shown).overview.cause, diagnosis_card(build_agent_cards([shown]))
         assert (told.headline == f"Likely: {TITLE}.") is leads
         assert "model" in f"{told.basis} {told.disagreement}"
-        assert (TITLE in card.finding, TITLE in card.steps[0]) == (leads, not leads)
+        assert card.finding == told.headline if told.certainty else TITLE not in card.finding
         assert build_incident_explanation(shown).model_opinion.leads is leads
         assert (shown.disagreement is not None) is bool(diagnosis)
 

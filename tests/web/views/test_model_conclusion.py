@@ -5,6 +5,7 @@ import pytest
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.llm.investigation import ModelInvestigation
 from incident_commander.core.llm.opinion import build_model_opinion
+from incident_commander.core.story import build_story
 from incident_commander.core.texts.model_texts import format_opinion_phrase, replace_model_texts
 from incident_commander.incidents.model.follow_up import MAX_AUTOMATIC_WHILE_UNDECIDED, is_wanted
 from incident_commander.incidents.postmortem import write_postmortem
@@ -85,7 +86,9 @@ def test_an_investigation_by_an_earlier_version_is_neither_a_headline_nor_a_disa
 @pytest.mark.parametrize(("found", "headline"), HEADLINES.items())
 def test_the_conclusion_leads_on_the_card_the_timeline_and_the_postmortem(found, headline):
     shown = record(*model(found), status="closed", ended_at=NOW)
-    assert diagnosis_card(build_agent_cards([redact_record(shown, ["cart"])])).finding == headline
+    limited = redact_record(shown, ["cart"])
+    card = diagnosis_card(build_agent_cards([limited]))
+    assert (card.finding, card.by_model) == (build_story(limited).cause.headline, True)
     assert build_timeline_rows(shown)[0].title == headline.removesuffix(".")
     written = write_postmortem(shown.incident, shown.events)
     assert f"## Summary\n\n**Likely: {format_opinion_phrase(replace_model_texts(shown.model_opinion))}.**" in written
@@ -120,7 +123,7 @@ def test_a_disagreement_is_shown_next_to_a_confirmed_cause():
     shown = record(CONFIRMED, *model(cause(actions=(ROLLBACK,))))
     view, card = build_suggestions_view(shown, NOW), diagnosis_card(build_agent_cards([shown]))
     assert (view.leads, view.status, len(offers(shown))) == (True, "", 1)
-    assert (card.finding, card.confidence, card.steps) == (HEADLINES[cause()], "", (CHECKS_DISAGREE,))
+    assert (card.finding, card.confidence, card.by_model) == ("Likely: a bad deployment of cart.", "", True)
     explained = build_incident_explanation(shown)
     assert (explained.verdict, explained.model_headline, explained.model_disagreement) == ("confirmed", "", BOTH)
     written = write_postmortem(shown.incident, shown.events)
@@ -132,7 +135,7 @@ def test_agreement_with_a_confirmed_cause_stays_off_the_first_screen():
     shown = record(CONFIRMED, *model(cause(story.DATABASE, "connection_pool_exhaustion")))
     view = build_suggestions_view(shown, NOW)
     assert (view.leads, view.status) == (False, "")
-    assert diagnosis_card(build_agent_cards([shown])).steps == (CHECKS_DISAGREE.replace("disagree", "agree"),)
+    assert diagnosis_card(build_agent_cards([shown])).finding.startswith("Likely: an exhausted connection pool")
 
 
 def test_the_model_tab_shows_one_conversation_and_its_ranked_causes():
@@ -175,7 +178,7 @@ async def test_the_page_the_list_and_the_api_follow_the_conclusion(tmp_path):
             (row,) = (await pages.page(PageAddress("list"))).incidents
             listed = (await team.operator.get("/api/incidents")).json()["model_conclusions"]
             opinions = (await team.operator.get("/api/incidents")).json()["model_opinions"]
-            assert [each["text"] for each in opinions.values()] == ([row.summary] if "model" in row.summary else [])
+            assert [each["faults"][0] in row.summary for each in opinions.values()] == [True] * row.by_model
             return answers, listed.get(incident), (await team.operator.get(f"/api/incidents/{incident}")).json()
 
         await diagnose(database, incident, UNSURE)

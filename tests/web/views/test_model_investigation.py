@@ -133,7 +133,7 @@ def test_a_suggestion_gives_way_to_a_confirmed_cause():
     view = build_suggestions_view(later, NOW)
     assert (view.leads, offers(later)) == (False, [])
     assert view.status == "A cause has been confirmed since the model made this suggestion."
-    assert "model" not in diagnosis_card(build_agent_cards([later])).model_dump_json()
+    assert not diagnosis_card(build_agent_cards([later])).by_model
     assert "Suggested by the model" not in write_postmortem(later.incident, later.events)
     assert build_incident_explanation(later).suggested_by_the_model == ()
 
@@ -145,7 +145,7 @@ def test_agreement_is_one_sentence():
     assert row.title == "The model agrees with the agents: an exhausted connection pool in orders-db."
     assert (row.explanation, row.cited) == ("", ())
     card = diagnosis_card(build_agent_cards([shown]))
-    assert (card.confidence, card.steps) == ("86% sure of the cause", ("The model agrees.",))
+    assert (card.confidence, card.by_model) == ("Score 86%", False)
 
 
 def test_a_suggestion_lasts_until_a_later_investigation_answers_or_the_incident_is_reopened():
@@ -226,9 +226,9 @@ async def test_the_dashboard_follows_each_step(tmp_path):
     briefs = ("cart: called search_logs", "Made a claim that was rejected", "cart: suggested as the cause")
     assert list(dict.fromkeys(seen)) == [
         ("working", "The model is investigating.", ()),
-        *(("working", "The model is examining cart.", briefs[:count]) for count in range(4)),
-        ("working", "The model is examining billing.", briefs),
-        ("incomplete", "Suggested by the model: a bad deployment of cart.", ()),
+        *(("working", "The model is examining cart.", briefs[:count][-1:]) for count in range(4)),
+        ("working", "The model is examining billing.", briefs[-1:]),
+        ("incomplete", "The cause is not known yet.", ()),
     ]
 
 

@@ -6,6 +6,7 @@ import pytest
 
 from incident_commander.core.diagnosis.findings import Defect, Diagnosis, Hypothesis
 from incident_commander.core.record import IncidentRecord
+from incident_commander.core.story import build_story
 from incident_commander.core.telemetry import Gap, Snapshot
 from incident_commander.core.texts.missing_data import describe_missing_data
 from incident_commander.core.texts.titles import (
@@ -27,9 +28,9 @@ from incident_commander.web.ui.demo import slides
 from incident_commander.web.views import memory
 from incident_commander.web.views.dashboard import situation
 from incident_commander.web.views.dashboard.findings import summarise_agent_finding
-from incident_commander.web.views.pages import demo
 from incident_commander.web.views.pages.incident.data import IncidentData
 from incident_commander.web.views.pages.incident.questions import search_incident_facts
+from incident_commander.web.views.pages.incident_row import add_story, build_incident_row
 from incident_commander.web.views.pages.topology import build_topology_view
 from incident_commander.web.views.recording import claims
 from incident_commander.web.views.recording.picture import causes
@@ -75,14 +76,16 @@ def surfaces(diagnosis: Diagnosis, tmp_path) -> dict[str, str]:
     printed = format_case_report(DiagnosedCase(read_case(small_case(tmp_path / "data")), findings, 0.1))
     explained = build_incident_explanation(record)
     resolved = record_of(diagnosis, "resolved")
+    told = build_story(record)
+    row = add_story(build_incident_row(record.incident, "working"), record.incident, told)
     return {
         "summary": f"{page.overview.cause.headline} {page.overview.cause.missing}",
         "timeline": describe_ledger_event(record.events[-1]).line,
         "notification": write_body(record, (), "https://ops.example", NOW),
         "Slack": str(write_escalation(record)),
         "card": card_text(record),
-        "band": str(situation._outage(record)),
-        "agent": summarise_agent_finding("diagnosis", record).text,
+        "band": f"{row.summary} {situation._outage(record, told)}",
+        "agent": summarise_agent_finding("diagnosis", record, told).text,
         "MCP": f"{explained.title} {explained.cause} {explained.missing_data}",
         "diagnose": " ".join(printed.partition("\n\n")[0].split()),
         "question": search_incident_facts(
@@ -92,7 +95,6 @@ def surfaces(diagnosis: Diagnosis, tmp_path) -> dict[str, str]:
         "memory": memory._describe_diagnosed_cause(summarise_for_memory(resolved, ())),
         "transparency": _first_finding(record),
         "slide": str(slides._cause(record)),
-        "demo": demo._sentence(resolved),
     }
 
 

@@ -25,13 +25,14 @@ _LOOKS: dict[AgentName, tuple[str, str]] = {
 """Each agent's icon, and its short name for phones."""
 
 
-def render_agent_cards() -> rx.Component:
-    """Render the six cards, in the order in which the agents work."""
+def render_agent_cards(*below: rx.Component) -> rx.Component:
+    """Render the six cards, in the order in which the agents work, and the components `below` them."""
     return render_panel(
         "Agents",
         rx.el.ol(rx.foreach(create_row_list_var(LiveState.cards), _card), class_name="agent-cards"),
+        *below,
         name="agents",
-        aside=render_reset_button(),
+        aside=rx.fragment(_link(LiveState.followed), render_reset_button()),
     )
 
 
@@ -68,16 +69,18 @@ def render_agent_name(name: str) -> rx.Component:
     )
 
 
-def render_incident_link(incident: IncidentLink, tab: str = "") -> rx.Component:
-    """Render a line with a link to an incident. The line is empty if there is no incident."""
-    return rx.el.p(
+def render_other_incident(incident: IncidentLink) -> rx.Component:
+    """Render a link to an incident, unless it is the one that the panel's heading names."""
+    return rx.cond(incident.id != LiveState.followed.id, _link(incident))
+
+
+def _link(incident: IncidentLink) -> rx.Component:
+    link = rx.el.p(
         rx.cond(incident.practice, render_chip("Demo", "simulated", "clock")),
-        rx.cond(
-            incident.id != "",
-            rx.el.a(incident.title, href=f"{INCIDENTS}{incident.id}{tab and f'?tab={tab}'}", title=incident.title),
-        ),
+        rx.el.a(incident.title, href=f"{INCIDENTS}{incident.id}", title=incident.title),
         class_name="incident-link",
     )
+    return rx.cond(incident.id != "", link)
 
 
 def _card(card: AgentCard) -> rx.Component:
@@ -88,15 +91,21 @@ def _card(card: AgentCard) -> rx.Component:
             rx.el.p(
                 rx.el.span(card.state_text, class_name="agent-status"),
                 rx.cond(card.confidence != "", rx.el.span(card.confidence, class_name="confidence")),
-                rx.cond(card.setup != "", rx.el.span(rx.el.a("Set up ", card.setup, href=f"/ops/setup#{card.setup}"))),
                 rx.cond(card.faulty, rx.el.span("Fault injected", class_name="agent-fault")),
             ),
             class_name="agent-head",
         ),
         rx.el.div(
-            rx.el.p(card.finding, title=card.finding, data_of=card.name, class_name="agent-finding"),
+            render_other_incident(card.incident),
+            rx.el.p(
+                rx.cond(card.by_model, rx.el.mark("From the model")),
+                card.finding,
+                rx.cond(card.setup != "", rx.el.a("Set up ", card.setup, href=f"/ops/setup#{card.setup}")),
+                title=card.finding,
+                data_of=card.name,
+                class_name="agent-finding",
+            ),
             render_rows(card.steps, lambda step: rx.el.li(step, title=step), ordered=True, class_name="agent-steps"),
-            render_incident_link(card.incident),
             class_name="agent-body",
         ),
         data_agent=card.name,

@@ -16,9 +16,7 @@ def render_status_band() -> rx.Component:
     in_demo = (band.tone == "calm") & (LiveState.demo.state == "running")
     is_emergency = health.emergency != ""
     tone = rx.cond(is_emergency, "critical", rx.cond(in_demo, "demo", band.tone))
-    headline = rx.cond(
-        in_demo, "A demo incident is running in a simulated shop. No real incident is urgent.", band.headline
-    )
+    headline = rx.cond(in_demo, "A demo incident is running. No real incident is urgent.", band.headline)
     risk = rx.el.a(band.risk, href=RISKS_TAB)
     risk_leads = (band.risk != "") & (band.href == "") & ~is_emergency
     without_incident = rx.cond(is_emergency, "", rx.cond(risk_leads, risk, headline))

@@ -5,6 +5,7 @@ import reflex as rx
 from incident_commander.web.views.dashboard.key_figures import DAYS, WINDOW, KeyFigure
 from incident_commander.web.views.pages.address import PATHS
 
+from ..components.panels import render_panel
 from ..ops.state import LiveState
 from ..reflex_internals import create_row_list_var
 
@@ -16,20 +17,23 @@ def render_figures_strip() -> rx.Component:
 
     If there has been no real incident yet, render the figures of demo incidents and label them as such.
     """
-    return rx.el.section(
-        rx.el.ul(rx.foreach(create_row_list_var(LiveState.key_figures), _figure)),
-        id="key-figures",
-        aria_label=f"Results of the last {DAYS} days",
+    figures = create_row_list_var(LiveState.key_figures)
+    title = rx.cond(LiveState.only_demo, "Demo results", f"Last {DAYS} days")
+    # Viewers who are limited to some services get no health, and cannot open the results either.
+    link = rx.cond(LiveState.health_summary.state != "", rx.el.a("Insights", href=_RESULTS))
+    return render_panel(
+        title,
+        rx.el.ul(rx.foreach(figures, lambda figure: rx.cond(figure.value != "", _figure(figure)))),
+        rx.el.p("No data yet: ", rx.foreach(figures, _name_if_empty), class_name="key-missing"),
+        name="key-figures",
+        aside=link,
     )
 
 
 def _figure(figure: KeyFigure) -> rx.Component:
-    known = figure.value != ""
-    label = (figure.label, rx.el.span(rx.cond(figure.practice, "Demo", f"{DAYS} days"), class_name="key-period"))
     return rx.el.li(
-        # Viewers who are limited to some services get no health, and cannot open the results either.
-        rx.el.h3(rx.cond(LiveState.health_summary.state != "", rx.el.a(*label, href=_RESULTS), rx.el.span(*label))),
-        rx.el.p(rx.cond(known, figure.value, "No data yet"), class_name="key-value", data_known=known),
+        rx.el.h3(figure.label),
+        rx.el.p(figure.value, class_name="key-value"),
         rx.el.span(rx.foreach(figure.days, _bar), class_name="key-days", aria_hidden="true"),
         rx.el.p(figure.note, class_name="key-change", data_tone=figure.tone),
         title=figure.meaning,
@@ -37,6 +41,10 @@ def _figure(figure: KeyFigure) -> rx.Component:
         data_practice=figure.practice,
         key=figure.key,
     )
+
+
+def _name_if_empty(figure: KeyFigure) -> rx.Component:
+    return rx.cond(figure.value == "", rx.el.span(figure.label, title=figure.note))
 
 
 def _bar(percent: int) -> rx.Component:

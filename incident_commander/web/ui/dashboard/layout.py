@@ -3,13 +3,13 @@
 import reflex as rx
 
 from incident_commander.web.views.pages.address import PATHS
+from incident_commander.web.views.pages.risks import RISKS_TAB
 
 from ..components.browser import WallSwitch
 from ..components.icons import render_icon
 from ..ops.declaring import render_declare_button
 from ..ops.demo import render_demo_button, render_demo_panel
 from ..ops.incident_list import render_incident_list
-from ..ops.list_search import list_tabs, render_silences_link
 from ..ops.state import LiveState
 from .agents import render_agent_cards
 from .figures import render_figures_strip
@@ -20,21 +20,15 @@ from .vote import render_dashboard_vote
 
 def render_dashboard() -> rx.Component:
     """Render the incidents, the risks, the agents with their vote, the demo, the key figures, and the tiles."""
-    tabs = list_tabs(PATHS["list"])
-    without_incidents = rx.fragment(
-        rx.cond(LiveState.risk_list.total > 0, tabs), _first_choices(), rx.el.div(render_silences_link())
-    )
-    listed = rx.cond(
-        LiveState.risk_list.is_tab,
-        rx.el.div(tabs, id="incidents", class_name="column"),
-        render_incident_list(PATHS["list"], without_incidents),
-    )
+    is_risks_tab = LiveState.risk_list.is_tab
+    listed = rx.cond(is_risks_tab, rx.fragment(), render_incident_list(PATHS["list"], _first_choices()))
     return rx.el.div(
-        rx.el.div(listed, render_risks(), class_name="dashboard-main", data_risks_tab=LiveState.risk_list.is_tab),
-        rx.el.div(render_agent_cards(), render_dashboard_vote(), class_name="dashboard-side"),
+        rx.el.div(listed, render_risks(), class_name="dashboard-main", data_risks_tab=is_risks_tab),
+        render_agent_cards(render_dashboard_vote()),
         rx.el.div(render_demo_panel(), class_name="dashboard-demo"),
         render_figures_strip(),
         render_tiles(),
+        _extras(),
         class_name="dashboard",
         data_new=LiveState.only_demo,
         data_urgent=LiveState.band.href != "",
@@ -42,29 +36,49 @@ def render_dashboard() -> rx.Component:
 
 
 def render_introduction() -> rx.Component:
-    """Render what the page shows and what the product does, for somebody who sees it for the first time."""
-    return rx.el.p(
-        "Live incidents in your services. Agents group the alerts, find the root cause, vote on a fix and verify it. "
-        "The person on call is paged and stays in control.",
+    """Render what the product does, until the first real alert arrives."""
+    introduction = rx.el.p(
+        "The agents find the cause of an incident, vote on a fix and verify it. Until your first alert arrives, this "
+        "page shows only demo data.",
         class_name="introduction",
     )
+    return rx.cond(LiveState.only_demo, introduction)
 
 
 def render_dashboard_buttons() -> rx.Component:
-    """Render the buttons next to the page's title."""
-    is_beside_outage = (LiveState.band.href != "") & (LiveState.demo.state == "running")
-    to_demo = rx.el.a(
-        render_icon("flask-conical"), "View the running demo", href="#demo-incident", class_name="secondary"
+    """Render the links and buttons next to the page's title."""
+    risks = LiveState.risk_list
+    to_risks = rx.el.a(
+        "Risks",
+        rx.cond(risks.total > 0, rx.el.span(risks.total)),
+        href=RISKS_TAB,
+        id="risks-tab",
+        class_name="quiet-button",
     )
     return rx.el.div(
+        rx.cond(risks.is_tab, rx.el.a("Incidents", href=PATHS["list"], class_name="quiet-button"), to_risks),
+        rx.el.a("Silences", href=PATHS["silences"], class_name="quiet-button"),
+        rx.cond(LiveState.only_demo, rx.fragment(_connect(), render_demo_button("secondary"))),
+        render_declare_button(),
+        class_name="buttons",
+    )
+
+
+def _extras() -> rx.Component:
+    """Render one line with everything that nobody needs during an outage."""
+    # Viewers who are limited to some services get no tiles, and can neither run a demo nor add services.
+    has_all_services = rx.Var.create(LiveState.tiles).bool()
+    return rx.el.div(
+        rx.cond(has_all_services & ~LiveState.only_demo, render_demo_button("quiet-button")),
+        rx.cond(
+            has_all_services,
+            rx.el.a(render_icon("plus"), "Add AI services", href="/ops/setup#ai", class_name="quiet-button"),
+        ),
         rx.el.button(
             render_icon("bell"), "Notify me in this browser", type="button", class_name="quiet-button", data_notify=""
         ),
         WallSwitch.create(render_icon("monitor")),
-        rx.cond(LiveState.only_demo, _connect()),
-        rx.cond(is_beside_outage, to_demo, rx.cond(LiveState.tiles, render_demo_button("secondary"))),
-        render_declare_button(),
-        class_name="buttons",
+        class_name="dashboard-extras",
     )
 
 
@@ -74,7 +88,7 @@ def _first_choices() -> rx.Component:
         _choice(
             "play",
             "See the agents work",
-            "A simulated shop fails. The agents find the cause, vote on a fix and verify it. Nobody is notified.",
+            "An imaginary shop fails. The agents find the cause, vote on a fix and verify it. Nobody is notified.",
             render_demo_button("primary"),
         ),
         _choice(

@@ -33,7 +33,7 @@ from ..reflex_internals import create_row_list_var
 
 
 def render_risks() -> rx.Component:
-    """Render the soonest risks, the folded ones and the sources. If there are none, only the Risks tab shows that."""
+    """Render the soonest risks, the folded ones and the sources. If there are none, only the view Risks shows that."""
     listing = LiveState.risk_list
     lasts = render_choice_field("For", "lasts", ())
     snoozing = "Nobody is notified of this risk during that time. A snooze always ends before the outage is due."

@@ -2,7 +2,6 @@
 
 import reflex as rx
 
-from incident_commander.web.views.dashboard.health import HealthGroup
 from incident_commander.web.views.dashboard.tiles import Tile
 from incident_commander.web.views.pages.address import PATHS
 
@@ -23,14 +22,6 @@ _TILES = {
     "no-model": ("Model usage", "gauge", "ai"),
 }
 """The title and icon of each tile, and the tab that shows the tile's details."""
-_AWS_SERVICES = f"{PATHS['settings']}?tab=ai"
-_ADDITIONS = {
-    "local-search": ("Add your documents with Q Business", _AWS_SERVICES),
-    "local-analysis": ("Add Amazon Nova", _AWS_SERVICES),
-    "memory": ("Add AgentCore Memory", _AWS_SERVICES),
-    "no-model": ("Connect Bedrock or another model", "/ops/setup#ai"),
-}
-"""What can be connected in addition to each local tile, and the page that explains how."""
 
 
 def render_tiles() -> rx.Component:
@@ -38,8 +29,10 @@ def render_tiles() -> rx.Component:
     return rx.cond(
         LiveState.tiles,
         rx.el.section(
-            rx.el.ul(rx.foreach(create_row_list_var(LiveState.tiles), _tile), _health()),
+            rx.el.ul(rx.foreach(create_row_list_var(LiveState.tiles), _tile)),
+            _health(),
             id="tiles",
+            class_name="panel",
             aria_label="AI services and health",
         ),
     )
@@ -50,9 +43,6 @@ def _tile(tile: Tile) -> rx.Component:
         (name, rx.el.a(render_icon(sign), title, href=f"{PATHS['settings']}?tab={tab}"))
         for name, (title, sign, tab) in _TILES.items()
     )
-    additions = (
-        (name, rx.el.a(label, render_icon("arrow-right"), href=href)) for name, (label, href) in _ADDITIONS.items()
-    )
     return rx.el.li(
         rx.el.header(rx.el.h2(rx.match(tile.name, *titles, rx.fragment())), render_chip(tile.source, tile.source)),
         rx.el.p(
@@ -61,10 +51,11 @@ def _tile(tile: Tile) -> rx.Component:
             class_name="tile-value",
             data_known=tile.value != "",
         ),
-        rx.el.p(tile.note, class_name="tile-note"),
+        # The note of a local tile only describes it, but that of a connected service qualifies its figure.
+        rx.cond(tile.source != "Local", rx.el.p(tile.note, class_name="tile-note")),
         rx.el.dl(rx.foreach(tile.lines, lambda line: render_fact(line.name, line.value))),
-        rx.cond(tile.source == "Local", rx.match(tile.name, *additions, rx.fragment())),
-        class_name="panel tile",
+        title=tile.note,
+        class_name="tile",
         data_tile=tile.name,
         data_practice=tile.practice,
         key=tile.name,
@@ -72,18 +63,11 @@ def _tile(tile: Tile) -> rx.Component:
 
 
 def _health() -> rx.Component:
-    return rx.el.li(
-        rx.el.header(rx.el.h2(rx.el.a(render_icon("heart-pulse"), "System health", href=PATHS["system"]))),
-        rx.el.dl(rx.foreach(LiveState.health_summary.groups, _group)),
-        rx.el.a("Open the setup checklist", render_icon("arrow-right"), href="/ops/setup"),
-        class_name="panel tile",
-        data_tile="health",
-    )
-
-
-def _group(group: HealthGroup) -> rx.Component:
-    return rx.el.div(
-        rx.el.dt(rx.el.span(class_name="dot", aria_hidden="true"), group.text),
-        rx.el.dd(group.names),
-        data_state=group.state,
+    health = LiveState.health_summary
+    return rx.el.p(
+        rx.el.span(class_name="dot", aria_hidden="true"),
+        rx.el.a("System health: ", health.text, href=PATHS["system"]),
+        rx.cond(health.state == "ok", rx.el.span(health.note)),
+        class_name="health-line",
+        data_state=health.state,
     )

@@ -3,34 +3,38 @@
 import reflex as rx
 
 from incident_commander.web.views.dashboard.vote import BallotCell
+from incident_commander.web.views.pages.address import INCIDENTS
 
 from ..components.icons import render_icon
 from ..ops.state import LiveState
-from .agents import render_agent_name, render_incident_link
+from .agents import render_agent_name, render_other_incident
 
 _SIGNS = {"for": "check", "other": "x", "abstained": "minus", "rejected": "ban", "missing": "circle-help"}
 
 
 def render_dashboard_vote() -> rx.Component:
-    """Render the plan with the most votes, and one cell for each ballot. A cell is filled when its ballot arrives."""
+    """Render the fix with the most votes, and one cell for each ballot. A cell is filled when its ballot arrives."""
     shown = LiveState.vote
+    title = rx.cond(shown.state == "none", "Vote", rx.cond(shown.current, "Current vote", "Last vote"))
+    why = rx.el.a("Why?", href=f"{INCIDENTS}{shown.incident.id}?tab=decision")
     return rx.el.section(
         rx.el.header(
-            rx.el.h2(
-                rx.cond(shown.state == "none", "Vote", rx.cond(shown.current, "Current vote", "Last vote")),
-                rx.cond(shown.incident.practice, " in a simulation", ""),
-                id="vote-title",
-            ),
+            rx.el.h3(title, id="vote-title"),
+            render_other_incident(shown.incident),
             rx.el.span(shown.outcome, class_name="vote-outcome"),
-            class_name="panel-head",
+            rx.cond(shown.incident.id != "", why),
         ),
-        rx.el.p(shown.plan, title=shown.plan, class_name="vote-plan"),
+        rx.el.p(
+            rx.cond(shown.result != "", rx.el.strong(shown.result, ": ")),
+            shown.plan,
+            title=shown.plan,
+            class_name="vote-plan",
+        ),
         rx.el.ol(rx.foreach(shown.ballots, _ballot), class_name="ballot-cells"),
-        render_incident_link(shown.incident, "decision"),
         id="vote",
-        class_name="panel",
         aria_labelledby="vote-title",
         data_state=shown.state,
+        data_void=shown.is_void,
         data_practice=shown.incident.practice,
     )
 

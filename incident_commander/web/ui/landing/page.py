@@ -2,6 +2,8 @@
 
 import reflex as rx
 
+from incident_commander.web.views.pipeline import PIPELINE
+
 from ..components.chrome import render_page
 from ..components.icons import render_icon
 from ..components.panels import render_muted_text
@@ -10,11 +12,13 @@ from ..ops.demo import render_demo_button
 from .state import LandingState
 
 _STEPS = (
-    ("stethoscope", "Diagnose", "Related alerts become one incident, with its root cause and evidence."),
-    ("vote", "Decide", "Five agents vote on a fix, each based on its own evidence. A fix needs four votes."),
-    ("wrench", "Fix", "Your policy decides which fixes may run, and which need an approval."),
-    ("shield-check", "Verify", "If the metrics do not recover, the fix is rolled back and a person is notified."),
+    ("radar", "Related alerts become one incident, and the person on call is paged at once."),
+    ("stethoscope", "The built-in checks look for the cause. So does the model, if you connect one."),
+    ("vote", "Five agents vote on a fix, which needs four votes. A model's fix needs your approval."),
+    ("wrench", "Your policy decides which fixes may run, and which need an approval."),
+    ("shield-check", "If the metrics do not recover, the fix is undone and a person is notified."),
 )
+"""The icon and the description of each step of the pipeline."""
 _DASHBOARDS = (
     (
         "/ops", "activity", "Operations", "For the engineer on call",
@@ -22,7 +26,7 @@ _DASHBOARDS = (
     ),
     (
         "/demo", "presentation", "Demo", "For executives",
-        "Watch the agents fix a simulated outage in a minute, and see what that saves.",
+        "Watch the agents fix an outage in a minute, and see what that saves.",
     ),
     (
         "/transparency", "scan-search", "Transparency", "For engineers who want the details",
@@ -38,8 +42,9 @@ def render_landing_page() -> rx.Component:
             rx.el.section(
                 rx.el.h1("From alert to verified fix"),
                 rx.el.p(
-                    "Incident Commander is an open-source incident response tool. Its agents find the root cause of an "
-                    "outage, agree on a fix, apply it and check that it worked. When they are not sure, they page you.",
+                    "Incident Commander is an open-source incident response tool. It pages the right person from your "
+                    "on-call schedules at once. Meanwhile, its agents and a language model of your choice look for "
+                    "the cause, propose a fix and check that it worked.",
                     class_name="lead",
                 ),
                 rx.el.div(
@@ -49,12 +54,12 @@ def render_landing_page() -> rx.Component:
                     ),
                     class_name="ways",
                 ),
-                render_muted_text("The demo is simulated and takes about a minute. Nobody is notified."),
+                render_muted_text("The demo takes about a minute. Nobody is notified."),
                 class_name="hero",
             ),
             rx.el.nav(*(_dashboard(*each) for each in _DASHBOARDS), class_name="dashboards", aria_label="Dashboards"),
             rx.el.ol(
-                *(rx.el.li(rx.el.h2(render_icon(sign), name), rx.el.p(what)) for sign, name, what in _STEPS),
+                *(_step(name, *step) for name, step in zip(PIPELINE, _STEPS, strict=True)),
                 class_name="steps",
                 aria_label="How it works",
             ),
@@ -73,6 +78,10 @@ def render_landing_page() -> rx.Component:
         ),
         current="/",
     )
+
+
+def _step(name: str, sign: str, what: str) -> rx.Component:
+    return rx.el.li(rx.el.h2(render_icon(sign), name), rx.el.p(what))
 
 
 def _dashboard(href: str, sign: str, name: str, reader: str, what: str) -> rx.Component:

@@ -4,11 +4,12 @@ import reflex as rx
 
 from incident_commander.web.views.pages.demo import DemoStep
 
-from ..components.badges import render_chip
 from ..components.charts import render_plot
 from ..components.icons import render_icon
 from ..components.panels import render_event_button
 from .state import LiveState, OpsState
+
+_TITLE = "The demo, step by step"
 
 
 def render_demo_button(style: str = "primary") -> rx.Component:
@@ -32,12 +33,8 @@ def render_demo_panel() -> rx.Component:
     return rx.cond(
         demo.state != "",
         rx.el.section(
-            rx.el.header(
-                rx.el.h2(rx.cond(demo.href != "", rx.el.a(demo.title, href=demo.href), demo.title), id="demo-title"),
-                render_chip("Demo", "simulated", "clock"),
-                rx.cond(demo.state == "resolved", render_chip("Resolved in the simulation", "simulated", "clock")),
-            ),
-            rx.el.ol(rx.foreach(demo.steps, _step), class_name="demo-steps", aria_label="Stages"),
+            rx.el.h2(rx.cond(demo.href != "", rx.el.a(_TITLE, href=demo.href), _TITLE), id="demo-title"),
+            rx.el.ol(rx.foreach(demo.steps, _step), class_name="demo-steps", aria_label="Steps"),
             rx.el.p(demo.sentence, class_name="demo-sentence", role="status"),
             rx.el.div(
                 rx.cond(LiveState.demo_plot.title != "", render_plot(LiveState.demo_plot)), class_name="demo-plot"

@@ -8,9 +8,9 @@ from incident_commander.web.views.charts import ChartView
 from incident_commander.web.views.dashboard.situation import OutageView
 from incident_commander.web.views.pages.address import INCIDENTS
 from incident_commander.web.views.pages.incident_list import SectionRow
-from incident_commander.web.views.pages.incident_row import STEPS, IncidentSummaryRow
+from incident_commander.web.views.pages.incident_row import IncidentSummaryRow
+from incident_commander.web.views.pipeline import PIPELINE
 
-from ..components.badges import render_chip
 from ..components.browser import Age
 from ..components.charts import render_chart
 from ..components.icons import render_icon
@@ -91,6 +91,12 @@ def render_incident_list(path: str, nothing: rx.Component) -> rx.Component:
     )
 
 
+def render_list_skip_button() -> rx.Component:
+    """Render a button for keyboard users. assets/incident-list.js moves the focus to the first incident."""
+    button = rx.el.button("Skip to the first incident", type="button", class_name="skip", data_skips_to_incident="")
+    return rx.cond(LiveState.incidents, button)
+
+
 def render_incident_time(row: IncidentSummaryRow) -> rx.Component:
     """Render an incident's duration, or the time at which it occurred."""
     return rx.cond(row.since != "", Age.create(since=row.since), rx.el.span(row.when))
@@ -135,26 +141,21 @@ def _older(rows: tuple[ShownRow, ...]) -> rx.Component:
 
 
 def _row(row: ShownRow) -> rx.Component:
-    is_repeated_below = rx.Var.create(row.large) & (row.summary == row.outage.cause)
     return rx.el.li(
         rx.cond(row.selectable, _checkbox(row.selected, f"Select {row.title}")),
         rx.el.span(class_name="severity-mark", data_severity=row.severity, aria_hidden="true"),
         rx.el.a(row.title, href=f"{INCIDENTS}{row.id}", class_name="incident-title"),
-        rx.cond(
-            ((row.summary != "") & ~is_repeated_below) | (row.found_in != ""),
-            rx.el.p(rx.cond(row.found_in != "", rx.el.mark(row.found_in)), row.summary, class_name="incident-summary"),
-        ),
         rx.el.p(
-            rx.cond(row.practice, render_chip("Demo", "simulated", "clock")),
             rx.el.span(row.severity, class_name="severity-word", data_severity=row.severity),
-            render_incident_time(row),
+            rx.cond((row.since != "") | (row.when != ""), render_incident_time(row)),
             rx.cond(row.firing > 0, rx.el.span(row.firing, " firing")),
             rx.cond(row.other_services != "", rx.el.span(row.other_services)),
             rx.cond((row.environment != "") & (row.environment != "production"), rx.el.span(row.environment)),
             class_name="incident-facts",
         ),
-        rx.el.div(_holder(row), _next(row), class_name="incident-next"),
-        rx.cond(row.large, _outage(row)),
+        rx.el.div(_holder(row), _button(row), class_name="incident-next"),
+        _story(row),
+        rx.cond(row.large, _progress(row)),
         data_incident=row.id,
         data_large=row.large,
         data_moved=row.moved,
@@ -162,16 +163,42 @@ def _row(row: ShownRow) -> rx.Component:
     )
 
 
-def _outage(row: ShownRow) -> rx.Component:
-    """Render the cause, the stage and the plot that turn the row of a critical incident into a large card."""
-    steps = (
-        rx.el.span(label, data_reached=row.step >= number, aria_current=rx.cond(row.step == number, "step", "false"))
-        for number, label in enumerate(STEPS, 1)
+def _story(row: ShownRow) -> rx.Component:
+    """Render the cause, the state of the fix and the next step. The large card adds the reasons for them."""
+    is_large = rx.Var.create(row.large)
+    source = rx.cond(row.by_model & ~is_large, rx.el.mark("From the model"))
+    summary = rx.el.p(
+        rx.cond(row.found_in != "", rx.el.mark(row.found_in), source), row.summary, class_name="incident-summary"
+    )
+    bars = rx.el.span(
+        *(rx.el.i(data_reached=row.step > number) for number in range(len(PIPELINE))),
+        class_name="incident-step",
+        aria_hidden="true",
     )
     return rx.el.div(
-        rx.el.p(row.outage.cause, class_name="outage-cause"),
-        rx.cond(row.outage.missing != "", rx.el.p(row.outage.missing, class_name="outage-missing")),
-        rx.cond(row.step > 0, rx.el.p(*steps, class_name="outage-steps"), rx.el.p(row.outage.next_step)),
+        rx.cond((row.summary != "") | (row.found_in != ""), summary),
+        rx.cond(is_large & (row.outage.basis != ""), rx.el.p(row.outage.basis, class_name="outage-basis")),
+        rx.el.p(
+            rx.el.strong(row.fix_label, data_fix=row.fix_state),
+            rx.cond((row.step > 0) & ~is_large, bars),
+            " ",
+            row.fix_detail,
+            rx.cond(row.large, f" {row.outage.obstacle}", ""),
+            class_name="incident-fix",
+        ),
+        rx.cond(row.next_step != "", rx.el.p(rx.el.b("Next step: "), row.next_step, class_name="incident-advice")),
+        class_name="incident-story",
+    )
+
+
+def _progress(row: ShownRow) -> rx.Component:
+    """Render the steps and the plot of the large card."""
+    steps = (
+        rx.el.span(label, data_reached=row.step >= number, aria_current=rx.cond(row.step == number, "step", "false"))
+        for number, label in enumerate(PIPELINE, 1)
+    )
+    return rx.el.div(
+        rx.cond(row.step > 0, rx.el.p(*steps, class_name="outage-steps")),
         rx.cond(row.plot.title != "", rx.el.div(render_chart(row.plot, legend=rx.fragment()), class_name="demo-plot")),
         class_name="outage",
     )
@@ -192,16 +219,10 @@ def _holder(row: ShownRow) -> rx.Component:
     )
 
 
-def _next(row: ShownRow) -> rx.Component:
-    progress = rx.el.span(
-        rx.Var.create(STEPS)[row.step - 1],
-        rx.el.span(*(rx.el.i(data_reached=row.step > number) for number in range(len(STEPS))), aria_hidden="true"),
-        class_name="incident-step",
-    )
-    state = rx.el.span(rx.cond(row.state.startswith("Acknowledged"), "Acknowledged", row.state), data_state=row.group)
+def _button(row: ShownRow) -> rx.Component:
     return rx.match(
         row.action,
         ("review", rx.el.a("Review", href=f"{INCIDENTS}{row.id}", class_name="primary")),
         ("acknowledge", render_command_button("Acknowledge", "take", "secondary", incident=row.id)),
-        rx.cond(row.step > 0, progress, state),
+        rx.fragment(),
     )

@@ -1,16 +1,14 @@
-"""The search field, filters and tabs above the list of incidents."""
+"""The search field and the filters above the list of incidents."""
 
 import reflex as rx
 
 from incident_commander.core.alert import SEVERITIES
 from incident_commander.web.views.pages.address import MAX_PARAMETER_LENGTH, PATHS, PERIODS
 from incident_commander.web.views.pages.incident_list import AppliedFilter, IncidentGroupRow
-from incident_commander.web.views.pages.risks import RISKS_TAB
 
 from ..components.dialogs import render_dialog_button
 from ..components.icons import render_icon
 from ..components.operator import SIGNED_IN, render_choice_field, render_hidden_field, render_text_field
-from ..reflex_internals import create_row_list_var
 from .state import LiveState, OpsState
 
 
@@ -22,36 +20,7 @@ def list_search(path: str) -> rx.Component:
         rx.cond(
             listing.applied, rx.el.p(rx.foreach(listing.applied, _render_applied_filter), class_name="applied-filters")
         ),
-        list_tabs(path),
     )
-
-
-def list_tabs(path: str) -> rx.Component:
-    """Render a tab for each group of incidents. The dashboard also has a tab for the risks."""
-    listing, risks = LiveState.listing, LiveState.risk_list
-    has_risks = path == PATHS["list"]
-    shows_incidents = ~rx.Var.create(risks.is_tab) if has_risks else True
-    of_risks = rx.el.a(
-        "Risks",
-        rx.el.span(risks.total),
-        href=RISKS_TAB,
-        aria_current=risks.is_tab,
-        prevent_scroll_reset=True,
-        id="risks-tab",
-    )
-    return rx.el.nav(
-        rx.el.a("All", href=listing.all_href, aria_current=(listing.filters["status"] == "") & shows_incidents),
-        rx.foreach(create_row_list_var(LiveState.groups), _tab),
-        of_risks if has_risks else rx.fragment(),
-        class_name="list-tabs",
-        aria_label="Status",
-    )
-
-
-def render_silences_link() -> rx.Component:
-    """Render the link to the silences and maintenance windows."""
-    label = rx.el.span("Silences", class_name="when-wide")
-    return rx.el.a(render_icon("bell-off"), label, href=PATHS["silences"], class_name="secondary")
 
 
 def _form(path: str) -> rx.Component:
@@ -62,7 +31,6 @@ def _form(path: str) -> rx.Component:
         ("Order", "sort"): [("", "Most urgent first"), ("newest", "Newest first"), ("oldest", "Oldest first")],
     }
     return rx.el.form(
-        render_hidden_field("status", chosen["status"]),
         render_hidden_field("mine", chosen["mine"]),
         rx.el.div(
             rx.el.button(render_icon("search"), type="submit", class_name="icon-button", aria_label="Search"),
@@ -79,10 +47,10 @@ def _form(path: str) -> rx.Component:
             class_name="search-field",
         ),
         _mine() if path == PATHS["list"] else rx.fragment(),
-        render_silences_link() if path == PATHS["list"] else rx.fragment(),
         rx.el.details(
             rx.el.summary(render_icon("list-filter"), "Filters", class_name="secondary"),
             rx.el.div(
+                _status(),
                 render_text_field("Service", "service", wide=False, default_value=chosen["service"]),
                 render_text_field("Environment", "environment", wide=False, default_value=chosen["environment"]),
                 *(
@@ -99,7 +67,7 @@ def _form(path: str) -> rx.Component:
         ),
         on_submit=OpsState.search,
         reset_on_submit=False,
-        key=LiveState.listing.all_href,
+        key=LiveState.listing.href,
         role="search",
         class_name="incident-search",
     )
@@ -125,8 +93,13 @@ def _render_applied_filter(applied: AppliedFilter) -> rx.Component:
     )
 
 
-def _tab(group: IncidentGroupRow) -> rx.Component:
-    current = LiveState.listing.filters["status"] == group.name
-    return rx.el.a(
-        group.label, rx.el.span(group.total), href=group.href, aria_current=current, prevent_scroll_reset=True
+def _status() -> rx.Component:
+    """Render the choice of a group of incidents, with the number of incidents in each."""
+
+    def render_option(group: IncidentGroupRow) -> rx.Component:
+        return rx.el.option(f"{group.label} ({group.total})", value=group.name)
+
+    options = rx.el.option("Any", value=""), rx.foreach(LiveState.groups, render_option)
+    return rx.el.label(
+        rx.el.span("Status"), rx.el.select(*options, name="status", default_value=LiveState.listing.filters["status"])
     )

@@ -1,32 +1,26 @@
 """One card for each agent: what it is doing, for which incident, and what it found last."""
 
-from collections.abc import Collection, Sequence
+from collections import Counter
+from collections.abc import Callable, Collection, Sequence
 from datetime import datetime
 from textwrap import shorten
-from typing import Literal, Self
+from typing import Self
 
 from incident_commander.core.base import Value, get_utc_now
 from incident_commander.core.diagnosis.risk import Risk
 from incident_commander.core.fixes.ballot import AgentName
 from incident_commander.core.incident import STAGES, Incident, Stage
-from incident_commander.core.llm.opinion import ModelOpinion
 from incident_commander.core.record import IncidentRecord
+from incident_commander.core.story import IN_PROGRESS, Story, build_story
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.fault_texts import format_fault_phrase
-from incident_commander.core.texts.model_texts import (
-    describe_built_in_result,
-    describe_checks_agreement,
-    describe_model_conclusion,
-    format_brief_opinion,
-)
 from incident_commander.core.utilities.shortening import shorten_text
 from incident_commander.diagnosis.risks import format_risk_headline
 
 from ..local_times import Verbatim
 from ..model.progress import describe_model_activity, describe_recent_steps, list_model_investigations
-from .findings import AgentFinding, format_forecast_probability, summarise_agent_finding
+from .findings import AgentFinding, CardState, format_score, summarise_agent_finding
 
-CardState = Literal["idle", "waiting", "working", "done", "incomplete", "failed", "quarantined", "warning"]
+FindStory = Callable[[IncidentRecord], Story]
 
 OWN_STAGES: dict[AgentName, tuple[Stage, ...]] = {
     "detection": ("detect",),
@@ -40,17 +34,16 @@ OWN_STAGES: dict[AgentName, tuple[Stage, ...]] = {
 
 Every agent except the verification agent also votes.
 """
-TITLE_LENGTH, FINDING_LENGTH = 70, 130
+TITLE_LENGTH, FINDING_LENGTH = 70, 160
 """The maximum lengths of a card's title and finding, in characters.
 
 The limits allow more text than a card can show, but still keep an update of all six cards small.
 """
-MODEL_STEPS = 3
-"""How many of a model's latest steps the diagnosis card shows."""
 
+_INVESTIGATORS: tuple[AgentName, ...] = ("detection", "diagnosis", "prediction", "resolution")
 _DOING: dict[Stage, str] = {
     "detect": "Looking for abnormal metrics.",
-    "diagnose": "Ranking the possible root causes.",
+    "diagnose": "Ranking the possible causes.",
     "predict": "Predicting what fails next.",
     "propose": "Choosing the actions that could fix it.",
     "execute": "Applying the fix.",
@@ -79,11 +72,12 @@ class AgentCard(Value):
     Attributes:
         finding: What the agent found or is doing. If the agent is idle and has no finding, this field describes the
             agent's role.
-        confidence: How likely the finding is, and what that percentage refers to. It may be empty.
+        confidence: The score of the finding. It may be empty.
+        by_model: Whether the finding is a model's conclusion.
         setup: The missing setup step that the agent needed, or an empty string.
-        steps: Short descriptions of the latest steps of a model's investigation.
-        shown: Whether this is the single card that is shown on a phone. That is the card of the working agent, or the
-            diagnosis card if no agent is working.
+        steps: A short description of the latest step of a model's investigation, if one is running.
+        shown: Whether this is the single card that is shown on a phone. That is the card of the working agent, or of
+            one that could not finish. The list already shows the cause, so the diagnosis card comes last.
         faulty: Whether a fault is injected into the agent for real incidents.
     """
 
@@ -92,6 +86,7 @@ class AgentCard(Value):
     state_text: str
     finding: str
     confidence: str = ""
+    by_model: bool = False
     setup: str = ""
     steps: tuple[str, ...] = ()
     incident: IncidentLink = IncidentLink()
@@ -100,7 +95,10 @@ class AgentCard(Value):
 
 
 def build_agent_cards(
-    records: Sequence[IncidentRecord], quarantined: Collection[str] = (), faulty: Collection[str] = ()
+    records: Sequence[IncidentRecord],
+    quarantined: Collection[str] = (),
+    faulty: Collection[str] = (),
+    find_story: FindStory = build_story,
 ) -> tuple[AgentCard, ...]:
     """Return the cards of the six agents.
 
@@ -110,24 +108,30 @@ def build_agent_cards(
     running = sorted(filter(is_running, records), key=_precedence)
     cards = []
     for name in OWN_STAGES:
-        card = _card(name, running, records)
+        card = _card(name, running, records, find_story)
         if name == "diagnosis":
-            card = _with_model(card, records, get_utc_now())
+            card = _find_model_at_work(records, find_story, get_utc_now()) or card
         if name in quarantined and card.state != "working":
-            card = _with(name, "quarantined", AgentFinding("Its votes do not count until an admin releases it."))
+            card = _with(name, AgentFinding("Its votes do not count until an admin releases it.", "quarantined"))
         cards.append(card.updated({"faulty": True}) if name in faulty else card)
-    first = min(cards, key=lambda card: (card.state != "working", card.state == "idle", card.name != "diagnosis"))
+    first = min(cards, key=_rank_for_phone)
     return tuple(card.updated({"shown": card is first}) for card in cards)
+
+
+def find_followed_incident(cards: Sequence[AgentCard]) -> IncidentLink:
+    """Return the incident that most cards are about. The panel names it once, so that those cards need not."""
+    links = {card.incident.id: card.incident for card in cards}
+    counts = Counter(card.incident.id for card in cards if card.incident.id)
+    return links[counts.most_common(1)[0][0]] if counts else IncidentLink()
 
 
 def add_risk_to_card(card: AgentCard, risk: Risk, now: datetime, busy: Collection[str]) -> AgentCard:
     """Show a risk on the prediction agent's card, unless the agent is busy with one of the incidents in `busy`."""
     if card.name != "prediction" or card.state in ("working", "waiting", "quarantined") or card.incident.id in busy:
         return card
-    found = AgentFinding(
-        format_risk_headline(risk, now), confidence="" if risk.defect else format_forecast_probability(risk.probability)
-    )
-    return _with(card.name, "warning", found).updated({"shown": card.shown, "faulty": card.faulty})
+    score = "" if risk.defect else format_score(risk.probability)
+    finding = AgentFinding(format_risk_headline(risk, now), "warning", confidence=score)
+    return _with(card.name, finding).updated({"shown": card.shown, "faulty": card.faulty})
 
 
 def select_followed_incidents(records: Sequence[IncidentRecord], urgent: str) -> Sequence[IncidentRecord]:
@@ -148,68 +152,45 @@ def _precedence(record: IncidentRecord) -> tuple[bool, bool]:
     return record.incident.status == "awaiting_approval", record.incident.traits.simulated
 
 
-def _card(name: AgentName, running: Sequence[IncidentRecord], records: Sequence[IncidentRecord]) -> AgentCard:
+def _rank_for_phone(card: AgentCard) -> tuple[bool, ...]:
+    has_problem = card.state in ("failed", "incomplete")
+    return card.state != "working", card.state == "idle", card.name == "diagnosis", not has_problem
+
+
+def _card(
+    name: AgentName, running: Sequence[IncidentRecord], records: Sequence[IncidentRecord], find_story: FindStory
+) -> AgentCard:
+    def has_finished(record: IncidentRecord) -> bool:
+        # Once a fix is chosen, a new investigation in the background must not look like a step back.
+        return name in _INVESTIGATORS and _has_chosen_fix(find_story(record))
+
     for record in running:
-        if (stage := record.incident.stage) and stage in OWN_STAGES[name]:
-            return _with(name, "working", AgentFinding(_DOING[stage]), record)
+        if (stage := record.incident.stage) and stage in OWN_STAGES[name] and not has_finished(record):
+            return _with(name, AgentFinding(_DOING[stage], "working"), record)
     # Without telemetry most agents are never asked, and in an alert storm their cards would flicker.
     lead = [each for each in running if each.incident.traits.simulated or each.latest("anomalies.detected")][:1]
-    if lead and not _has_passed(lead[0], OWN_STAGES[name][0]):
-        return _with(name, "waiting", AgentFinding(f"{text.AGENT_WORK[name]}."))
-    for record in (*lead, *records):
-        if found := summarise_agent_finding(name, record.newest_analysis):
-            return _with(name, "failed" if found.failed else "incomplete" if found.shortfall else "done", found, record)
-    return _with(name, "idle", AgentFinding(f"{text.AGENT_WORK[name]}."))
+    if lead and not _has_passed(lead[0], OWN_STAGES[name][0]) and not has_finished(lead[0]):
+        return _with(name, AgentFinding(f"{text.AGENT_WORK[name]}.", "waiting"))
+    # All findings are about one incident, so that the fix of one is not mistaken for that of another.
+    for record in lead or sorted(records, key=is_running)[:1]:
+        work = record if has_finished(record) else record.newest_investigation
+        if finding := summarise_agent_finding(name, work, find_story(record)):
+            return _with(name, finding, record)
+    return _with(name, AgentFinding(f"{text.AGENT_WORK[name]}.", "idle"))
 
 
-def _with_model(card: AgentCard, records: Sequence[IncidentRecord], now: datetime) -> AgentCard:
-    """Add a language model's investigation to the diagnosis card.
+def _has_chosen_fix(story: Story) -> bool:
+    return story.fix.state in ("approve", *IN_PROGRESS, "fixed")
 
-    If an investigation is running, the card shows its progress. Otherwise, the card shows the model's result for the
-    card's incident.
-    """
+
+def _find_model_at_work(records: Sequence[IncidentRecord], find_story: FindStory, now: datetime) -> AgentCard | None:
+    """Return the diagnosis card with the progress of a model's investigation, if one is running."""
     for record in sorted(records, key=lambda each: each.incident.traits.simulated):
         newest = list_model_investigations(record, now)[-1:]
-        if newest and not newest[0].ended:
-            working = _with("diagnosis", "working", AgentFinding(describe_model_activity(newest[0])), record)
-            return working.updated({"steps": describe_recent_steps(newest[0], MODEL_STEPS)})
-    shown = next((each for each in records if each.incident.id == card.incident.id), None)
-    if shown is None or card.state == "working" or not shown.model_investigations:
-        return card
-    if (opinion := shown.model_opinion) is not None and not opinion.is_replaced:
-        return _with_opinion(card, opinion, shown)
-    return card if shown.label else _with_suggestion(card, shown)
-
-
-def _with_suggestion(card: AgentCard, shown: IncidentRecord) -> AgentCard:
-    """Add the result of an investigation that found nothing, or that an earlier version stored without a conclusion."""
-    found, standing = shown.diagnosis, shown.standing_investigation
-    conclusion = standing.conclusion if standing else None
-    if found is None or (found.verdict == "confirmed" and conclusion is None):
-        return card
-    if standing is None or not standing.suggestions:
-        return card.updated({"steps": (describe_model_conclusion(conclusion, ()) or "The model has no suggestion.",)})
-    cause = standing.suggestions[0]
-    suggested = f"Suggested by the model: {format_fault_phrase(cause.fault, cause.service)}."
-    if found.cause is None:
-        # The confidence is that of the built-in checks, so it must not stand next to a suggestion.
-        why = cause.explanation if cause.fault == "unknown" else ""
-        return _with("diagnosis", "incomplete", AgentFinding(f"{suggested} {why}", shortfall="Not sure"), shown)
-    agrees = (found.cause.service, found.cause.fault) == (cause.service, cause.fault)
-    return card.updated({"steps": ("The model agrees." if agrees else suggested,)})
-
-
-def _with_opinion(card: AgentCard, opinion: ModelOpinion, record: IncidentRecord) -> AgentCard:
-    """Show the incident's answer as the card's finding, and the other opinion below it."""
-    if not opinion.leads:
-        return card.updated({"steps": (format_brief_opinion(opinion), describe_checks_agreement(opinion))})
-    if opinion.agreement == "agree":
-        answered = _with("diagnosis", "done", AgentFinding(format_brief_opinion(opinion)), record)
-    else:
-        answered = _with(
-            "diagnosis", "incomplete", AgentFinding(format_brief_opinion(opinion), shortfall="Not verified"), record
-        )
-    return answered.updated({"steps": (describe_built_in_result(opinion),)})
+        if newest and not newest[0].ended and find_story(record).fix.state not in (*IN_PROGRESS, "fixed"):
+            working = _with("diagnosis", AgentFinding(describe_model_activity(newest[0]), "working"), record)
+            return working.updated({"steps": describe_recent_steps(newest[0], 1)})
+    return None
 
 
 def _has_passed(record: IncidentRecord, stage: Stage) -> bool:
@@ -217,11 +198,12 @@ def _has_passed(record: IncidentRecord, stage: Stage) -> bool:
     return last is not None and last.payload["stage"] in STAGES[STAGES.index(stage) :]
 
 
-def _with(name: AgentName, state: CardState, found: AgentFinding, record: IncidentRecord | None = None) -> AgentCard:
+def _with(name: AgentName, found: AgentFinding, record: IncidentRecord | None = None) -> AgentCard:
     return AgentCard(
         name=name,
-        state=state,
-        state_text=found.shortfall or text.format_as_label(state),
+        state=found.state,
+        state_text=found.label or text.format_as_label(found.state),
+        by_model=found.by_model,
         setup=found.setup,
         finding=shorten(found.text, FINDING_LENGTH, placeholder="…"),
         confidence=found.confidence,

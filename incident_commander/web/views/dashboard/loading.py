@@ -10,6 +10,7 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.llm.investigation import MODEL_EVENTS
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit
+from incident_commander.core.story import STORY_EVENTS, Story
 
 from ..board import AGENT_RUNS
 from ..limited import redact_events
@@ -18,7 +19,8 @@ from ..operator import build_fault_rows, build_quarantine_rows
 from ..ops import OpsView
 from ..pages.address import is_within
 from ..pages.risks import Risks
-from .cards import add_risk_to_card, build_agent_cards, is_running, select_followed_incidents
+from ..stories import load_stories
+from .cards import add_risk_to_card, build_agent_cards, find_followed_incident, is_running, select_followed_incidents
 from .health import HealthSummary, build_health_summary
 from .key_figures import build_key_figures
 from .situation import DashboardSituation, add_urgent_risks
@@ -57,7 +59,7 @@ _READ: tuple[EventKind, ...] = (
 )  # fmt: skip
 _ENDINGS: tuple[EventKind, ...] = ("postmortem.written", "outcome.remembered")
 _CONTROLS: tuple[EventKind, ...] = ("fault.injected", "agent.quarantined", "agent.released", "agents.reset")
-_WATCHED = tuple(dict.fromkeys((*_LEADS, *_READ, *_ENDINGS, *_CONTROLS, "incident.edited")))
+_WATCHED = tuple(dict.fromkeys((*_LEADS, *_READ, *STORY_EVENTS, *_ENDINGS, *_CONTROLS, "incident.edited")))
 
 
 class Dashboard:
@@ -80,6 +82,7 @@ class Dashboard:
         self._seen = 0
         self._newest: dict[EventKind, tuple[int, IncidentId]] = {}
         self._records: dict[IncidentId, IncidentRecord] = {}
+        self._stories: dict[IncidentId, Story] = {}
         self._work = self._totals = OpsView()
         self._refresh_at = self._totals_rest_until = 0.0
         self._totals_outdated = False
@@ -105,7 +108,8 @@ class Dashboard:
                 self._work = await self._read_work()
             urgent = self._situation.urgent
             if urgent in self._records and (refresh or urgent in changed):
-                await self._situation.read(self._records[urgent], paged=refresh or "update.published" in news)
+                is_paged = refresh or "update.published" in news
+                await self._situation.read(self._records[urgent], self._stories[urgent], paged=is_paged)
             band, outage, plot = self._situation.views(datetime.now(UTC))
             if refresh or (self._totals_outdated and time.monotonic() >= self._totals_rest_until):
                 began = time.monotonic()
@@ -141,7 +145,12 @@ class Dashboard:
                 records[key] = self._records[key]
             elif (incident := await unit.incidents.find(key)) and is_within(incident, self._within):
                 records[key] = await self._record(unit, incident)
+        incidents = [record.incident for record in records.values()]
+        self._stories = await load_stories(unit, incidents, self._within, is_signed_in=self._is_signed_in)
         self._records = records
+
+    def _find_story(self, record: IncidentRecord) -> Story:
+        return self._stories[record.incident.id]
 
     async def _record(self, unit: Unit, incident: Incident) -> IncidentRecord:
         events = await unit.ledger.newest_of(incident.id, _READ, MAX_EVENTS)
@@ -164,10 +173,13 @@ class Dashboard:
             and (not record.incident.traits.simulated or (urgent is None and record.events[0].sequence > reset))
         ]
         shown = select_followed_incidents(records, urgent or "")
-        vote = build_vote_view(shown, operations.rule)
+        vote = build_vote_view(shown, operations.rule, self._find_story)
+        held, faulty = [row.voter for row in quarantined], [row.voter for row in faults]
+        cards = build_agent_cards(shown, held, faulty, self._find_story)
         return OpsView(
-            cards=build_agent_cards(shown, [row.voter for row in quarantined], [row.voter for row in faults]),
-            vote=build_vote_view(records, operations.rule) if vote.state == "none" else vote,
+            cards=cards,
+            followed=find_followed_incident(cards),
+            vote=build_vote_view(records, operations.rule, self._find_story) if vote.state == "none" else vote,
             faults=faults,
             quarantined=quarantined,
         )

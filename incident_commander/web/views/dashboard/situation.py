@@ -10,13 +10,13 @@ from incident_commander.core.diagnosis.risk import Risk
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit
 from incident_commander.core.store.repositories.incident_list import MostUrgent
+from incident_commander.core.story import IN_PROGRESS, Story, StoryFix
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.missing_data import describe_missing_data
-from incident_commander.core.texts.model_texts import format_answer_line
 from incident_commander.diagnosis.risks import format_risk_headline as risk_headline
 from incident_commander.incidents.collecting.snapshots import load_snapshot
 from incident_commander.oncall.decisions.histories import load_paging_state
-from incident_commander.oncall.incident_text import describe_next_step, find_pending_assignee, summarise_cause
+from incident_commander.oncall.incident_text import find_pending_assignee
 from incident_commander.oncall.predictions.upcoming import UpcomingPage, predict_next_page
 from incident_commander.oncall.routes.route import Route
 from incident_commander.oncall.silences import read_silences_at
@@ -52,12 +52,16 @@ class StatusBand(Value):
 
 
 class OutageView(Value):
-    """What the large card adds to an incident's row. `id` is empty unless the most urgent incident is critical."""
+    """What the large card adds to an incident's row. `id` is empty unless the most urgent incident is critical.
+
+    Attributes:
+        basis: Who found the cause and who disagrees, or that it is not known and what could not be read.
+        obstacle: Why no fix has run, or why it did not work.
+    """
 
     id: str = ""
-    cause: str = ""
-    missing: str = ""
-    next_step: str = ""
+    basis: str = ""
+    obstacle: str = ""
 
 
 class DashboardSituation:
@@ -68,6 +72,7 @@ class DashboardSituation:
         self._within = within
         self._found: MostUrgent | None = None
         self._paging_outdated, self._handed_to = False, ""
+        self._fix = StoryFix()
         self._routes: tuple[Route, ...] = ()
         self._upcoming: UpcomingPage | None = None
         self._card = OutageView(), ChartView()
@@ -86,14 +91,16 @@ class DashboardSituation:
         if moved := self._state() != before:
             self._routes, self._upcoming, self._card = (), None, (OutageView(), ChartView())
             self._paging_outdated, self._handed_to = True, ""
+            self._fix = StoryFix()
         return moved
 
-    async def read(self, record: IncidentRecord, *, paged: bool) -> None:
+    async def read(self, record: IncidentRecord, story: Story, *, paged: bool) -> None:
         """Read the details of the most urgent incident. `paged` says whether a page may have been sent meanwhile."""
         if self._found is None or self._found.group == "quiet":
             return
         database, routing = self._operations.database, self._operations.notifications.routing
         self._handed_to = find_pending_assignee(record)
+        self._fix = story.fix
         if routing.file is not None and (paged or self._paging_outdated):
             _, plan, _ = await load_paging_state(database, routing, record.incident.id)
             self._routes = tuple(each.route for each in plan.routes.values())
@@ -103,7 +110,7 @@ class DashboardSituation:
         if self._found.incident.severity == "critical":
             async with database.read() as unit:
                 plots = draw_incident_plots(record, await load_snapshot(unit, record.incident.id))
-            card = _outage(record)
+            card = _outage(record, story)
             self._card = card, plots[0].updated({"name": "outage-plot", "rows": ()}) if plots else ChartView()
 
     def views(self, now: datetime) -> tuple[StatusBand, OutageView, ChartView]:
@@ -116,7 +123,7 @@ class DashboardSituation:
         if self._found is not None:
             incident = self._found.incident
             tone = "critical" if incident.severity == "critical" and self._found.group != "quiet" else "warning"
-            headline = _headline(self._found, self._handed_to, now)
+            headline = _headline(self._found, _progress(self._found, self._handed_to, self._fix), now)
             band = band.updated({"tone": tone, "headline": headline, "href": build_incident_href(incident.id)})
         return band, *self._card
 
@@ -137,23 +144,18 @@ def add_urgent_risks(band: StatusBand, risks: Sequence[Risk], now: datetime) -> 
     return band.updated({"tone": tone, "risk": f"{label}: {risk_headline(urgent[0], now)}"})
 
 
-def _outage(record: IncidentRecord) -> OutageView:
-    opinion = record.model_opinion
-    cause = format_answer_line(opinion) if opinion and not opinion.is_replaced else summarise_cause(record)
-    return OutageView(
-        id=record.incident.id,
-        cause=cause or "The root cause is not known yet.",
-        missing=describe_missing_data(record.diagnosis),
-        next_step=text.add_full_stop(describe_next_step(record)),
-    )
+def _outage(record: IncidentRecord, story: Story) -> OutageView:
+    cause = story.cause
+    missing = describe_missing_data(record.diagnosis) if cause.certainty in (None, "suspected") else ""
+    basis = text.join_sentences(cause.basis if cause.certainty else cause.headline, cause.disagreement, missing)
+    return OutageView(id=record.incident.id, basis=basis, obstacle=story.fix.reason)
 
 
-def _headline(found: MostUrgent, handed_to: str, now: datetime) -> str:
+def _headline(found: MostUrgent, state: str, now: datetime) -> str:
     severity = found.incident.severity
     incidents = text.format_count(
         found.count, "critical incident" if severity == "critical" else f"{severity}-severity incident"
     )
-    state = _progress(found, handed_to)
     if severity in URGENT:
         minutes = int((now - min(found.incident.began_at, found.incident.opened_at)).total_seconds() // 60)
         state = f"{text.format_duration(60 * minutes) if minutes > 0 else 'under 1 min'}, {state}"
@@ -169,12 +171,16 @@ def _headline(found: MostUrgent, handed_to: str, now: datetime) -> str:
     return headline
 
 
-def _progress(found: MostUrgent, handed_to: str) -> str:
-    incident = found.incident
+def _progress(found: MostUrgent, handed_to: str, fix: StoryFix) -> str:
     if found.group == "quiet":
         return "silenced"
-    if incident.status == "awaiting_approval":
-        return "waiting for approval"
+    if fix.state == "approve":
+        return fix.label.lower()
+    holder = _describe_holder(found.incident.taken_by, handed_to)
+    return f"{fix.label.lower()}, {holder}" if fix.state in IN_PROGRESS else holder
+
+
+def _describe_holder(taken_by: str, handed_to: str) -> str:
     if handed_to:
         return f"handed over to {handed_to}, who has not acknowledged it"
-    return f"acknowledged by {incident.taken_by}" if incident.taken_by else "not acknowledged"
+    return f"acknowledged by {taken_by}" if taken_by else "not acknowledged"

@@ -7,10 +7,13 @@ from typing import Literal
 from incident_commander.core.base import Value
 from incident_commander.core.fixes.ballot import VOTERS, QuorumRule
 from incident_commander.core.record import IncidentRecord
+from incident_commander.core.story import FixState, StoryFix, build_story
+from incident_commander.core.texts.wording import describe_plan
 
 from ..incident.decision import QuorumView, VoteRow, build_quorum_view, build_vote_count_view
-from .cards import FINDING_LENGTH, TITLE_LENGTH, IncidentLink, is_running
+from .cards import FINDING_LENGTH, TITLE_LENGTH, FindStory, IncidentLink, is_running
 
+_GOING_AHEAD: tuple[FixState, ...] = ("approve", "approved", "running", "recovering", "fixed")
 _BALLOTS = {
     "for": "Agrees",
     "other": "Disagrees",
@@ -32,7 +35,11 @@ class BallotCell(Value):
 class VoteView(Value):
     """A round of voting.
 
-    `plan` is the plan with the most votes. `current` is true while the response to the incident is still running.
+    Attributes:
+        plan: The fix with the most votes.
+        current: Whether the response to the incident is still running.
+        result: What became of the fix that won.
+        is_void: Whether the vote has ended without a fix that can be approved, is under way or has worked.
     """
 
     state: Literal["none", "voting", "reached", "failed"] = "none"
@@ -40,10 +47,14 @@ class VoteView(Value):
     incident: IncidentLink = IncidentLink()
     plan: str = ""
     outcome: str = ""
+    result: str = ""
+    is_void: bool = False
     ballots: tuple[BallotCell, ...] = ()
 
 
-def build_vote_view(records: Sequence[IncidentRecord], rule: QuorumRule) -> VoteView:
+def build_vote_view(
+    records: Sequence[IncidentRecord], rule: QuorumRule, find_story: FindStory = build_story
+) -> VoteView:
     """Return the vote that is in progress in any of these incidents. If there is none, return the most recent vote."""
     voted = [record for record in records if _is_voting(record) or record.latest("ballot.cast", "quorum.failed")]
     if not voted:
@@ -56,15 +67,31 @@ def build_vote_view(records: Sequence[IncidentRecord], rule: QuorumRule) -> Vote
     quorum, started = build_quorum_view(record, rule), record.stage_event("stage.started", "deliberate")
     if _is_voting(record) and started and started.payload.get("round", 1) != quorum.round:
         quorum = build_vote_count_view(quorum.round + 1, {}, None, record.plan, rule)
-    nothing = "Waiting for the first vote." if quorum.state == "voting" else "No plan received a vote."
+    nothing = "Waiting for the first vote." if quorum.state == "voting" else "No fix received a vote."
+    result, is_void = _find_result(record, find_story(record).fix) if quorum.state == "reached" else ("", False)
     return VoteView(
         state=quorum.state,
         current=is_running(record),
         incident=IncidentLink.to(record.incident),
         plan=shorten(quorum.leading_plan, FINDING_LENGTH, placeholder="…") or nothing,
         outcome=_outcome(quorum),
+        result=result,
+        is_void=is_void or quorum.state == "failed",
         ballots=tuple(_cell(row, quorum) for row in quorum.votes),
     )
+
+
+def _find_result(record: IncidentRecord, fix: StoryFix) -> tuple[str, bool]:
+    """Return what became of the fix that won the vote, and whether the vote has led nowhere."""
+    winner = record.voted_plan
+    if winner is None or winner.action is None:
+        return "", True
+    if fix.state == "investigating" and record.incident.stage in ("deliberate", "authorise", "execute"):
+        return "", False
+    is_one_of_two = fix.state == "approve" and fix.plan is None
+    if is_one_of_two or fix.plan == winner.digest or fix.description == describe_plan(winner):
+        return fix.label, fix.state not in _GOING_AHEAD
+    return "Replaced by another fix" if fix.plan else "Not in effect", True
 
 
 def _is_voting(record: IncidentRecord) -> bool:

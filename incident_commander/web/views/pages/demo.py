@@ -4,32 +4,22 @@ from datetime import datetime, timedelta
 from typing import Literal
 
 from incident_commander.core.base import Value
-from incident_commander.core.diagnosis.findings import Diagnosis
-from incident_commander.core.incident import Stage
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit
 from incident_commander.core.telemetry import MetricTrace, Snapshot
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.missing_data import describe_missing_data
 from incident_commander.core.texts.stored_reasons import update_stored_wording
-from incident_commander.core.texts.titles import format_capitalised_title, format_diagnosis_title
 from incident_commander.core.times import compute_incident_times
 from incident_commander.demo.runs.demo import find_newest_demo
 from incident_commander.incidents.collecting.snapshots import load_alerted
 
 from ..charts import ChartView, Tick
+from ..pipeline import PIPELINE
 from .address import build_incident_href
 from .incident.plots import draw_metric_plots
 
 SHOWN_FOR = timedelta(minutes=10)
 """How long a finished demo stays on /ops, measured from its start."""
-STEPS: dict[str, tuple[Stage, ...]] = {
-    "Detect": ("detect",),
-    "Diagnose": ("diagnose", "predict", "propose"),
-    "Vote": ("deliberate", "authorise"),
-    "Fix": ("execute",),
-    "Verify": ("verify",),
-}
 _PLOTTED_AFTER_ALERT = timedelta(minutes=7)
 """The minimum extent of the time axis after the alert, so that the axis stays fixed while the line grows."""
 _TICK_MINUTES = (-10, -5, 0, 5)
@@ -48,7 +38,6 @@ class RecentDemoView(Value):
 
     state: Literal["", "running", "resolved", "ended"] = ""
     run: str = ""
-    title: str = ""
     href: str = ""
     steps: tuple[DemoStep, ...] = ()
     sentence: str = ""
@@ -63,14 +52,13 @@ async def build_demo_views(
         return RecentDemoView(), ChartView()
     view = RecentDemoView(state="running", run=demo.run.id)
     if (incident := demo.incident) is None:
-        steps = tuple(DemoStep(label=label, state="pending") for label in STEPS)
-        sentence = "A fault is being injected into the demo company, a simulated online shop."
-        return view.updated({"title": "Demo incident", "steps": steps, "sentence": sentence}), ChartView()
+        steps = tuple(DemoStep(label=label, state="pending") for label in PIPELINE)
+        sentence = "A fault is being injected into an imaginary online shop."
+        return view.updated({"steps": steps, "sentence": sentence}), ChartView()
     record = IncidentRecord(incident, await unit.ledger.of_incident(incident.id))
     view = view.updated(
         {
             "state": "running" if demo.is_running else "resolved" if incident.status == "resolved" else "ended",
-            "title": incident.title,
             "href": build_incident_href(incident.id),
             "steps": _steps(record),
             "sentence": _sentence(record),
@@ -82,41 +70,37 @@ async def build_demo_views(
 
 def _steps(record: IncidentRecord) -> tuple[DemoStep, ...]:
     incident = record.incident
-    begun = sum(record.stage_event("stage.started", stages[0]) is not None for stages in STEPS.values())
-    done = len(STEPS) if incident.status == "resolved" else max(0, begun - 1)
+    begun = sum(record.stage_event("stage.started", stages[0]) is not None for stages in PIPELINE.values())
+    done = len(PIPELINE) if incident.status == "resolved" else max(0, begun - 1)
     return tuple(
         DemoStep(
             label=label,
             state="done" if place < done else "active" if place == done and not incident.ended_at else "pending",
         )
-        for place, label in enumerate(STEPS)
+        for place, label in enumerate(PIPELINE)
     )
 
 
 def _sentence(record: IncidentRecord) -> str:
     incident, started = record.incident, record.latest("stage.started")
-    diagnosed = _describe_diagnosis(record.diagnosis or Diagnosis(verdict="inconclusive"))
     fix = text.describe_plan(record.chosen)
     if incident.ended_at is not None:
         if incident.status != "resolved":
             return f"The demo ended without a fix: {update_stored_wording(record.status_reason).removesuffix('.')}."
         recovered_at = compute_incident_times(record).recovered_at
         if recovered_at is None or recovered_at <= incident.began_at:
-            return f"The agents resolved the incident. {diagnosed}"
+            return "The agents resolved the incident."
         took = text.format_time_between(incident.began_at, recovered_at)
-        return (
-            f"The agents resolved the incident. The shop recovered {took} after the alert, in simulated time. "
-            f"{diagnosed}"
-        )
+        return f"The agents resolved the incident. On the shop's faster clock, it recovered {took} after the alert."
     match started.payload["stage"] if started else "detect":
         case "detect":
             return "An alert has fired. The detection agent is looking for abnormal metrics."
         case "diagnose":
-            return "The diagnosis agent is searching metrics, logs, traces and deployments for the root cause."
+            return "The diagnosis agent is searching metrics, logs, traces and deployments for the cause."
         case "predict":
-            return f"{diagnosed} The prediction agent is estimating what fails next."
+            return "The prediction agent is estimating what fails next."
         case "propose":
-            return f"{diagnosed} The resolution agent is proposing fixes."
+            return "The resolution agent is proposing fixes."
         case "deliberate":
             return "Five agents are voting on the proposed fixes, each based on its own evidence."
         case "authorise":
@@ -125,12 +109,6 @@ def _sentence(record: IncidentRecord) -> str:
             return f"The fix is running: {fix}."
         case _:
             return "The fix is in place. The verification agent is checking whether the services recover."
-
-
-def _describe_diagnosis(diagnosis: Diagnosis) -> str:
-    if diagnosis.cause:
-        return f"Root cause: {format_diagnosis_title(diagnosis)}."
-    return text.join_sentences(f"{format_capitalised_title(diagnosis)}.", describe_missing_data(diagnosis))
 
 
 def _plot(record: IncidentRecord, trace: MetricTrace) -> ChartView:

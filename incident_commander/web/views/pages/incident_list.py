@@ -1,6 +1,6 @@
 """Builds the incident list, grouped by who needs to act."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from itertools import takewhile
@@ -9,8 +9,8 @@ from typing import NamedTuple, cast
 
 from incident_commander.core.alert import URGENT
 from incident_commander.core.base import Value
+from incident_commander.core.event import Event
 from incident_commander.core.incident import Incident
-from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit
 from incident_commander.core.store.repositories.incident_list import (
     GROUPS,
@@ -20,15 +20,16 @@ from incident_commander.core.store.repositories.incident_list import (
     ListingMoment,
     Sorting,
 )
-from incident_commander.core.texts.reader_zone import convert_to_reader_zone, format_zone_name
-from incident_commander.core.times import START_KINDS, compute_incident_times
+from incident_commander.core.times import START_KINDS
 
+from ..stories import load_stories
 from .address import PATHS, PERIODS, PageAddress
 from .incident_row import (
     ENDINGS,
     GROUP_NAMES,
     IncidentSummaryRow,
     add_alert_details,
+    add_story,
     build_incident_row,
     build_incident_rows,
 )
@@ -58,7 +59,7 @@ The duration is measured from the time at which the incident was opened.
 FOLDED_AFTER = timedelta(hours=4)
 """The age at which the dashboard folds an open warning away, unless it is acknowledged or waiting for approval."""
 _FILTERS = {
-    "severity": "Severity: {}", "service": "Service: {}", "environment": "Environment: {}",
+    "status": "Status: {}", "severity": "Severity: {}", "service": "Service: {}", "environment": "Environment: {}",
     "since": "Opened in the last {}", "sort": "Order: {} first",
 }  # fmt: skip
 
@@ -69,7 +70,6 @@ class IncidentGroupRow(Value):
     name: str
     label: str
     total: int
-    href: str
 
 
 class SectionRow(Value):
@@ -99,7 +99,6 @@ class ListView(Value):
     filters: dict[str, str] = {}
     applied: tuple[AppliedFilter, ...] = ()
     href: str = ""
-    all_href: str = ""
     mine_href: str = ""
     previous: str = ""
     following: str = ""
@@ -159,10 +158,8 @@ async def build_incident_list(
             most = OF_CALM_GROUP if is_overview and group in ("low", "over") else size
             found[group] = await unit.incident_list.page(filters, moment, group, sorting, most, (page - 1) * size)
         label, href = GROUP_NAMES[group], address.replace_filters(status=group).href
-        groups.append(IncidentGroupRow(name=group, label=label, total=counts[group], href=href))
-        rows = await build_incident_rows(
-            unit, found[group], group, may_read_model=address.within is None, is_signed_in=address.is_signed_in
-        )
+        groups.append(IncidentGroupRow(name=group, label=label, total=counts[group]))
+        rows = await build_incident_rows(unit, found[group], group, address.within, is_signed_in=address.is_signed_in)
         if is_overview and group in ("needs_you", "low"):
             rows = [row.updated({"folded": True}) if _is_old_warning(row, moment.now) else row for row in rows]
         sections.append(_Section(group, label, counts[group], rows, "" if only else href))
@@ -217,19 +214,20 @@ async def _today_first(
 
 
 async def _demo(unit: Unit, filters: Filters, moment: ListingMoment) -> _Section:
-    found = await unit.incident_list.list_recent_demos(filters, moment.now - MAX_DEMO_AGE, MAX_DEMO_ROWS)
-    ended = [each.id for each, _ in found if each.ended_at]
+    demos = await unit.incident_list.list_recent_demos(filters, moment.now - MAX_DEMO_AGE, MAX_DEMO_ROWS)
+    incidents = [incident for incident, _ in demos]
+    ended = [incident.id for incident in incidents if incident.ended_at]
     events = await unit.ledger.of_incidents(ended, START_KINDS) if ended else ()
-    records = (IncidentRecord(each, tuple(e for e in events if e.incident_id == each.id)) for each, _ in found)
-    return _Section("practice", "Demo", len(found), list(map(_demo_row, records)), PATHS["practice"])
+    stories = await load_stories(unit, incidents, None)
+    rows = [add_story(_demo_row(incident, events), incident, stories[incident.id]) for incident in incidents]
+    return _Section("practice", "Demo", len(rows), rows, PATHS["practice"])
 
 
-def _demo_row(record: IncidentRecord) -> IncidentSummaryRow:
-    incident, started_at = record.incident, compute_incident_times(record).started_at
-    clock = "simulated time" if incident.clock == "simulated" else format_zone_name(started_at)
+def _demo_row(incident: Incident, events: Sequence[Event]) -> IncidentSummaryRow:
     waiting: Group = "needs_you" if incident.status == "escalated" else "working"
-    row = build_incident_row(incident, "over" if incident.ended_at else "taken" if incident.taken_by else waiting)
-    return row.updated({"group": "practice", "when": f"Started {convert_to_reader_zone(started_at):%H:%M} {clock}"})
+    group: Group = "over" if incident.ended_at else "taken" if incident.taken_by else waiting
+    own_events = [event for event in events if event.incident_id == incident.id]
+    return build_incident_row(incident, group, own_events).updated({"group": "practice"})
 
 
 def _heading(section: _Section) -> SectionRow:
@@ -240,16 +238,16 @@ def _heading(section: _Section) -> SectionRow:
 
 def _view(address: PageAddress, page: int, pages: int) -> ListView:
     return ListView(
-        filters={name: address.get(name) for name in ("q", "status", "mine", *_FILTERS)},
-        applied=tuple(
-            AppliedFilter(label=label.format(value), href=address.replace_filters(**{name: ""}).href)
-            for name, label in _FILTERS.items()
-            if (value := address.get(name))
-        ),
+        filters={name: address.get(name) for name in ("q", "mine", *_FILTERS)},
+        applied=tuple(_describe_filter(address, name) for name in _FILTERS if address.get(name)),
         href=address.href,
-        all_href=address.replace_filters(status="").href,
         mine_href=address.replace_filters(mine="" if address.get("mine") else "1").href,
         previous=address.replace_filters(page=str(page - 1)).href if page > 1 else "",
         following=address.replace_filters(page=str(page + 1)).href if page < pages else "",
         position=f"Page {page:,} of {pages:,}" if pages > 1 else "",
     )
+
+
+def _describe_filter(address: PageAddress, name: str) -> AppliedFilter:
+    value = GROUP_NAMES[cast(Group, address.get(name))] if name == "status" else address.get(name)
+    return AppliedFilter(label=_FILTERS[name].format(value), href=address.replace_filters(**{name: ""}).href)

@@ -5,37 +5,36 @@ from collections.abc import Sequence
 
 from incident_commander.core.alert import Alert
 from incident_commander.core.base import IncidentId, Value
-from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.event import Event, EventKind
-from incident_commander.core.incident import Incident, Stage
+from incident_commander.core.incident import Incident
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit
 from incident_commander.core.store.repositories.incident_list import Group
-from incident_commander.core.store.repositories.model_opinions import load_readable_opinions
 from incident_commander.core.store.search.finding import is_label, parse_search_words
 from incident_commander.core.store.search.words import build_index_text, build_search_terms, fold_case_and_accents
+from incident_commander.core.story import Story, StoryFix
 from incident_commander.core.texts.messages import format_shortened_list
-from incident_commander.core.texts.model_texts import format_answer_line
 from incident_commander.core.texts.reader_zone import format_local_time
-from incident_commander.core.texts.titles import format_capitalised_title
+from incident_commander.core.texts.wording import add_full_stop, format_duration, join_sentences
 from incident_commander.core.times import START_KINDS, compute_incident_times
 from incident_commander.core.utilities.shortening import shorten_text
 from incident_commander.incidents.impact.facts import classify_ending
 
+from ..limited import Within
 from ..local_times import Verbatim, localise_text_times
+from ..pipeline import find_pipeline_step
+from ..stories import load_stories
 
 GROUP_NAMES: dict[Group, str] = {
     "needs_you": "Needs you", "taken": "Acknowledged", "working": "Agents at work", "low": "Low severity",
     "quiet": "Silenced", "over": "Resolved",
 }  # fmt: skip
 ENDINGS = {"resolved": "Resolved", "escalated": "Handed to a person"}
-STEPS = ("Detecting", "Diagnosing", "Voting", "Fixing", "Verifying")
-_STEP_OF: dict[Stage | None, int] = {
-    "detect": 1, "diagnose": 2, "predict": 2, "propose": 3, "deliberate": 3, "authorise": 3, "execute": 4, "verify": 5,
-}  # fmt: skip
 _READ: tuple[EventKind, ...] = ("incident.status_changed", *START_KINDS)
 _MAX_SUMMARY_LENGTH, _BEFORE_MATCH = 120, 3
 """The maximum number of characters in a row's summary, and the number of words shown before a search match."""
+_MAX_FIX_LENGTH = 300
+"""Three lines of the large card. The incident's page has the whole text."""
 
 
 class IncidentSummaryRow(Value):
@@ -48,11 +47,14 @@ class IncidentSummaryRow(Value):
         when: The text that is shown instead of the duration if `since` is empty.
         practice: Whether the incident is simulated. On /ops, such an incident is in the group `practice`, so that it is
             never counted as a real incident.
-        step: The position of the agents' current step in STEPS, starting at 1. It is 0 if the agents are not at any of
-            these steps.
-        summary: The incident's answer and the other opinion if a model has concluded, or else the title of the
-            incident's cause, or else the text of the main alert. If `found_in` is set, this is the text that matched
-            the search instead.
+        step: The position of the current step in the pipeline, starting at 1. It is 0 if no step is in progress.
+        summary: The headline of the cause, or the text of the main alert if there is not even a lead. If `found_in` is
+            set, this is the text that matched the search instead.
+        by_model: Whether `summary` is a cause that a model has found.
+        fix_state, fix_label: The state of the fix, as the story has it.
+        fix_detail: What the fix does and who approved it, or how the incident ended without a fix.
+        next_step: What a person should do, if the problem is theirs to solve.
+        needs_acknowledgement: Whether the story asks for an acknowledgement.
         found_in: The alert or field that matched the search. It is empty if the title or the services matched.
         folded: Whether the dashboard hides the row until the reader asks for the older warnings.
     """
@@ -74,32 +76,51 @@ class IncidentSummaryRow(Value):
     step: int = 0
     firing: int = 0
     summary: Verbatim = ""
+    by_model: bool = False
+    fix_state: str = ""
+    fix_label: str = ""
+    fix_detail: Verbatim = ""
+    next_step: Verbatim = ""
+    needs_acknowledgement: bool = False
     found_in: Verbatim = ""
     folded: bool = False
 
 
 async def build_incident_rows(
-    unit: Unit, incidents: Sequence[Incident], group: Group, *, may_read_model: bool = False, is_signed_in: bool = False
+    unit: Unit, incidents: Sequence[Incident], group: Group, within: Within = (), *, is_signed_in: bool = False
 ) -> list[IncidentSummaryRow]:
     """Return the rows for the given incidents, which all belong to one group.
 
     Args:
-        may_read_model: Whether the reader may see a model's own title. Other readers get a fixed sentence.
+        within: The services that the reader may see. Only a reader of all services gets a model's own words.
     """
     ended = [each.id for each in incidents if each.ended_at]
     events = await unit.ledger.of_incidents(ended, _READ) if ended else ()
     rows = [build_incident_row(each, group, [e for e in events if e.incident_id == each.id]) for each in incidents]
-    real = (each for each in incidents if each.traits.followed_up and each.ended_at is None)
-    diagnosed = [each.id for each in real if each.verdict in ("confirmed", "likely")]
-    made = await unit.ledger.newest_of_each(diagnosed, "diagnosis.made") if diagnosed else ()
-    diagnoses = {str(each.incident_id): Diagnosis.model_validate(each.payload) for each in made}
-    summaries = {key: _line(format_capitalised_title(found)) for key, found in diagnoses.items() if found.cause}
-    opinions = await load_readable_opinions(unit, incidents, may_read_model=may_read_model, is_signed_in=is_signed_in)
-    summaries |= {key: format_answer_line(each) for key, each in opinions.items() if not each.is_replaced}
-    return [
-        row.updated({"summary": localise_text_times(summaries.get(row.id, ""), incident.began_at)})
-        for row, incident in zip(rows, incidents, strict=True)
-    ]
+    stories = await load_stories(unit, incidents, within, is_signed_in=is_signed_in)
+    return [add_story(row, incident, stories[incident.id]) for row, incident in zip(rows, incidents, strict=True)]
+
+
+def add_story(row: IncidentSummaryRow, incident: Incident, story: Story) -> IncidentSummaryRow:
+    """Return a row with the cause, the state of the fix and the next step."""
+    cause, fix, step = story.cause, story.fix, story.next_step
+    # A silenced or minor incident asks nothing of the reader of a list.
+    is_waiting_for_person = step.kind == "act" and row.group not in ("quiet", "low")
+    texts = {
+        "summary": cause.headline if cause.certainty else "",
+        "fix_detail": _line(_describe_fix(fix), _MAX_FIX_LENGTH),
+        "next_step": step.text if is_waiting_for_person else "",
+    }
+    return row.model_copy(
+        update={
+            **{name: localise_text_times(sentence, incident.began_at) for name, sentence in texts.items()},
+            "by_model": cause.found_by in ("model", "both"),
+            "fix_state": fix.state,
+            "fix_label": "Merged" if row.state == "Merged" else fix.label,
+            "step": find_pipeline_step(incident, fix),
+            "needs_acknowledgement": step.kind == "acknowledge" and row.group != "quiet",
+        }
+    )
 
 
 def build_incident_row(incident: Incident, group: Group, events: Sequence[Event] = ()) -> IncidentSummaryRow:
@@ -110,10 +131,10 @@ def build_incident_row(incident: Incident, group: Group, events: Sequence[Event]
     record = IncidentRecord(incident, tuple(each for each in events if each.kind in _READ))
     times, end = compute_incident_times(record), record.latest("incident.status_changed")
     merged = end is not None and classify_ending(end.key, end.payload) == "merged"
-    lasted = f", lasted {times.duration.text}" if times.duration and not merged else ""
+    lasted = _describe_duration(times.duration.seconds) if times.duration and not merged else ""
     runs = incident.ended_at is None and incident.clock == "wall"
     # The demo company has its own calendar, whose dates would only confuse.
-    began = "Simulated" if incident.clock == "simulated" else format_local_time(times.started_at, "%d %b %H:%M")
+    began = "" if incident.clock == "simulated" else format_local_time(times.started_at, "%d %b %H:%M")
     return IncidentSummaryRow(
         id=incident.id,
         title=incident.title,
@@ -127,9 +148,8 @@ def build_incident_row(incident: Incident, group: Group, events: Sequence[Event]
         taken_by=incident.taken_by,
         initials="".join(word[0] for word in re.findall(r"[^\W_]+", incident.taken_by.partition("@")[0])[:2]).upper(),
         since=times.started_at.isoformat(timespec="seconds") if runs else "",
-        when="" if runs else f"{began}{lasted}",
+        when="" if runs else ", ".join(filter(None, (began, lasted))),
         practice=incident.traits.simulated,
-        step=_STEP_OF.get(incident.stage, 0) if incident.status == "open" else 0,
     )
 
 
@@ -147,6 +167,16 @@ async def add_alert_details(
     return tuple(found)
 
 
+def _describe_fix(fix: StoryFix) -> str:
+    if fix.state == "not_needed":
+        return fix.summary
+    return join_sentences(fix.approved_by and f"Approved by {fix.approved_by}.", add_full_stop(fix.description))
+
+
+def _describe_duration(seconds: float) -> str:
+    return "lasted under 1 min" if seconds < 60 else f"lasted {format_duration(seconds)}"
+
+
 def _state(incident: Incident, group: Group) -> str:
     match group:
         case "over" if incident.risk:
@@ -160,7 +190,7 @@ def _state(incident: Incident, group: Group) -> str:
         case "low":
             return "Open"
         case "working" if incident.stage == "verify":
-            return STEPS[-1]
+            return "Verifying"
         case _:
             return GROUP_NAMES[group]
 
@@ -203,6 +233,6 @@ def _excerpt(said: str, words: Sequence[str]) -> str:
     return _line("… " * bool(start) + " ".join(chunks[start:]))
 
 
-def _line(said: str) -> str:
-    line = " ".join(said[: 4 * _MAX_SUMMARY_LENGTH].split())
-    return shorten_text(line, _MAX_SUMMARY_LENGTH, counts_mark=True)
+def _line(said: str, length: int = _MAX_SUMMARY_LENGTH) -> str:
+    line = " ".join(said[: 4 * length].split())
+    return shorten_text(line, length, counts_mark=True)

@@ -259,7 +259,7 @@ class Pages:
                 own = (event for event in events if (event.clock == "simulated") == shown.only_demo)
                 runs = [AgentRun.model_validate(event.payload) for event in own]
                 agents = tuple(build_agent_statistics_row(card.name, runs) for card in shown.cards)
-                return OpsView(cards=shown.cards, only_demo=shown.only_demo, agents=agents)
+                return OpsView(cards=shown.cards, followed=shown.followed, only_demo=shown.only_demo, agents=agents)
             case "memory":
                 memory, weights = await operations.memory.summarise_memories(), await operations.learning.fit_weights()
                 view = OpsView(memory=build_memory_views(memory), learning=build_learning_view(weights))

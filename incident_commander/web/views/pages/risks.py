@@ -27,7 +27,7 @@ from .background import Background
 
 RISKS_TAB = PageAddress("list").replace_filters(risks=MORE_RISKS[0]).href
 SOONEST = 3
-"""The number of risks that are listed below the incidents. The Risks tab lists more."""
+"""The number of risks that are listed below the incidents. The view Risks lists more."""
 SNOOZES = {
     "15 minutes": timedelta(minutes=15), "1 hour": timedelta(hours=1), "4 hours": timedelta(hours=4),
     "1 day": timedelta(days=1), "1 week": timedelta(weeks=1),
@@ -93,7 +93,7 @@ class RiskListView(Value):
     """What surrounds the rows.
 
     Attributes:
-        summary: The number of risks, or why there is none. If it is empty, only the Risks tab shows the list.
+        summary: The number of risks, or why there is none. If it is empty, only the view Risks shows the list.
         total: The number of risks that are neither snoozed nor dismissed.
         is_tab: Whether the list is shown instead of the incidents.
         folded: The number of snoozed and dismissed risks.

@@ -4,7 +4,7 @@ from incident_commander.core.base import IncidentId
 from incident_commander.core.diagnosis.findings import Anomaly, Diagnosis
 from incident_commander.core.fixes.ballot import Judgement
 from incident_commander.core.record import IncidentRecord
-from incident_commander.core.texts.wording import NO_ACTION_HELPS, describe_vote_reason
+from incident_commander.core.texts.wording import NO_ACTION_HELPS, describe_plan, describe_vote_reason
 from incident_commander.web.views.dashboard.cards import build_agent_cards
 from incident_commander.web.views.dashboard.vote import build_vote_view
 from tests.web.ui import story
@@ -18,7 +18,7 @@ KINDS = {
     "predict": ("predictions.made",),
     "propose": ("plans.proposed",),
     "deliberate": ("ballot.cast", "quorum.reached"),
-    "execute": ("checks.registered", "action.received"),
+    "execute": ("checks.registered", "action.requested", "action.received"),
     "verify": ("check.judged",),
     "communicate": ("update.published",),
     "learn": ("postmortem.written",),
@@ -43,6 +43,8 @@ def record(happened, id=story.ID, **fields):
     """An incident in the stage that its events leave it in."""
     kind, _, payload, _ = [each for each in happened if each[0].startswith("stage.")][-1]
     incident = story.incident(stage=payload["stage"] if kind == "stage.started" else None, id=id)
+    if payload["stage"] in ("communicate", "learn"):
+        incident = incident.updated({"status": "resolved", "ended_at": story.at(600)})
     return IncidentRecord(incident.updated(fields), story.events(*happened, id=id))
 
 
@@ -71,10 +73,10 @@ def test_the_agents_work_one_after_another_and_wait_for_their_turn():
 def test_each_card_has_its_own_finding_and_a_confidence_only_where_there_is_one():
     found = {card.name: (card.finding, card.confidence) for card in build_agent_cards([record(RESPONSE)])}
     assert found["detection"] == ("Found 1 abnormal metric in orders-db.", "")
-    assert (story.DATABASE in found["diagnosis"][0], found["diagnosis"][1]) == (True, "86% sure of the cause")
-    assert (story.CHECKOUT in found["prediction"][0], found["prediction"][1]) == (True, "78% likely to occur")
-    assert found["resolution"][0].startswith("Applied in the simulation: ")
-    assert found["verification"] == ("1 of 2 checks passed in the simulation.", "")
+    assert (story.DATABASE in found["diagnosis"][0], found["diagnosis"][1]) == (True, "Score 86%")
+    assert (story.CHECKOUT in found["prediction"][0], found["prediction"][1]) == (True, "Score 78%")
+    assert found["resolution"][0] == f"{describe_plan(story.RAISE_POOL)}."
+    assert found["verification"] == ("1 of 2 checks passed.", "")
     assert found["communication"] == ("The postmortem is ready.", "")
 
 

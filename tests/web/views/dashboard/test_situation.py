@@ -90,7 +90,7 @@ async def test_the_agents_and_the_band_follow_the_most_urgent_incident_that_the_
     pages = Pages(team.commander.operations, None)
     everything, limited = await pages.dashboard(), await pages.dashboard(("billing",))
     assert {card.incident.id for card in everything.cards} == {everything.vote.incident.id} == {outage}
-    assert everything.outage.cause.startswith("Root cause: ")
+    assert everything.outage.basis == "Found by the built-in checks."
     assert (limited.band.tone, limited.outage.id) == ("calm", "")
     assert outage not in limited.model_dump_json()
 
