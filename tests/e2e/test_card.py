@@ -91,7 +91,7 @@ def test_one_tap_acknowledges_and_three_approve_without_typing(browser, axe, tmp
             for scheme in ("dark", "light"):
                 page.emulate_media(color_scheme=scheme)
                 assert axe(page) == []
-            expect(page.locator(".primary")).to_be_in_viewport(ratio=1)
+            expect(page.locator(".primary:visible")).to_be_in_viewport(ratio=1)
             return page.locator("body").inner_text()
 
         link = re.search(r"http\S+", wait_until(lambda: night.bodies, 60, "a page")[0]).group()

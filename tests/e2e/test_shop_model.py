@@ -108,15 +108,18 @@ def test_a_models_proposal_is_approved_on_the_phone_and_verified(night, axe):
     review = page.get_by_role("link", name="Review fix")
     for shown in (page.get_by_role("heading", name="HighErrorRatio on storefront"), page.get_by_text(TITLE), review):
         expect(shown).to_be_in_viewport(ratio=1)
-    expect(page.get_by_role("main")).to_contain_text("The built-in checks found no cause.")
+    expect(page.get_by_role("main")).to_contain_text("Found by the model.")
     assert axe(page) == []
 
     review.click()
     approve = page.get_by_role("button", name="Approve as ana")
-    for shown in ("Proposed by the model", "Roll back release 1.1", "The diagnosis agent objects", "Approve as ana"):
+    for shown in ("Proposed by the model", "Roll back release 1.1", "Approve as ana"):
         expect(page.get_by_text(shown).first).to_be_in_viewport(ratio=1)
+    expect(page.locator(".option")).to_contain_text("The diagnosis agent objects")
     assert (axe(page), events("action.requested")) == ([], [])
     approve.click()
+    expect(page.locator("#approved")).to_contain_text("ana approved this fix")
+    page.get_by_role("link", name="Follow the fix").click()
     expect(page).to_have_url(f"{night.server.url}/ops/incidents/{incident}")
     expect(page.locator("#cause")).to_contain_text(TITLE)
     expect(page.locator("#approver")).to_contain_text("Approved by you")

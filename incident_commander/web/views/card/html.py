@@ -148,7 +148,7 @@ def _written_time(time: WrittenTime) -> str:
 
 
 def render_card_document(title: str, content: str, severity: str = "", details: str = "") -> str:
-    visible_text = re.sub(r"<details.*?</details>|<[^>]*>", "", content)
+    visible_text = re.sub(r"(?<=</summary>).*?</details>|<[^>]*>", "", content)
     characters = len(visible_text) + len(title)  # the heading's large type needs twice the room
     density = "dense" if characters > _MAX_ROOMY_CHARACTERS else "roomy"
     return (
