@@ -91,14 +91,14 @@ def describe_action_event(event: Event, plans: Sequence[Plan]) -> EventText | No
 
 
 def _approval_requested(request: ApprovalRequest) -> EventText:
-    what = f" for the model's proposal: {text.describe_plan(request.proposal.plan)}" if request.proposal else ""
+    what = f" for the model's fix: {text.describe_plan(request.proposal.plan)}" if request.proposal else ""
     return EventText(
         f"Approval requested{what}", f"Expires {text.format_utc_date_time(request.expires_at)} UTC", "warn"
     )
 
 
 def _approval_answered(given: ApprovalAnswer, reason: str, plans: Sequence[Plan]) -> EventText:
-    what = "" if given.proposal is None else " (the model's proposal)"
+    what = "" if given.proposal is None else " (the model's fix)"
     if given.answer == "expired" and given.by != "response":  # A person chose another fix, or closed the incident.
         return EventText(f"Approval request withdrawn{what}", reason, "quiet")
     if given.answer == "expired":

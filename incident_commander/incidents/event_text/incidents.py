@@ -140,7 +140,7 @@ def _order_given(order: Order, reason: str) -> EventText:
     fix = text.describe_plan(order.plan)
     if order.is_approved_proposal:
         return EventText(f"{order.by} approved: {fix}", reason, "good")
-    return EventText(f"{order.by} ordered: {fix}", reason, "mark")
+    return EventText(f"{order.by} chose this fix: {fix}", reason, "mark")
 
 
 def _responder(request: ResponderRequest) -> EventText:

@@ -19,7 +19,7 @@ ENDED_WORDS: dict[Ended, str] = {
     "unknown": "outcome unknown",
 }
 ROUND_WORDS = {
-    "first": "plans were proposed",
+    "first": "fixes were proposed",
     "disagreement": "the agents disagreed, so they share their evidence",
     "edited": "a person changed the fix",
     "stale": "the votes had expired",

@@ -18,7 +18,7 @@ def render_silences_page() -> rx.Component:
     """Render the silences and maintenance windows that are active or planned."""
     nothing = render_empty_state(
         "Nothing is silenced. To silence an incident, select it in the list of incidents. To silence an alert, a "
-        "service or a label, or to plan maintenance, create a new silence."
+        "service or a label, or to schedule maintenance, create a new silence."
     )
     new_silence = render_dialog_button(rx.fragment(render_icon("plus"), "New silence"), "silence", "primary")
     return render_live_page(

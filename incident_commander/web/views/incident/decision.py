@@ -214,9 +214,9 @@ def _vote(
     elif judgement.choice is None:
         state, state_text = "abstained", "Abstained"
     elif judgement.choice == leading_plan:
-        state, state_text = "for", "For the leading plan"
+        state, state_text = "for", "For the leading option"
     else:
-        state, state_text = "other", "For another plan"
+        state, state_text = "other", "For another option"
     choice = judgement.choice if judgement else None
     return VoteRow(
         voter=voter,
@@ -284,7 +284,7 @@ def build_action_view(record: IncidentRecord) -> ActionView:
         told_only=authorisation is not None and authorisation.trust in ("observe", "advise"),
     ).model_copy(update={**_certificate(record.incident, tally), **_describe_rollback(fix)})
     if order := record.order:
-        said = f"{order.by} ordered it without a vote at {format_local_date_time(order.given_at)}: {order.reason}"
+        said = f"{order.by} chose it without a vote at {format_local_date_time(order.given_at)}: {order.reason}"
         view = view.updated({"certificate": order.plan.digest, "certificate_text": said, "approval": ""})
     if fields := _describe_progress(fix):
         return view.model_copy(update=fields)

@@ -219,15 +219,15 @@ def _log_figures(item: LogItem, axis: Axis) -> str:
     if axis.is_selected and (count := count_lines_in_range(item, axis)) is not None:
         return f"{format_line_count(count, item.is_sampled)} in this range"
     if item.trend == "rising":
-        return f"{format_line_count(item.since, item.is_sampled)} since the onset"
+        return f"{format_line_count(item.since, item.is_sampled)} since the problem began"
     return format_line_count((item.before or 0) + item.since, item.is_sampled)
 
 
 def _totals(item: LogItem) -> str:
-    since = f"Since the onset: {format_line_count(item.since, item.is_sampled)}."
+    since = f"Since the problem began: {format_line_count(item.since, item.is_sampled)}."
     if item.before is None:
         return f"{since} No earlier logs were collected for comparison, so these lines may be normal."
-    return f"Before the onset: {format_line_count(item.before, item.is_sampled)}. {since}"
+    return f"Before the problem: {format_line_count(item.before, item.is_sampled)}. {since}"
 
 
 def _event_row(row: ItemRow, item: EventItem) -> ItemRow:

@@ -217,7 +217,7 @@ def _round(
 
 def _vote(ballot: ReplayedBallot, leading: str) -> VoteRow:
     if ballot.state == "counted":
-        state, said = ("for", "For the leading plan") if ballot.plan == leading else ("other", "For another plan")
+        state, said = ("for", "For the leading option") if ballot.plan == leading else ("other", "For another option")
     else:
         state, said = _STATES[ballot.state]
     return VoteRow.model_validate(

@@ -43,7 +43,7 @@ def test_every_count_of_a_sampled_pattern_is_a_lower_bound():
     summary = SUMMARY.updated({"items": (log("busy", "db", "busy", range(14, 20), is_sampled=True),)})
     (row,) = tab(summary).logs.rows
     assert row.figures == "at least 60 lines"
-    assert "Before the onset: no sampled lines. Since the onset: at least 60 lines." in row.notes
+    assert "Before the problem: no sampled lines. Since the problem began: at least 60 lines." in row.notes
     assert row.plot.label.endswith("The highest has at least 10 lines.")
     assert set(row.plot.readings.split("|")) == {"no sampled lines", "at least 10 lines"}
     assert tab(summary, **period(14, 16)).logs.rows[0].figures == "at least 20 lines in this range"

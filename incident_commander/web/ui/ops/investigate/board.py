@@ -53,7 +53,7 @@ def _axis() -> rx.Component:
     return rx.el.div(
         rx.el.div(rx.cond(view.filters, rx.foreach(view.filters, _filter), hint), class_name="applied-filters"),
         rx.el.div(
-            _mark("Onset", view.axis.onset),
+            _mark("Began", view.axis.onset),
             _mark("Alert", view.axis.alert),
             rx.foreach(view.axis.ticks, _tick),
             rx.el.span(class_name="lane-reading"),

@@ -50,7 +50,7 @@ def build_postmortem_view(
         html_after=after,
         number=shown.number,
         revision=len(shown.versions),
-        versions=("Generated from the ledger", *(_describe_version(each, audience) for each in shown.versions)),
+        versions=("Generated from the timeline", *(_describe_version(each, audience) for each in shown.versions)),
         editable=record.incident.traits.staffed and (audience == "public" or bool(record.postmortem)),
         note=_publication(record, status, shown.versions) if audience == "public" else _zone_note(is_edited),
     )

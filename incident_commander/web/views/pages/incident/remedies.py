@@ -21,7 +21,7 @@ class Remedy(Value):
 _PLACES: dict[RemedyPlace, Remedy] = {
     "metrics": Remedy(link="Set up metrics", href=METRICS),
     "fixes": Remedy(link="Set up fixes", href=ACTIONS),
-    "trust": Remedy(link="Change the trust level", href=f"{PATHS['settings']}?tab=trust"),
+    "trust": Remedy(link="Change the allowed fixes", href=f"{PATHS['settings']}?tab=trust"),
     "silences": Remedy(link="Manage silences", href=PATHS["silences"]),
     "why": Remedy(link="See the evidence", href="?tab=why"),
 }
