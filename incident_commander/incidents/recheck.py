@@ -28,7 +28,7 @@ LIKELY_PREDICTION = 0.5
 
 _INSTALLATION_CHANGES: dict[EventKind, str] = {
     "kill_switch.thrown": "The kill switch was turned on or off.",
-    "trust.changed": "A trust level has changed.",
+    "trust.changed": "The allowed fixes have changed.",
     "fault.injected": "An injected agent fault was added or removed.",
     "agent.released": "A suspended agent may vote again.",
     "memory.corrected": "The memory of an earlier incident was corrected.",

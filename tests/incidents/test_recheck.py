@@ -220,7 +220,7 @@ async def test_whatever_could_change_the_decision_leads_to_a_full_investigation(
         await trust.put("scale_out", "practice", "advise", "Ada", "for a demo")
         assert await watched.half_an_hour_later() == ""
         await trust.put("scale_out", "live", "advise", "Ada", "not yet")
-        assert await watched.half_an_hour_later() == "A trust level has changed."
+        assert await watched.half_an_hour_later() == "The allowed fixes have changed."
         watched.shop = LEAKING
         assert await watched.half_an_hour_later() == "The diagnosis has changed."
 

@@ -43,8 +43,8 @@ TRIAL_MODE_RULE = "trial-mode"
 
 IRREVERSIBLE = "This cannot be undone, so a person must approve."
 _BY_LEVEL: dict[TrustLevel, str] = {
-    "observe": "The trust level for this action is Observe, so it is only recorded.",
-    "advise": "The trust level for this action is Advise, so a person must carry it out.",
+    "observe": "Under Allowed fixes, the level of this fix is Observe, so it is only recorded.",
+    "advise": "Under Allowed fixes, the level of this fix is Advise, so a person must carry it out.",
     "approve": "This action is not trusted to run automatically, so a person must approve.",
     "auto": "This action is trusted to run automatically.",
 }

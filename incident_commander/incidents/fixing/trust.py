@@ -62,7 +62,7 @@ class TrustStore:
         if change.before == change.after:
             return ""
         return (
-            f"The trust level for {format_identifier(change.action)} was lowered from "
+            f"Under Allowed fixes, the level of {format_identifier(change.action)} was lowered from "
             f"{change.before} to {change.after}."
         )
 
