@@ -13,12 +13,13 @@ pytestmark = pytest.mark.e2e
 
 
 def test_the_period_is_in_the_address_and_its_report_keeps_every_version(viewer: Viewer, axe) -> None:
-    page = viewer.open("/ops/insights?tab=results")
-    for written, where, shown in (("2020-13", "main [role=alert]", "not a period"), ("2020-q1", "#period", "31 Mar")):
-        page.get_by_label("Another period").fill(written)
-        press(page, "Show")
-        expect(page.locator(where)).to_contain_text(shown)
-    expect(page).to_have_url(re.compile(r"tab=results&window=2020-q1$"))
+    page = viewer.open("/ops/insights?tab=results&window=2020-13")
+    expect(page.locator("main [role=alert]").first).to_contain_text("not a period")
+    page.get_by_label("From", exact=True).fill("2020-01-01")
+    page.get_by_label("To", exact=True).fill("2020-03-31")
+    press(page, "Show")
+    expect(page.locator("#period")).to_contain_text("31 Mar")
+    expect(page).to_have_url(re.compile(r"tab=results&window=2020-01-01\.\.2020-03-31$"))
 
     page = viewer.open("/ops/insights?tab=report&window=2020-q1")
     report = page.locator("#report .prose")

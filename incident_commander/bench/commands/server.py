@@ -1,6 +1,7 @@
 """Defines the benchmark commands that measure a running server."""
 
 import asyncio
+import secrets
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -130,13 +131,18 @@ def viewers(
     incidents: Annotated[int, typer.Option(min=100, max=200_000, help="How many incidents are stored.")] = 10_000,
     as_json: Json = False,
 ) -> None:
-    """Measure how fast the Operations page loads, responds and updates with many incidents and viewers."""
+    """Measure how fast Operations and Insights load, respond and update with many incidents and viewers."""
     from ..performance.browser_tab import measure_page_opening
     from ..performance.served import open_temporary_server
-    from ..performance.viewers import measure_viewer_latency, store_incidents
+    from ..performance.viewers import measure_first_insights, measure_viewer_latency, store_incidents
 
-    with open_temporary_server(lambda data_dir: asyncio.run(store_incidents(incidents, data_dir))) as product:
+    token = secrets.token_hex(24)
+    with open_temporary_server(
+        lambda data_dir: asyncio.run(store_incidents(incidents, data_dir)), settings={"IC_OPERATOR_TOKEN": token}
+    ) as product:
         figures = [
+            asyncio.run(measure_first_insights(product.url, token)),
+            measure_page_opening("Insights usable", f"{product.url}/ops/insights", ["#noisy-alerts tbody tr"], 1),
             *asyncio.run(measure_viewer_latency(product.url, viewers)),
             measure_page_opening("/ops usable", f"{product.url}/ops", ["#incidents li"], 1),
         ]

@@ -1,4 +1,4 @@
-"""Measures /ops with many stored incidents and many viewers, while alerts arrive and a demo runs."""
+"""Measures /ops and Insights with many stored incidents and many viewers, while alerts arrive and a demo runs."""
 
 import asyncio
 import contextlib
@@ -13,8 +13,11 @@ import httpx
 
 from incident_commander.core.alert import SEVERITIES
 from incident_commander.core.base import IncidentId, JsonObject, ServiceName
-from incident_commander.core.event import EventKind, NewEvent
+from incident_commander.core.event import EventKind, NewEvent, Update
 from incident_commander.core.incident import Incident
+from incident_commander.core.settings import Settings
+from incident_commander.incidents.impact.results import LedgerResults
+from incident_commander.server.operating.keys import build_database
 from incident_commander.server.process import allow_many_connections
 
 from ..figures import BenchmarkFigure, build_figure
@@ -30,7 +33,7 @@ _DEMO_FIXED, _MAX_DEMO_SECONDS = '"demo_rx_state_":{"state":"resolved"', 300.0
 
 
 async def store_incidents(count: int, data_dir: Path) -> None:
-    """Store `count` ended incidents of 200 services, with the events that the dashboard's figures are computed from."""
+    """Store `count` ended incidents of 200 services, each with an alert, a page, a response and a follow-up."""
     async with fill_new_database(data_dir) as unit:
         for number in range(count):
             at = datetime.now(UTC) - timedelta(hours=count - number)
@@ -41,7 +44,21 @@ async def store_incidents(count: int, data_dir: Path) -> None:
                 clock="wall", began_at=at, opened_at=at, ended_at=at + timedelta(minutes=20),
             )  # fmt: skip
             await unit.incidents.add(incident)
-            await unit.ledger.append_all(_events_of(incident))
+            await unit.ledger.append_all(_events_of(incident, number))
+    database = build_database(Settings(data_dir=data_dir, database_url=""))
+    await database.open()
+    await LedgerResults(database).count_all(store=True)  # as the server does while the incidents happen
+    await database.close()
+
+
+async def measure_first_insights(url: str, token: str) -> BenchmarkFigure:
+    """Measure how long a signed-in viewer waits for Insights of all time. No page may have been opened before."""
+    headers = {"Authorization": f"Bearer {token}", "Incident-Commander-Operator": "bench"}
+    tab = Tab(url, "/ops/insights?window=all", headers)
+    shown, begun = tab.arrival('"name":"person-'), time.perf_counter()
+    async with tab:
+        seconds = await asyncio.wait_for(shown, _LOST_AFTER_SECONDS) - begun
+    return build_figure("Insights of all time, first after a start", "value", [seconds], "s", 1)
 
 
 async def measure_viewer_latency(url: str, count: int) -> tuple[BenchmarkFigure, ...]:
@@ -73,17 +90,27 @@ async def measure_viewer_latency(url: str, count: int) -> tuple[BenchmarkFigure,
     )
 
 
-def _events_of(incident: Incident) -> list[NewEvent]:
-    closed: JsonObject = {"from": "open", "to": "closed", "reason": "no alert fires"}
+def _events_of(incident: Incident, number: int) -> list[NewEvent]:
+    opened_at, ended_at = incident.opened_at, incident.ended_at or incident.opened_at
+    person, service = f"person-{number % 20}", incident.services[0]
+    alert: JsonObject = {
+        "name": f"Rule{number % 50}", "service": service, "severity": incident.severity, "source": "alertmanager",
+        "fingerprint": incident.id, "starts_at": opened_at.isoformat(), "ends_at": None, "reason": "",
+    }  # fmt: skip
+    page = Update(audience="on_call", subject=incident.title, body="", delivered_to=(f"{person}: SMS",))
     happened: tuple[tuple[EventKind, datetime, JsonObject], ...] = (
-        ("incident.opened", incident.opened_at, incident.model_dump(mode="json")),
-        ("incident.status_changed", incident.ended_at or incident.opened_at, closed),
+        ("incident.opened", opened_at, incident.model_dump(mode="json")),
+        ("alert.grouped", opened_at, alert),
+        ("update.published", opened_at, page.model_dump(mode="json")),
+        ("incident.taken", opened_at + timedelta(minutes=1 + number % 7), {"by": person, "before": "", "reason": ""}),
+        ("alert.resolved", ended_at, alert),
+        ("incident.status_changed", ended_at, {"from": "open", "to": "closed", "reason": "no alert fires"}),
         # Without a postmortem, the server would spend the whole run writing one for each of them.
-        ("postmortem.written", incident.ended_at or incident.opened_at, {"markdown": f"# {incident.title}"}),
+        ("postmortem.written", ended_at, {"markdown": f"# {incident.title}\n\n- [ ] Add a test for {service}."}),
     )
     return [
         NewEvent(
-            key=f"{incident.id}/{kind}", incident_id=incident.id, kind=kind, actor="bench", clock="wall",
+            key=f"{incident.id}/{kind}", incident_id=incident.id, kind=kind, actor="ingest", clock="wall",
             occurred_at=at, payload=payload,
         )
         for kind, at, payload in happened

@@ -305,6 +305,16 @@ class OutcomeRow(SQLModel, table=True):
     document: str = Field(sa_column=Column(Text, nullable=False))
 
 
+class IncidentFactsRow(SQLModel, table=True):
+    """What the figures need to know about an incident. It is derived from the ledger."""
+
+    __tablename__ = "incident_facts"
+
+    incident_id: str = Field(primary_key=True)
+    counted_at: datetime = Field(sa_column=Column(UtcTime, nullable=False, index=True))
+    document: str = Field(sa_column=Column(Text, nullable=False))
+
+
 class ValueRow(SQLModel, table=True):
     """A small named JSON object that belongs to no other table."""
 

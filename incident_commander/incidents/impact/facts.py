@@ -1,5 +1,6 @@
 """Processes ledger events in order and extracts the facts about each incident that the business metrics need."""
 
+from collections.abc import Collection
 from dataclasses import dataclass, field
 from datetime import datetime
 from decimal import Decimal
@@ -12,6 +13,7 @@ from incident_commander.core.base import Digest, IncidentId, JsonObject, RunId
 from incident_commander.core.diagnosis.findings import Prediction, PredictionOutcome
 from incident_commander.core.impact import Assessment, Costs, Range
 from incident_commander.core.incident import FIX_PREFIX
+from incident_commander.core.privacy.redaction import redact_text
 from incident_commander.core.reason_codes import read_coded_reason
 from incident_commander.core.record import Comparison
 from incident_commander.core.store.chain import Archived
@@ -20,6 +22,8 @@ from incident_commander.core.times import find_incident_start, is_response, meas
 from incident_commander.core.traits import get_environment_traits
 
 from .model_facts import MODEL_FACT_EVENTS, ModelFacts
+from .response_facts import ResponseFacts
+from .review import IncidentReview
 
 Ending = Literal["outage", "no_outage", "merged", "aborted"]
 Amounts = Literal["measured", "estimated", "all"]
@@ -70,6 +74,8 @@ class IncidentFacts:
         averted: The deadlines of the predictions that did not come true, but would have if nobody had responded.
         of_models: What language models did in a real incident, and the cause that a person gave. It is None if there
             is neither.
+        former_services: The names that roles are checked against, or None if no service was renamed.
+        first_sequence, last_sequence: The sequence numbers of the first and the last event that the facts include.
     """
 
     id: IncidentId
@@ -106,6 +112,11 @@ class IncidentFacts:
     default_prices: bool = False
     lost_minutes: tuple[tuple[str, Bounds], ...] = ()
     of_models: ModelFacts | None = None
+    former_services: tuple[str, ...] | None = None
+    first_sequence: int = 0
+    last_sequence: int = 0
+    response: ResponseFacts = field(default_factory=ResponseFacts)
+    review: IncidentReview | None = None
 
     @property
     def counts(self) -> bool:
@@ -119,6 +130,37 @@ class IncidentFacts:
     def is_outage(self) -> bool:
         """Whether the incident was a real problem of high or critical severity, as opposed to a warning."""
         return self.ending == "outage" and self.severity in URGENT
+
+    @property
+    def has_cleared_by_itself(self) -> bool:
+        """Whether the senders resolved all alerts, without a fix and without a person closing the incident."""
+        response = self.response
+        is_helped = response.has_run_fix or response.was_ended_otherwise or self.recovery_unknown
+        return self.ended_at is not None and response.firing_seconds is not None and not is_helped
+
+    @property
+    def acknowledge_seconds(self) -> float | None:
+        """The time from detection until a person responded, or None if nobody did or trial mode withheld the page."""
+        if self.acknowledged_at is None or self.was_unpaged:
+            return None
+        return measure_seconds_between(self.opened_at, self.acknowledged_at)
+
+    @property
+    def escalation_seconds(self) -> float | None:
+        """The time from the agents' request for help until a person responded, or None if it is not known."""
+        if self.asked_at is None or self.answered_at is None or self.was_unpaged:
+            return None
+        return measure_seconds_between(self.asked_at, self.answered_at)
+
+    @property
+    def resolution_seconds(self) -> float | None:
+        """The time from the start until the incident was resolved or closed, or None if it was not."""
+        return self.seconds_until(self.ended_at) if self.ended_at and not self.handed_over else None
+
+    def is_within(self, services: Collection[str] | None) -> bool:
+        """Return whether a role for these services covers the incident. None stands for all services."""
+        established = self.services if self.former_services is None else self.former_services
+        return services is None or any(name in services for name in established)
 
     @property
     def may_have_model_fix(self) -> bool:
@@ -182,13 +224,15 @@ class ImpactHistory:
         elif facts := self.incidents.get(event.incident_id):
             _add(facts, event)
             _add_of_models(facts, event)
+            if not facts.is_demo:
+                facts.response.add(event)
 
     def rescope(self, scope: IncidentScope) -> bool:
         """Update an incident's scope and return whether it changed."""
         facts = self.incidents.get(scope.incident_id)
-        if facts is None or (facts.severity, facts.services, facts.is_test) == scope[1:]:
+        if facts is None or (facts.severity, facts.services, facts.is_test, facts.former_services) == scope[1:]:
             return False
-        facts.severity, facts.services, facts.is_test = scope.severity, scope.services, scope.is_test
+        _, facts.severity, facts.services, facts.is_test, facts.former_services = scope
         return True
 
 
@@ -207,7 +251,7 @@ def _create_facts(event: Milestone) -> IncidentFacts:
     alerted_at = datetime.fromisoformat(str(stated)) if stated else event.occurred_at
     return IncidentFacts(
         id=event.incident_id,
-        title=str(event.payload.get("title", "")),
+        title=redact_text(str(event.payload.get("title", ""))),  # earlier versions stored it unmasked
         is_demo=is_demo,
         counted_at=event.recorded_at if is_demo else event.occurred_at,
         opened_at=event.occurred_at,
@@ -216,6 +260,8 @@ def _create_facts(event: Milestone) -> IncidentFacts:
         alerted_at=min(alerted_at, event.occurred_at),
         severity=str(event.payload.get("severity", "high")),
         services=(service.lower(),) if service else (),
+        first_sequence=event.sequence,
+        response=ResponseFacts(was_urgent=event.payload.get("severity", "high") in URGENT),
     )
 
 
@@ -227,7 +273,7 @@ def _add(facts: IncidentFacts, event: Milestone) -> None:
         case "alert.moved":
             facts.alerts -= 1
         case "incident.edited" if payload.get("field") == "title":
-            facts.title = str(payload["to"])
+            facts.title = redact_text(str(payload["to"]))
         case "incident.edited" if payload.get("field") == "start":
             facts.opened_at = datetime.fromisoformat(str(payload["detected_at"]))
             facts.began_at, _ = find_incident_start(datetime.fromisoformat(str(payload["to"])), facts.opened_at)
@@ -283,12 +329,17 @@ def _alert_stopped(facts: IncidentFacts, event: Milestone) -> None:
     at = min(datetime.fromisoformat(str(stated)), event.occurred_at) if stated else event.occurred_at
     facts.recovered_at = max(at, facts.recovered_at or at)
     facts.recovery_unknown |= not event.payload
+    response = facts.response
+    fired = measure_seconds_between(response.refired_at or facts.alerted_at or facts.opened_at, at)
+    response.firing_seconds = max(fired, response.firing_seconds or 0)
 
 
 def _person_came(facts: IncidentFacts, event: Milestone) -> None:
     if facts.asked_at and not facts.acknowledged_at:
         facts.answered_at = event.occurred_at
-    facts.acknowledged_at = facts.acknowledged_at or event.occurred_at
+    if facts.acknowledged_at is None:
+        named = event.payload.get("by", "" if event.kind == "alert.acknowledged" else event.actor)
+        facts.acknowledged_at, facts.response.responder = event.occurred_at, str(named)
     facts.by_people |= event.kind in ("approval.answered", "order.accepted")
 
 

@@ -3,7 +3,7 @@
 `core/times.py` defines the start and end of each duration.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from datetime import datetime
 from decimal import Decimal
 from statistics import fmean
@@ -12,13 +12,22 @@ from incident_commander.core.diagnosis.risk import RiskScore
 from incident_commander.core.impact import DEFAULT_SOURCE
 from incident_commander.core.provenance import Figure, Provenance
 from incident_commander.core.texts.wording import format_count
-from incident_commander.core.times import MEANINGS, TO_ACKNOWLEDGE, TO_DETECT, TO_RESOLVE, measure_seconds_between
+from incident_commander.core.times import MEANINGS, TO_ACKNOWLEDGE, TO_DETECT, TO_RESOLVE
 
 from .facts import Amounts, Bounds, IncidentFacts
 
 LIVE = Provenance(kind="live", source="local", reason="computed from the ledger's real incidents")
 SIMULATED = Provenance(kind="simulated", source="practice company", reason="computed from the ledger's demo incidents")
 _SEVERITIES = {"incident": " of any severity", "outage": " of high or critical severity"}
+DURATIONS: dict[str, Callable[[IncidentFacts], float | None]] = {
+    "recovery": lambda facts: facts.recovery_seconds if facts.is_outage else None,
+    "mttd": lambda facts: facts.seconds_until(facts.opened_at) if facts.onset_known else None,
+    "mtta": lambda facts: facts.acknowledge_seconds,
+    "mttr": lambda facts: facts.resolution_seconds,
+    "mttr_all": lambda facts: facts.resolution_seconds if facts.is_outage else None,
+    "time_to_person": lambda facts: facts.escalation_seconds,
+}
+"""The seconds that an incident adds to each mean duration, by the figure's key. None means that it does not count."""
 
 
 def compute_incident_figures(
@@ -82,35 +91,30 @@ def _durations(incidents: Sequence[IncidentFacts], provenance: Provenance) -> di
             name=name, value=value, unit="seconds", provenance=provenance, detail=detail, sample_size=len(seconds)
         )
 
-    detected = [each.seconds_until(each.opened_at) for each in incidents if each.onset_known]
-    paged = [each for each in incidents if not each.was_unpaged]
-    taken = [measure_seconds_between(each.opened_at, each.acknowledged_at) for each in paged if each.acknowledged_at]
-    ended = [(each, each.seconds_until(each.ended_at)) for each in incidents if each.ended_at and not each.handed_over]
-    waited = [
-        measure_seconds_between(each.asked_at, each.answered_at) for each in paged if each.asked_at and each.answered_at
-    ]
-    recovered = [seconds for each in incidents if each.is_outage and (seconds := each.recovery_seconds) is not None]
+    def measure(key: str) -> list[float]:
+        return [seconds for seconds in map(DURATIONS[key], incidents) if seconds is not None]
+
     return {
         "recovery": mean(
             "alert to recovery",
-            recovered,
+            measure("recovery"),
             "from the first alert until the symptoms ended",
             "No outage has a known time of recovery.",
             "outage",
         ),
-        "mttd": mean("MTTD", detected, MEANINGS[TO_DETECT], "No problem has been detected."),
-        "mtta": mean("MTTA", taken, MEANINGS[TO_ACKNOWLEDGE], "No incident has been acknowledged."),
-        "mttr": mean("MTTR", [seconds for _, seconds in ended], MEANINGS[TO_RESOLVE], "No incident has been resolved."),
+        "mttd": mean("MTTD", measure("mttd"), MEANINGS[TO_DETECT], "No problem has been detected."),
+        "mtta": mean("MTTA", measure("mtta"), MEANINGS[TO_ACKNOWLEDGE], "No incident has been acknowledged."),
+        "mttr": mean("MTTR", measure("mttr"), MEANINGS[TO_RESOLVE], "No incident has been resolved."),
         "mttr_all": mean(
             "MTTR of outages",
-            [seconds for each, seconds in ended if each.is_outage],
+            measure("mttr_all"),
             MEANINGS[TO_RESOLVE],
             "No incident of high or critical severity has been resolved.",
             "outage",
         ),
         "time_to_person": mean(
             "escalation response time",
-            waited,
+            measure("time_to_person"),
             "from the agents' request for help until a person responded",
             "No response to an escalation has been recorded yet."
             if any(each.asked_at for each in incidents)

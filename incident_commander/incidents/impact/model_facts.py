@@ -3,7 +3,9 @@
 from dataclasses import dataclass, field
 from datetime import datetime
 from decimal import Decimal
-from typing import NamedTuple
+from typing import Annotated, NamedTuple
+
+from pydantic import BeforeValidator, PlainSerializer
 
 from incident_commander.core.diagnosis.labels import CauseLabel, StatedFault
 from incident_commander.core.diagnosis.stated_faults import Review, list_concluded_faults, review_concluded_faults
@@ -64,6 +66,14 @@ class ModelWork:
             self.usd += call.cost.usd
 
 
+_WorkByModel = Annotated[
+    dict[ModelKey, ModelWork],
+    PlainSerializer(lambda work: list(work.items()), return_type=list[tuple[ModelKey, ModelWork]]),
+    BeforeValidator(lambda pairs: {tuple(key): work for key, work in pairs}),
+]
+"""It is stored as a list of pairs, because the keys of a JSON object can only be strings."""
+
+
 @dataclass(slots=True)
 class ModelFacts:
     """The work of each model in one incident, and the cause that a person gave for it.
@@ -74,7 +84,7 @@ class ModelFacts:
         fixes: The result of each fix that has one, by the number of the investigation that proposed it.
     """
 
-    work: dict[ModelKey, ModelWork] = field(default_factory=dict)
+    work: _WorkByModel = field(default_factory=dict)
     authors: dict[int, ModelKey] = field(default_factory=dict)
     label: CauseLabel | None = None
     labelled_at: int = 0

@@ -1,13 +1,13 @@
 """Computes the results of a period from the ledger. Real and demo incidents are always reported separately."""
 
 import asyncio
-import logging
+import time
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from heapq import nlargest
-from itertools import islice
+from typing import Any, NamedTuple, TypeVar, cast
 
 from cachetools import LRUCache
 from pydantic import Field
@@ -16,25 +16,25 @@ from incident_commander.core.base import IncidentId, UtcDatetime, Value
 from incident_commander.core.impact import Costs, Range
 from incident_commander.core.provenance import Figure, Provenance
 from incident_commander.core.store import Database
-from incident_commander.core.store.repositories.milestones import Milestone
 from incident_commander.core.store.repositories.risks import count_risk_outcomes
 
 from .facts import Amounts, Bounds, ImpactHistory, IncidentFacts
 from .figures import build_money_figure, compute_incident_figures, compute_risk_figures, sum_known_amounts
-from .model_fixes import read_model_fix_results
+from .history import StoredHistory
 from .model_record import ModelRecord, compute_model_records
 from .periods import Period
+from .selection import TeamScope, Within, select_incidents
 from .trends import Step, compute_trend_steps
 
 MAX_LISTED_INCIDENTS = 10
 """The maximum length of the lists of the most expensive incidents and of open incidents."""
-Within = tuple[str, ...] | None
-_EVENTS_AT_ONCE = 5000
-_MAX_INCIDENTS_AT_ONCE = 500
-"""How many incidents one query reads the fixes of, so that it stays within the databases' limits on parameters."""
+STORE_SECONDS = 5.0
+"""How often the leader counts new events and stores the facts."""
+_INCIDENTS_PER_SECOND_OF_REUSE = 4000
+"""A result is reused for a second for every so many incidents, so that a storm does not keep a thread computing."""
+T = TypeVar("T")
 _MONTH = timedelta(days=30)
 _EVER = datetime(2000, 1, 1, tzinfo=UTC)
-_log = logging.getLogger(__name__)
 
 
 class ErrorBudget(Value):
@@ -75,6 +75,7 @@ class EnvironmentResults(Value):
         longest_outages: The longest outages that have ended.
         oldest_open: The oldest open incidents, with outages listed before warnings.
         measuring_since: When the newest incident ended whose impact has not been measured yet. It is not exported.
+        has_run_fix: Whether a fix was applied in any of the incidents. It is not exported.
     """
 
     incidents: int
@@ -86,6 +87,7 @@ class EnvironmentResults(Value):
     estimable: int
     longest_outages: tuple[ListedIncident, ...]
     measuring_since: UtcDatetime | None = Field(default=None, exclude=True)
+    has_run_fix: bool = Field(default=False, exclude=True)
 
 
 class Results(Value):
@@ -112,6 +114,7 @@ class Trend(Value):
     Attributes:
         to_date: Whether the period is still in progress. If so, `before` covers the same number of days.
         before: The results of the previous period, or None for the period `all`.
+        is_complete: False while old events are still being counted, so that the figures cannot be shown yet.
     """
 
     results: Results
@@ -119,10 +122,19 @@ class Trend(Value):
     to_date: bool
     live: tuple[Step, ...]
     practice: tuple[Step, ...]
+    is_complete: bool = True
+
+
+class _Cached(NamedTuple):
+    """A result, the revision of the facts behind it, and until when it is used even if they change."""
+
+    value: Any
+    revision: int
+    usable_until: float
 
 
 class LedgerResults:
-    """Computes results from the ledger. It reads each event once and stores a few hundred bytes per incident.
+    """Computes results from the stored facts of incidents. The computing happens in a thread.
 
     In the methods, `within` is a list of lower-case service names that limits the results to the incidents of those
     services. By default, `amounts` includes only the costs that pages and reports normally show.
@@ -130,47 +142,105 @@ class LedgerResults:
 
     def __init__(self, database: Database) -> None:
         self._database = database
-        self._history = ImpactHistory()
-        self._read = 0
-        self._fixes_to_read: set[IncidentId] = set()
-        self._known = LRUCache[tuple[Period, Within, Amounts], Results](64)
-        self._trends = LRUCache[tuple[Period, Within, Amounts, datetime], Trend](32)
+        self._stored = StoredHistory(database)
+        self._cache = LRUCache[Hashable, _Cached](64)
         self._lock = asyncio.Lock()
 
     async def of(self, period: Period, *, within: Within = None, amounts: Amounts = "measured") -> Results:
         """Return the results of a period, based on the current content of the ledger."""
-        async with self._lock:
-            await self._catch_up()
-            return await self._with_risks(self._results(period, within, amounts), within)
+
+        def compute(incidents: Sequence[IncidentFacts]) -> Results:
+            return _compute_results(self._stored.history, incidents, period, within, amounts)
+
+        await self.count_all()
+        results = await self.summarise(("results", amounts), compute, period, within=within)
+        return await self._with_risks(results) if within is None else results
 
     async def trend(
-        self, period: Period, now: datetime, *, within: Within = None, amounts: Amounts = "measured"
+        self,
+        period: Period,
+        now: datetime,
+        *,
+        within: Within = None,
+        amounts: Amounts = "measured",
+        team: TeamScope | None = None,
     ) -> Trend:
-        """Return the results of a period with their history up to `now`."""
-        key = period, within, amounts, now.replace(minute=0, second=0, microsecond=0)
-        async with self._lock:
-            await self._catch_up()
-            if key not in self._trends:
-                earlier, inside = period.find_comparable(now), _inside(self._history, period, within)
-                self._trends[key] = Trend(
-                    results=self._results(period, within, amounts),
-                    before=self._results(earlier, within, amounts) if earlier else None,
-                    to_date=period.holds(now),
-                    live=compute_trend_steps(
-                        [each for each in inside if not each.is_demo], period, now, amounts, is_demo=False
-                    ),
-                    practice=compute_trend_steps(
-                        [each for each in inside if each.is_demo], period, now, amounts, is_demo=True
-                    ),
-                )
-            trend = self._trends[key]
-        before = await self._with_risks(trend.before, within) if trend.before else None
-        return trend.model_copy(update={"results": await self._with_risks(trend.results, within), "before": before})
+        """Return the results of a period with their history up to `now`, as far as the ledger has been counted."""
+        earlier = period.find_comparable(now)
 
-    async def _with_risks(self, results: Results, within: Within) -> Results:
+        def compute(incidents: Sequence[IncidentFacts]) -> Trend:
+            history, before = self._stored.history, None
+            if earlier:
+                before = _compute_results(
+                    history, select_incidents(history, earlier, within, team), earlier, within, amounts, team
+                )
+            real, demos = _split_demos(incidents)
+            return Trend(
+                results=_compute_results(history, incidents, period, within, amounts, team),
+                before=before,
+                to_date=period.holds(now),
+                live=compute_trend_steps(real, period, now, amounts, is_demo=False),
+                practice=compute_trend_steps(demos, period, now, amounts, is_demo=True),
+            )
+
+        key = "trend", amounts, now.replace(minute=0, second=0, microsecond=0)
+        trend = await self.summarise(key, compute, period, within=within, team=team, earlier=earlier)
+        trend = trend.updated({"is_complete": self._stored.share_read == 1})
+        if within is not None or team is not None:  # the outcomes of forecasts are not stored by service
+            return trend
+        before = await self._with_risks(trend.before) if trend.before else None
+        return trend.model_copy(update={"results": await self._with_risks(trend.results), "before": before})
+
+    async def summarise(
+        self,
+        key: Hashable,
+        compute: Callable[[Sequence[IncidentFacts]], T],
+        period: Period,
+        *,
+        within: Within = None,
+        team: TeamScope | None = None,
+        earlier: Period | None = None,
+    ) -> T:
+        """Call `compute` in a thread with a period's real and demo incidents, as far as the ledger has been counted.
+
+        Args:
+            key: Identifies the computation and its other inputs, so that its result can be cached.
+            earlier: An earlier period whose incidents must be loaded too.
+        """
+
+        def run() -> tuple[T, int]:
+            incidents = select_incidents(self._stored.history, period, within, team)
+            return compute(incidents), len(incidents)
+
+        key = key, period, within, team
+        async with self._lock:
+            await self._stored.catch_up()
+            cached, revision = self._cache.get(key), self._stored.revision
+            if cached and (cached.revision == revision or time.monotonic() < cached.usable_until):
+                return cast(T, cached.value)
+            await self._stored.load((earlier or period).start)
+            value, count = await asyncio.to_thread(run)
+            seconds = count // _INCIDENTS_PER_SECOND_OF_REUSE if self._stored.share_read == 1 else 0
+            self._cache[key] = _Cached(value, revision, time.monotonic() + seconds)
+            return value
+
+    async def measure_progress(self) -> float:
+        """Return the share of the ledger that has been counted. It is below 1 only while old events are being read."""
+        async with self._lock:
+            await self._stored.catch_up()
+            return self._stored.share_read
+
+    async def count_all(self, *, store: bool = False) -> None:
+        """Wait until all events have been counted. The leader passes `store`, so that a restart loses no work."""
+        has_more = True
+        while has_more:
+            async with self._lock:
+                has_more = await self._stored.advance()
+                if store:
+                    await self._stored.store()
+
+    async def _with_risks(self, results: Results) -> Results:
         """Add the figures of scored forecasts. They are not in the ledger, so they are not cached with the rest."""
-        if within is not None:  # outcomes are not stored by service
-            return results
         async with self._database.read() as unit:
             found = compute_risk_figures(
                 await count_risk_outcomes(unit.values, results.period.start or _EVER, results.period.end)
@@ -178,77 +248,40 @@ class LedgerResults:
         live = results.live.model_copy(update={"figures": results.live.figures | found})
         return results.model_copy(update={"live": live}) if found else results
 
-    def _results(self, period: Period, within: Within, amounts: Amounts) -> Results:
-        key = period, within, amounts
-        if key not in self._known:
-            self._known[key] = results_of(self._history, period, within, amounts)
-        return self._known[key]
-
-    async def _catch_up(self) -> None:
-        async with self._database.read() as unit:
-            newest = await unit.milestones.newest()
-        while self._read < newest:
-            last = min(newest, self._read + _EVENTS_AT_ONCE)
-            async with self._database.read() as unit:
-                events = await unit.milestones.between(self._read, last)
-                scopes = await unit.milestones.scopes(self._read, last)
-            for event in events:
-                self._add(event)
-            if sum(map(self._history.rescope, scopes)) or events:
-                self._forget_results()
-            changed = (self._history.incidents.get(each.incident_id) for each in scopes)
-            self._fixes_to_read.update(each.id for each in changed if each and each.may_have_model_fix)
-            self._read = last
-            await asyncio.sleep(0)  # SQLite is read in the event loop
-        while self._fixes_to_read:
-            await self._read_fixes(list(islice(self._fixes_to_read, _MAX_INCIDENTS_AT_ONCE)))
-            await asyncio.sleep(0)
-
-    async def _read_fixes(self, incidents: Sequence[IncidentId]) -> None:
-        """Update the results of the fixes that models proposed in these incidents."""
-        async with self._database.read() as unit:
-            results = await read_model_fix_results(unit, incidents)
-        for incident, fixes in results.items():
-            facts = self._history.incidents.get(incident)
-            if facts and facts.of_models and facts.of_models.fixes != fixes:
-                facts.of_models.fixes = fixes
-                self._forget_results()
-        self._fixes_to_read.difference_update(incidents)
-
-    def _forget_results(self) -> None:
-        self._known.clear()
-        self._trends.clear()
-
-    def _add(self, event: Milestone) -> None:
-        try:
-            self._history.add(event)
-        except (ValueError, KeyError, AttributeError) as error:  # one damaged event must not stop /metrics for good
-            _log.error(f"sequence=<{event.sequence}> | left out of the results; run `ledger verify`: {error!r}")
-
 
 def results_of(history: ImpactHistory, period: Period, within: Within = None, amounts: Amounts = "measured") -> Results:
     """Return the results for the incidents opened in a period.
 
     A merged incident counts as part of the incident that it was merged into.
     """
-    inside = _inside(history, period, within)
-    real, demos = [each for each in inside if not each.is_demo], [each for each in inside if each.is_demo]
+    return _compute_results(history, select_incidents(history, period, within), period, within, amounts)
+
+
+def _compute_results(
+    history: ImpactHistory,
+    incidents: Sequence[IncidentFacts],
+    period: Period,
+    within: Within,
+    amounts: Amounts,
+    team: TeamScope | None = None,
+) -> Results:
+    real, demos = _split_demos(incidents)
     costs = [(since, each) for since, each in history.costs if since < period.end]
-    spend = {"infrastructure_spend": _infrastructure(costs if within is None else (), period)}
+    spend = {"infrastructure_spend": _infrastructure(costs if within is None and team is None else (), period)}
+    budgets = (budget for budget in _budgets(real, costs, period) if within is None or budget.service in within)
     return Results(
         period=period,
         live=_environment(real, compute_incident_figures(real, is_demo=False, amounts=amounts) | spend, amounts),
         practice=_environment(demos, compute_incident_figures(demos, is_demo=True), amounts),
-        error_budgets=tuple(each for each in _budgets(real, costs, period) if within is None or each.service in within),
+        error_budgets=tuple(budget for budget in budgets if team is None or budget.service in team.services),
         passed=history.last_at is not None and history.last_at >= period.end,
         archived=history.archived_at is not None and (period.start is None or period.start < history.archived_at),
         models=compute_model_records(real),
     )
 
 
-def _inside(history: ImpactHistory, period: Period, within: Within) -> list[IncidentFacts]:
-    found = [each for each in history.incidents.values() if period.holds(each.counted_at) and each.counts]
-    return found if within is None else [each for each in found if any(name in within for name in each.services)]
+def _split_demos(incidents: Sequence[IncidentFacts]) -> tuple[list[IncidentFacts], list[IncidentFacts]]:
+    return [facts for facts in incidents if not facts.is_demo], [facts for facts in incidents if facts.is_demo]
 
 
 def _environment(incidents: Sequence[IncidentFacts], found: dict[str, Figure], amounts: Amounts) -> EnvironmentResults:
@@ -266,6 +299,7 @@ def _environment(incidents: Sequence[IncidentFacts], found: dict[str, Figure], a
         most_expensive=list_first(nlargest(MAX_LISTED_INCIDENTS, priced, key=lambda each: each.cost(amounts) or ())),
         oldest_open=list_first(sorted(unfinished, key=lambda each: not each.is_outage)),
         outages=len(outages),
+        has_run_fix=any(facts.resolved or facts.is_demo or facts.response.has_run_fix for facts in incidents),
         measuring_since=max((each.measuring_since for each in incidents if each.measuring_since), default=None),
         estimable=sum(each.default_prices and each.cost("estimated") is not None for each in incidents),
         longest_outages=list_first(

@@ -5,6 +5,7 @@ import html
 import re
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
+from typing import NamedTuple
 
 from pydantic import Field
 
@@ -17,12 +18,17 @@ from incident_commander.core.texts.wording import format_as_one_line
 from incident_commander.oncall.channels.trackers import WEB_ADDRESS, NewIssue, Tracker, TrackerError, TrackerRefused
 from incident_commander.oncall.incident_text import build_incident_url
 
+from .requests import PostmortemAsked
+from .versions import POSTMORTEM, save_version
+
+ACTION_ITEM_EVENTS: tuple[EventKind, ...] = ("postmortem.written", "postmortem.edited", "action_item.created")
+"""The only kinds of event that an incident's open action items depend on."""
 MAX_TEXT_LENGTH = 2000
 MAX_TITLE_LENGTH = 200
 SEARCHABLE_AFTER = timedelta(minutes=10)
 """If a tracker's search finds no issue this long after the request, the issue is assumed not to have been created."""
 CLOCK_SKEW = timedelta(hours=1)
-_ITEM = re.compile(r"\s*[-*+] \[ \] (.*)")
+_ITEM = re.compile(r"\s*[-*+] \[(?P<box>[ xX])\] (?P<text>.*)")
 _FENCE = re.compile(r"\s*(`{3,}(?=[^`]*$)|~{3,})")
 _ESCAPED = re.compile(r"\\([!-/:-@\[-`{-~])|&(?:amp|lt|gt);")
 
@@ -41,11 +47,39 @@ class ActionItem(Value):
     url: str = Field(default="", pattern=f"^$|{WEB_ADDRESS}")
 
 
+class _Task(NamedTuple):
+    """A line with a check box. `box_at` is the position in the Markdown of the character between the brackets."""
+
+    id: str
+    text: str
+    is_done: bool
+    box_at: int
+
+
 def list_action_items(record: IncidentRecord) -> tuple[ActionItem, ...]:
     """Return the `- [ ] ` lines of an incident's postmortem, in order. Identical lines count as one item."""
     urls = {str(event.payload["id"]): str(event.payload["url"]) for event in record.of_kind("action_item.created")}
-    texts = {_short_hash(text): text for text in _open_tasks(record.postmortem) if text}
+    texts = {task.id: task.text for task in _find_tasks(record.postmortem) if not task.is_done}
     return tuple(ActionItem(id=item_id, text=text, url=urls.get(item_id, "")) for item_id, text in texts.items())
+
+
+async def mark_action_item(
+    database: Database, incident_id: IncidentId, item_id: str, by: str, *, is_done: bool
+) -> None:
+    """Tick or clear an item's check box, as a new version of the postmortem. Raises UnknownIncident or NotPossible."""
+    async with database.write() as unit:
+        record = await _record(unit, incident_id)
+        markdown = record.postmortem
+        boxes = [task.box_at for task in _find_tasks(markdown) if task.id == item_id and task.is_done != is_done]
+        if not boxes:
+            raise NotPossible(f"its postmortem has no such {'open' if is_done else 'finished'} action item")
+        for place in boxes:
+            markdown = f"{markdown[:place]}{'x' if is_done else ' '}{markdown[place + 1 :]}"
+        written = record.latest("postmortem.written")
+        is_generated = written is not None and markdown == written.payload["markdown"]
+        await save_version(
+            unit, POSTMORTEM, by, PostmortemAsked(markdown="" if is_generated else markdown), incident_id
+        )
 
 
 class ActionItems:
@@ -144,15 +178,18 @@ def _last_attempt(record: IncidentRecord, item: ActionItem) -> Event | None:
     return next((event for event in reversed(events) if event.payload["id"] == item.id), None)
 
 
-def _open_tasks(markdown: str) -> Iterator[str]:
-    fence = ""
-    for line in markdown.splitlines():
+def _find_tasks(markdown: str) -> Iterator[_Task]:
+    fence, position = "", 0
+    for line in markdown.splitlines(keepends=True):
         if (mark := _FENCE.match(line)) and mark[1].startswith(fence):
             fence = "" if fence else mark[1]
-        elif not fence and (task := _ITEM.match(line)):
-            yield format_as_one_line(
-                _ESCAPED.sub(lambda found: found[1] or html.unescape(found[0]), task[1]), MAX_TEXT_LENGTH
-            )
+        elif not fence and (task := _ITEM.match(line)) and (text := _unescape(task["text"])):
+            yield _Task(_short_hash(text), text, task["box"] != " ", position + task.start("box"))
+        position += len(line)
+
+
+def _unescape(written: str) -> str:
+    return format_as_one_line(_ESCAPED.sub(lambda found: found[1] or html.unescape(found[0]), written), MAX_TEXT_LENGTH)
 
 
 def _short_hash(text: str) -> str:

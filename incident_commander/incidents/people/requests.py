@@ -11,6 +11,11 @@ from incident_commander.core.fixes.manual import HintKind
 from incident_commander.core.fixes.plan import ActionName, Argument
 
 MAX_NOTE_LENGTH, MAX_POSTMORTEM_LENGTH = 4000, 200_000
+MAX_INCIDENTS_PER_COMMAND = 50
+"""The maximum number of incidents in one command.
+
+The number is limited because each incident needs its own transaction, and at most 200 silences can exist.
+"""
 
 
 class NoteAsked(Value):

@@ -21,6 +21,7 @@ from ..matching import (
 )
 from ..schedules.mistakes import check_people, find_layer_line
 from ..schedules.model import Schedule as Schedule
+from ..schedules.model import Zone
 from .route import Names, Route, wrap_single_string
 from .shadowing import check_shadowed_routes
 
@@ -59,6 +60,7 @@ class NotifiedPerson(Importable):
         then: Fallback contact methods for alerts of critical or high severity, such as an SMS and then a call.
         account: The name of the person's account. Its own devices and addresses are notified together with `notify`.
         link_by_name: Whether a person without `account` has the rights of an account that has one of their names.
+        time_zone: Where the person lives, so that their pages at night can be counted. It has no effect on paging.
     """
 
     notify: Destinations
@@ -66,6 +68,7 @@ class NotifiedPerson(Importable):
     names: Names = ()
     account: str = ""
     link_by_name: bool = Field(default=True, exclude_if=lambda links: links)
+    time_zone: Zone | None = Field(default=None, exclude_if=lambda zone: zone is None, repr=False)
 
     @property
     def destinations(self) -> tuple[str, ...]:

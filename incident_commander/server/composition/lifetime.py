@@ -9,6 +9,7 @@ from incident_commander.core.store import upgrade_schema
 from incident_commander.incidents import expiry
 from incident_commander.incidents.backtest import shadow
 from incident_commander.incidents.impact.assessor import PRICES_SECONDS
+from incident_commander.incidents.impact.results import STORE_SECONDS
 from incident_commander.incidents.risks import notices as risk_notices
 from incident_commander.incidents.risks.routes import RiskRoutes
 from incident_commander.oncall.duty import notices
@@ -112,6 +113,7 @@ async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[N
         ),
         investigations,
         create_periodic_job(PRICES_SECONDS, commander.assessor.read_prices),
+        create_periodic_job(STORE_SECONDS, partial(commander.operations.results.count_all, store=True)),
         commander.notifications.run,
         create_periodic_job(notices.LOOK_SECONDS, commander.operations.absences.look),
         create_periodic_job(switch.LOOK_SECONDS, commander.operations.trial_mode.send_notices),

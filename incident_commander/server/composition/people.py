@@ -91,6 +91,7 @@ def build_operations(
         lifecycle=lifecycle,
         demos=Demos(database, environments.company, lifecycle.practise, settings.demo_seconds),
         approvals=approvals,
+        teams=settings.teams,
         intake=response.intake,
         manual=manual,
         assignees=Assignees(database, lambda: routing.file.people if routing.file else ()),

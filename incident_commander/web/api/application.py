@@ -46,6 +46,7 @@ from .opsgenie import OpsgeniePaths, opsgenie_alerts_router, opsgenie_heartbeats
 from .pagerduty_webhook import build_pagerduty_webhook_router
 from .problems import map_errors
 from .reports.executive import build_executive_router
+from .reports.insights import build_insights_router
 from .reports.postmortems import build_postmortems_router
 from .reports.status_page import build_status_page_router
 from .results import build_results_router
@@ -114,6 +115,7 @@ def build_api(services: ApiServices) -> FastAPI:
         build_usage_router(services),
         build_results_router(services),
         build_executive_router(services),
+        build_insights_router(services),
         build_health_router(services, permission.identity),
         build_monitoring_router(services),
     ):

@@ -24,13 +24,13 @@ def render_html_around_figure(markdown: str, top_level: int = 3, *, folded: bool
     Args:
         folded: Whether each section after the figure is a `details` element that shows only its heading.
     """
-    tokens = _RENDERER.parse(markdown.replace("- [ ] ", "- \u2610 "))
+    tokens = _RENDERER.parse(markdown.replace("- [ ] ", "- \u2610 ").replace("- [x] ", "- \u2611 "))
     starts = [place for place, token in enumerate(tokens) if token.level == 0 and token.nesting >= 0]
     cut = [*starts, len(tokens)][find_figure_position([tokens[place].tag for place in starts])]
     sections = [place for place in starts if place >= cut and tokens[place].tag == "h2"] if folded else []
     for place, token in enumerate(tokens):
         if token.type == "list_item_open" and any(
-            each.content[:1] == "\u2610" for each in tokens[place + 2 : place + 3]
+            each.content[:1] in ("\u2610", "\u2611") for each in tokens[place + 2 : place + 3]
         ):
             token.attrSet("class", "task")
         if token.type in ("heading_open", "heading_close"):

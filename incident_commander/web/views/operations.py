@@ -97,6 +97,7 @@ class Operations:
     live_queries: LiveQueries
     risks: RiskService
     ledger_verifier: LedgerVerifier
+    teams: Mapping[str, Sequence[str]]
 
     @cached_property
     def results(self) -> LedgerResults:

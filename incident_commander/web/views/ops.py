@@ -32,6 +32,8 @@ from .incident.insights import InsightsView
 from .incident.learning import LabelView, LearningView
 from .incident.stages import StageRow
 from .incident.timeline import TimelineRow
+from .insights.listing import CountedIncidentsView
+from .insights.overview import InsightTablesView
 from .investigate.citations import OpenedCitation
 from .investigate.clues import ClueRow
 from .investigate.source_query import SourceQueryView
@@ -204,6 +206,8 @@ class OpsView(Value):
     budgets: tuple[BudgetRow, ...] = ()
     model_records: tuple[ModelRecordRow, ...] = ()
     period: PeriodView = PeriodView()
+    insight_tables: InsightTablesView = InsightTablesView()
+    counted: CountedIncidentsView = CountedIncidentsView()
     executive: ExecutiveView = ExecutiveView()
     health: tuple[HealthRow, ...] = ()
     trust: tuple[TrustClassRow, ...] = ()

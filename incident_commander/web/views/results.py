@@ -9,17 +9,20 @@ from incident_commander.core.base import Value
 from incident_commander.core.provenance import Figure
 from incident_commander.core.texts import wording as text
 from incident_commander.incidents.impact.periods import NAMED_KINDS
-from incident_commander.incidents.impact.results import ErrorBudget, Trend
+from incident_commander.incidents.impact.results import EnvironmentResults, ErrorBudget, Trend
 
 from .board import FigureRow, build_figure_row
 from .local_times import VERBATIM, Verbatim
 from .trend_plots import BarPlot
 
 MEASURING = "Being measured"
+COUNTING = "Earlier incidents are still being counted"
 ARCHIVED = "Archived incidents are not included."
 BUDGETS_COUNT = "Error budgets are measured in minutes of total outage. Open incidents are not included."
 _BETTER_IF_HIGHER = frozenset(("mtbf", "efficiency", "prevented", "noise_reduction", "cost_avoided"))
 _NEITHER_BETTER = frozenset(("handled", "came_true", "ai_spend", "infrastructure_spend"))
+_REPEATS = {"mttr_all": ("mttr",), "recovery": ("mttr", "mttr_all"), "time_to_person": ("mtta",)}
+"""The durations that often equal others, because they differ only in which incidents or which moments they count."""
 _MEASURED_LATER = frozenset(("recovery", "mttd", "mttr", "mttr_all", "mtbf"))
 MAX_MEASUREMENT_TIME = timedelta(minutes=2)
 """How long the durations are held back after an incident ends, while its start and its recovery are measured."""
@@ -33,6 +36,7 @@ class TrendRow(FigureRow):
         before: The formatted value in the previous period. It is empty if that value is unknown.
         change: `Down 25%`, `Up 4 points` or `No change`; empty if there is nothing to compare.
         history: The figure's value in each step of the period, oldest first.
+        href: Opens the incidents that the figure counts. It is empty if the figure is not about incidents.
     """
 
     key: str
@@ -41,6 +45,7 @@ class TrendRow(FigureRow):
     change: str = ""
     tone: Literal["better", "worse", "neutral"] = "neutral"
     history: tuple[float | None, ...] = ()
+    href: str = ""
 
 
 class BudgetRow(Value):
@@ -57,18 +62,29 @@ class BudgetRow(Value):
     used: str
     state: Literal["met", "unmet", "unknown"]
     state_text: str
+    href: str = ""
+
+
+class PeriodLink(Value):
+    """A period that can be chosen with one click."""
+
+    label: str
+    href: str
+    shown: bool
 
 
 class PeriodView(Value):
-    """The reporting period that a page shows.
+    """The reporting period and the team that Insights shows, and the ways to choose others.
 
     Attributes:
         written: The period as it is written in the URL.
         name: An absolute name for the period, which does not depend on the current date.
-        problem: Why the URL's period is invalid. If it is set, nothing else is shown.
+        problem: Why the URL's period or team is invalid. If it is set, nothing else is shown.
+        progress: How far the counting of old incidents is. While it is set, no figures are shown.
         note: A caveat about the period's figures.
         estimate: `1` if the reader asked for costs based on default prices, and otherwise empty.
         estimate_href: The URL of the same page with `estimate` toggled. It is empty if that would change nothing.
+        report_href: The link to the Report tab. It is empty if the reader's role covers only some services.
     """
 
     written: Verbatim = ""
@@ -78,6 +94,15 @@ class PeriodView(Value):
     note: str = ""
     estimate: str = ""
     estimate_href: str = ""
+    progress: str = ""
+    first_day: str = ""
+    last_day: str = ""
+    presets: tuple[PeriodLink, ...] = ()
+    team: Verbatim = ""
+    teams: Annotated[tuple[str, ...], VERBATIM] = ()
+    overview_href: str = ""
+    results_href: str = ""
+    report_href: str = ""
 
 
 class VersionLink(Value):
@@ -127,8 +152,31 @@ def build_trend_rows(trend: Trend, *, is_demo: bool = False, at: datetime | None
         earlier = before.figures.get(key) if before and before.incidents else None
         rows[key] = _add_period_comparison(row, figure, earlier) if earlier else row
         if measuring and key in _MEASURED_LATER:
-            rows[key] = row.updated({"measuring": True, "known": False, "value": None, "text": "", "note": MEASURING})
-    return rows
+            rows[key] = _hold_back(row, MEASURING)
+    rows["efficiency"] = _name_efficiency(rows["efficiency"], now)
+    return rows if trend.is_complete else {key: _hold_back(row, COUNTING) for key, row in rows.items()}
+
+
+def drop_repeated_durations(rows: Mapping[str, TrendRow]) -> dict[str, TrendRow]:
+    """Return the figures without the durations that only repeat another one under a different name."""
+    return {
+        key: row
+        for key, row in rows.items()
+        if not (row.known and any(rows[other].text == row.text for other in _REPEATS.get(key, ())))
+    }
+
+
+def _hold_back(row: TrendRow, reason: str) -> TrendRow:
+    return row.updated({"measuring": True, "known": False, "value": None, "text": "", "change": "", "note": reason})
+
+
+def _name_efficiency(row: TrendRow, results: EnvironmentResults) -> TrendRow:
+    """Give the figure a plain name. It is unknown if no fix has run, because 0% would read as fixes that failed."""
+    row = row.updated({"name": "Fixed automatically"})
+    if results.has_run_fix or not row.known:
+        return row
+    unknown = {"known": False, "value": None, "text": "No data", "change": "", "tone": "neutral"}
+    return row.updated({**unknown, "note": "No fix has run in this period."})
 
 
 def build_risk_trend_rows(rows: Mapping[str, TrendRow]) -> list[TrendRow]:

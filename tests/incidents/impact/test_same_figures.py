@@ -81,10 +81,17 @@ async def test_every_place_has_the_same_figures_for_a_window(served: Served, win
         if not found.incidents:
             continue
         known = {key: each for key, each in found.figures.items() if each.value is not None}
-        assert [row.text for row in rows if row.known] == [
-            format_whole_usd(f.value, f.high) if f.unit == "USD" else format_quantity_range(f.value, f.high, f.unit)
-            for f in known.values()
-        ]
+        texts = {
+            key: format_whole_usd(f.value, f.high)
+            if f.unit == "USD"
+            else format_quantity_range(f.value, f.high, f.unit)
+            for key, f in known.items()
+        }
+        if name == "live":
+            assert texts.pop("mttr_all") == texts["mttr"]  # All incidents are outages, so the page shows it once.
+        if texts["efficiency"] == "0%":
+            del texts["efficiency"]  # No fix has run.
+        assert {row.key: row.text for row in rows if row.known} == texts
         gauges = [each.value for each in samples if each.labels.get("environment") == name]
         assert sorted(gauges) == sorted(v for each in known.values() for v in (each.value, each.high) if v is not None)
 
@@ -167,13 +174,13 @@ async def test_the_report_says_what_is_open_and_titles_stay_text(served: Served)
     report = (await served.client.get(REPORT, params={"window": "2026-11"})).text
     assert "**1 incident is still open.**" in report
     assert reported(report, "Key figures")["Cost of incidents"] == "$1,235 to $5,012"
-    assert "| MTTR of outages | 22 min | 45 min |" in report
+    assert "| Mean time to resolve (MTTR) | 22 min | 45 min |" in report
     html = convert_markdown_to_html(report)
     assert html.count("&lt;img src=x&gt; | **bold** [a](https://example.com) `x` # big") == 2
 
 
 async def test_the_same_ledger_gives_the_same_results_however_it_was_read(home: Home, monkeypatch) -> None:
-    monkeypatch.setattr("incident_commander.incidents.impact.results._EVENTS_AT_ONCE", 4)
+    monkeypatch.setattr("incident_commander.incidents.impact.history.EVENTS_AT_ONCE", 4)
     period = parse_reporting_period("2026-11", START)
     async with opened(home) as database:
         running = LedgerResults(database)

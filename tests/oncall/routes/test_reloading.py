@@ -6,8 +6,8 @@ import sys
 
 import pytest
 
-from incident_commander.oncall.routes.documents import parse_routes_document
 from incident_commander.oncall.routes.differences import describe_differences, format_differences
+from incident_commander.oncall.routes.documents import parse_routes_document
 from incident_commander.oncall.routes.reloading import Reloader, compare_routes
 from incident_commander.oncall.routes.routing_file import load_routing
 

@@ -67,7 +67,7 @@ class MockedOperations(Operations):
         if database is not None:
             self.assignees = Assignees(database, tuple)
             self.ledger_verifier = LedgerVerifier(database, InThread(1))
-        self.notifications.routing = Routing(())
+        self.notifications.routing, self.teams = Routing(()), {}
         self.health = AsyncMock(
             return_value=(
                 HealthRow(name="database", state="ok", detail=""),

@@ -7,9 +7,10 @@ import pytest
 from incident_commander.core.access import Operator
 from incident_commander.core.access.rights import Rights
 from incident_commander.incidents.people.manual import ManualControl, NotPossible
+from incident_commander.incidents.people.requests import MAX_INCIDENTS_PER_COMMAND
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.oncall.silences import read_silences_at
-from incident_commander.web.ui.ops.bulk.commands import MAX_INCIDENTS_PER_COMMAND, run_bulk_command
+from incident_commander.web.ui.ops.bulk.commands import run_bulk_command
 from tests.core.store.databases import alert, incident, opened
 
 SERVICES = {"a": "shop", "b": "shop", "held": "shop", "seen": "mail", "secret": "bank"}

@@ -1,18 +1,25 @@
-"""Reads the few ledger events that metrics depend on, without the cost of validating each as an Event."""
+"""Reads the few ledger events that metrics depend on, and stores the facts that are derived from them.
 
+The events are not validated as an `Event`, which would take much longer.
+"""
+
+import asyncio
 import logging
+from collections.abc import Collection, Sequence
 from datetime import datetime
 from typing import NamedTuple
 
 from pydantic_core import from_json
-from sqlalchemy import ColumnElement, Select, bindparam, func, literal, select, union_all
+from sqlalchemy import ColumnElement, Select, bindparam, delete, func, literal, select, union_all
 
 from incident_commander.core.alert import Severity
 from incident_commander.core.base import IncidentId, JsonObject
 from incident_commander.core.event import EventKind
+from incident_commander.core.utilities.time_slices import PAUSE_SECONDS
 
+from ..dialect import insert_rows_in_bulk
 from ..repository import Repository
-from ..tables import EventRow, IncidentRow
+from ..tables import EventRow, IncidentFactsRow, IncidentRow
 from .incident_list import FORMER
 from .incidents import IS_TEST
 
@@ -27,26 +34,43 @@ class Milestone(NamedTuple):
     occurred_at: datetime
     recorded_at: datetime
     payload: JsonObject
+    actor: str = ""
 
 
 class IncidentScope(NamedTuple):
-    """An incident's current severity, its services in lower case, and whether it has only test alerts."""
+    """An incident's current severity, its services in lower case, and whether it has only test alerts.
+
+    `former_services` are the names that roles are checked against, or None if no service was renamed.
+    """
 
     incident_id: IncidentId
     severity: Severity
     services: tuple[str, ...]
     is_test: bool = False
+    former_services: tuple[str, ...] | None = None
+
+
+class StoredFacts(NamedTuple):
+    """The facts of one incident as JSON, and the time by which it belongs to a reporting period."""
+
+    incident_id: IncidentId
+    counted_at: datetime
+    document: str
 
 
 _log = logging.getLogger(__name__)
 _EVENT = EventRow.metadata.tables["ledger_events"].c
 _INCIDENT = IncidentRow.metadata.tables["incidents"].c
-_Query = Select[int, str, IncidentId, EventKind, str, str, str]
+_FACTS = IncidentFactsRow.metadata.tables["incident_facts"]
+_ROWS_AT_ONCE = 2000
+"""How many rows of facts are fetched before other tasks may run. This takes a few milliseconds."""
+_IDS_AT_ONCE = 500
+_Query = Select[int, str, IncidentId, EventKind, str, str, str, str]
 
 
 def _of_kinds(*kinds: EventKind, payload: bool = True, where: ColumnElement[bool] | None = None) -> _Query:
-    columns = (_EVENT[name] for name in Milestone._fields[:-1])
-    query = select(*columns, _EVENT.payload if payload else literal("{}")).where(
+    columns = (_EVENT[name] for name in Milestone._fields[:-2])
+    query = select(*columns, _EVENT.payload if payload else literal("{}"), _EVENT.actor).where(
         _EVENT.kind.in_(kinds), _EVENT.sequence > bindparam("after"), _EVENT.sequence <= bindparam("last")
     )
     return query if where is None else query.where(where)
@@ -57,12 +81,15 @@ _IS_MODEL_CALL = _EVENT.payload.contains('"kind":"call"')
 
 Text cannot cause a false match, because quotation marks are escaped in JSON strings.
 """
+_IS_FOR_ON_CALL = _EVENT.payload.contains('"audience":"on_call"')
 _BETWEEN = union_all(
     _of_kinds(
         "incident.opened", "incident.status_changed", "incident.edited", "approval.answered", "impact.compared",
-        "impact.assessed", "costs.set", "incidents.archived",
+        "impact.assessed", "costs.set", "incidents.archived", "alert.grouped", "alert.resent", "alert.moved",
+        "alert.acknowledged", "incident.taken", "order.accepted", "action.received",
     ),
-    _of_kinds("alert.grouped", "alert.moved", "alert.acknowledged", "incident.taken", "order.accepted", payload=False),
+    _of_kinds("postmortem.edited", "action_item.created", "diagnosis.made", payload=False),
+    _of_kinds("update.published", where=(_EVENT.clock == "wall") & _IS_FOR_ON_CALL),
     _of_kinds("alert.resolved", "alert.expired", where=_EVENT.actor == "ingest"),
     _of_kinds("alert.resolved", "alert.expired", payload=False, where=_EVENT.actor != "ingest"),
     _of_kinds("postmortem.written", "page.withheld", payload=False),
@@ -87,7 +114,7 @@ class Milestones(Repository):
         query = select(_INCIDENT.id, _INCIDENT.severity, _INCIDENT.services, IS_TEST).where(_INCIDENT.id.in_(changed))
         rows = await self._session.execute(query)
         return [
-            IncidentScope(key, severity, tuple(filter(None, names.partition(FORMER)[0].split("\n"))), bool(is_test))
+            IncidentScope(key, severity, _split_services(names), bool(is_test), _split_former_services(names))
             for key, severity, names, is_test in rows
         ]
 
@@ -98,11 +125,50 @@ class Milestones(Repository):
         """
         rows = await self._session.execute(_BETWEEN, {"after": after, "last": last})
         found, time = [], datetime.fromisoformat
-        for sequence, key, incident, kind, occurred, recorded, payload in rows:
+        for sequence, key, incident, kind, occurred, recorded, payload, actor in rows:
             try:
                 found.append(
-                    Milestone(sequence, key, incident, kind, time(occurred), time(recorded), from_json(payload))
+                    Milestone(sequence, key, incident, kind, time(occurred), time(recorded), from_json(payload), actor)
                 )
             except ValueError as error:
                 _log.error(f"sequence=<{sequence}> | a ledger event cannot be read: {error}")
         return sorted(found)
+
+    async def read_facts_of(self, incidents: Collection[IncidentId]) -> Sequence[str]:
+        """Return the stored facts of up to a few hundred incidents."""
+        query = select(_FACTS.c.document).where(_FACTS.c.incident_id.in_(list(incidents)))
+        return (await self._session.scalars(query)).all()
+
+    async def read_facts_between(self, start: datetime, end: datetime | None) -> list[str]:
+        """Return the stored facts of the incidents that are counted from `start` until just before `end`."""
+        place = _FACTS.c.counted_at, _FACTS.c.incident_id
+        query = select(*place, _FACTS.c.document).order_by(*place).limit(_ROWS_AT_ONCE)
+        if end is not None:
+            query = query.where(_FACTS.c.counted_at < end)
+        documents: list[str] = []
+        last_id = ""
+        while True:
+            is_next = (_FACTS.c.counted_at > start) | (_FACTS.c.incident_id > last_id)
+            rows = (await self._session.execute(query.where(_FACTS.c.counted_at >= start, is_next))).all()
+            documents += (document for _, _, document in rows)
+            if len(rows) < _ROWS_AT_ONCE:
+                return documents
+            start, last_id, _ = rows[-1]
+            await asyncio.sleep(PAUSE_SECONDS)  # SQLite is read in the event loop
+
+    async def replace_facts(self, incidents: Collection[IncidentId], rows: Sequence[StoredFacts]) -> None:
+        """Delete the stored facts of these incidents, and store the given rows."""
+        keys = list(incidents)
+        for start in range(0, len(keys), _IDS_AT_ONCE):
+            some = keys[start : start + _IDS_AT_ONCE]
+            await self._session.execute(delete(_FACTS).where(_FACTS.c.incident_id.in_(some)))
+        if rows:
+            await insert_rows_in_bulk(self._session, _FACTS, [row._asdict() for row in rows])
+
+
+def _split_services(column: str) -> tuple[str, ...]:
+    return tuple(filter(None, column.rpartition("\n")[0].split("\n")))
+
+
+def _split_former_services(column: str) -> tuple[str, ...] | None:
+    return tuple(filter(None, column.split(FORMER)[1:-1])) if FORMER in column else None

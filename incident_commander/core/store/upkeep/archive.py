@@ -20,6 +20,7 @@ from .rows import serialise_row
 
 _TABLES = EventRow.metadata.tables
 _EVENTS, _INCIDENTS, _RUNS = _TABLES["ledger_events"], _TABLES["incidents"], _TABLES["practice_runs"]
+_FACTS = _TABLES["incident_facts"]
 _LASTING: tuple[EventKind, ...] = (
     "outcome.remembered", "memory.corrected", "memory.forgotten", "trust.changed", "agent.quarantined",
     "agent.released", "fault.injected", "kill_switch.thrown", "cause.labelled", "label.withdrawn",
@@ -49,7 +50,7 @@ class Archive(Repository):
         return tuple(await self._session.scalars(query.order_by(incident.recorded_at, incident.id).limit(limit)))
 
     async def remove(self, incidents: Sequence[IncidentId]) -> None:
-        """Delete the rows that `export` covers for these incidents, along with their index entries.
+        """Delete the rows that `export` covers for these incidents, along with their index entries and facts.
 
         The caller must record the resulting gaps in the ledger in the same transaction.
         """
@@ -57,6 +58,7 @@ class Archive(Repository):
         await self._session.execute(delete(_EVENTS).where(_events_of(incidents), _EVENTS.c.kind.not_in(_LASTING)))
         await self._session.run_sync(lambda session: allow_deletes(session.connection(), _EVENTS.name, False))
         await self._session.execute(delete(TEXTS).where(TEXTS.c.incident_id.in_(incidents)))
+        await self._session.execute(delete(_FACTS).where(_FACTS.c.incident_id.in_(incidents)))
         get_indexed_words(self._session).clear()
         for table, condition in _other_rows(incidents):
             await self._session.execute(delete(table).where(condition))

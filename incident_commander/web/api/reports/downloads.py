@@ -23,11 +23,16 @@ response needs.
 """
 
 
+def build_attachment_headers(name: str, extension: str) -> dict[str, str]:
+    """Return the headers that make a browser save a response as a file."""
+    return {"Content-Disposition": f'attachment; filename="{re.sub(r"[^A-Za-z0-9.-]+", "-", name)}.{extension}"'}
+
+
 async def build_download_response(
     markdown: str, name: str, file_format: FileFormat, figure: PostmortemFigure | None = None
 ) -> Response:
     """Return the report as a file download. `name` has no extension. The figure is included only in a PDF."""
-    headers = {"Content-Disposition": f'attachment; filename="{re.sub(r"[^A-Za-z0-9.-]+", "-", name)}.{file_format}"'}
+    headers = build_attachment_headers(name, file_format)
     if file_format == "md":
         return Response(markdown, media_type="text/markdown", headers=headers)
     try:

@@ -1,6 +1,5 @@
 """The Results and Report tabs of /ops/insights: the metrics of a period, and its executive report."""
 
-from collections.abc import Mapping
 from datetime import UTC, datetime
 
 import reflex as rx
@@ -8,7 +7,6 @@ import reflex as rx
 from incident_commander.incidents.impact.periods import parse_reporting_period
 from incident_commander.incidents.people.requests import MAX_POSTMORTEM_LENGTH, PostmortemAsked
 from incident_commander.web.views.operations import Operations
-from incident_commander.web.views.pages.address import MAX_PARAMETER_LENGTH
 from incident_commander.web.views.reports.executive import edit_executive_report
 from incident_commander.web.views.results import BUDGETS_COUNT, BudgetRow, TrendRow, VersionLink
 
@@ -19,7 +17,6 @@ from ..components.icons import render_icon
 from ..components.operator import (
     render_control_error,
     render_control_form,
-    render_hidden_field,
     render_operator_controls,
     render_submit_button,
     render_text_area,
@@ -35,11 +32,10 @@ from ..components.panels import (
 )
 from ..hosting.links import render_server_link
 from ..operator import TOAST, Form, OperatorState, handle_form
-from ..ops.state import LiveState, OpsState
+from ..ops.state import LiveState
 from .model_record import render_model_record
 
 _SAVING = f"{TOAST}report"
-_WHEN = (("", "This"), ("last-", "Last"))
 
 
 class ReportState(OperatorState):
@@ -56,11 +52,9 @@ class ReportState(OperatorState):
 
 def render_results_tab() -> rx.Component:
     """Render the figures of real and of demo incidents, the record of each model, and the error budgets."""
-    choices = {"all": "All time", "7d": "7 days", "30d": "30 days", "month": "This month", "quarter": "This quarter"}
+    has_all_services = LiveState.period.report_href != ""
     budgets = render_table(("Service", "Objective", "Allowed", "Lost", "Used", "State"), LiveState.budgets, _budget)
     return _of_period(
-        "results",
-        choices,
         _figures(
             "Real incidents",
             "figures",
@@ -70,7 +64,7 @@ def render_results_tab() -> rx.Component:
             ),
         ),
         rx.cond(LiveState.trend_plots, render_panel("Trend", render_bar_plots(LiveState.trend_plots), name="trend")),
-        render_model_record(),
+        rx.cond(has_all_services, render_model_record()),
         render_panel(
             "Error budgets",
             rx.cond(
@@ -88,18 +82,22 @@ def render_results_tab() -> rx.Component:
             ),
             name="budgets",
         ),
-        _figures(
-            "Demo incidents",
-            "practice-figures",
-            LiveState.demo_figures,
-            render_empty_state("No demo incident was run in this period. ", rx.el.a("Run one", href="/ops/practice")),
+        rx.cond(
+            has_all_services,
+            _figures(
+                "Demo incidents",
+                "practice-figures",
+                LiveState.demo_figures,
+                render_empty_state(
+                    "No demo incident was run in this period. ", rx.el.a("Run one", href="/ops/practice")
+                ),
+            ),
         ),
     )
 
 
 def render_report_tab() -> rx.Component:
     """Render the executive report, with controls to edit and download it."""
-    choices = {f"{when}{kind}": f"{word} {kind}" for kind in ("week", "month", "quarter") for when, word in _WHEN}
     shown = LiveState.executive
     download = f"/api/reports/executive?{shown.query}&format="
     buttons = rx.el.div(
@@ -123,52 +121,16 @@ def render_report_tab() -> rx.Component:
     )
     versions = rx.el.nav(rx.foreach(shown.versions, _version), class_name="statuses", aria_label="Versions")
     return _of_period(
-        "report",
-        choices,
         rx.cond(shown.versions, versions),
         render_panel("Report", text, name="report", aside=buttons),
         _editor(),
     )
 
 
-def _of_period(tab: str, choices: Mapping[str, str], *content: rx.Component) -> rx.Component:
-    """Render the period selector, followed by the tab's content. If there is no content, show the reason."""
-    period = LiveState.period
-    kept = rx.cond(period.estimate != "", "&estimate=1", "")
-    links = (
-        rx.el.a(
-            label,
-            href=f"?tab={tab}&window={name}{kept}",
-            aria_current=period.written == name,
-            prevent_scroll_reset=True,
-        )
-        for name, label in choices.items()
-    )
-    other = rx.el.form(
-        render_hidden_field("tab", tab),
-        render_hidden_field("estimate", period.estimate),
-        rx.el.input(
-            name="window",
-            placeholder="2026-11-01..2026-11-15",
-            aria_label="Another period",
-            max_length=MAX_PARAMETER_LENGTH,
-        ),
-        rx.el.button("Show", type="submit", class_name="secondary"),
-        on_submit=OpsState.search,
-        reset_on_submit=False,
-        class_name="list-search",
-    )
-    return rx.el.div(
-        rx.el.div(rx.el.nav(*links, class_name="statuses", aria_label="Period"), other, class_name="period"),
-        rx.cond(
-            period.problem != "",
-            rx.el.p(period.problem, class_name="problem", role="alert"),
-            rx.fragment(
-                rx.el.p(period.text, ". ", period.note, id="period", class_name="muted"), _estimate(), *content
-            ),
-        ),
-        class_name="column",
-    )
+def _of_period(*content: rx.Component) -> rx.Component:
+    """Render the caveats about the period, followed by the tab's content."""
+    note = LiveState.period.note
+    return rx.fragment(rx.cond(note != "", render_muted_text(note)), _estimate(), *content)
 
 
 def _estimate() -> rx.Component:
@@ -201,7 +163,7 @@ def _figure(row: TrendRow) -> rx.Component:
     change = rx.el.dd(rx.el.strong(row.change), " from ", row.before, class_name="figure-change", data_tone=row.tone)
     return rx.el.div(
         rx.el.dt(row.name, rx.cond(row.kind != "live", render_provenance(row.kind, ""))),
-        rx.el.dd(row.text, class_name="figure-value"),
+        rx.el.dd(rx.cond(row.href != "", rx.el.a(row.text, href=row.href), row.text), class_name="figure-value"),
         rx.cond(row.change != "", change),
         rx.el.dd(row.note, class_name="figure-note"),
     )
@@ -210,7 +172,7 @@ def _figure(row: TrendRow) -> rx.Component:
 def _budget(row: BudgetRow) -> rx.Component:
     return rx.el.tr(
         rx.el.th(row.service, scope="row"),
-        *(rx.el.td(cell) for cell in (row.objective, row.allowed, row.lost, row.used)),
+        *(rx.el.td(cell) for cell in (row.objective, row.allowed, rx.el.a(row.lost, href=row.href), row.used)),
         rx.el.td(render_chip(row.state_text, row.state, "status")),
     )
 

@@ -1,4 +1,4 @@
-"""Builds /ops and /ops/insights."""
+"""Builds /ops."""
 
 import reflex as rx
 

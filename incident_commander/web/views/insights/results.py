@@ -1,11 +1,15 @@
 """Loads the Results and Report tabs of /ops/insights."""
 
+from collections.abc import Iterable, Sequence
 from datetime import UTC, datetime
 from urllib.parse import urlencode
 
-from incident_commander.core.store.manual_changes import NotPossible
-from incident_commander.core.texts import wording as text
-from incident_commander.incidents.impact.periods import ALL, BadPeriod, Period, parse_reporting_period
+from incident_commander.incidents.impact.facts import Amounts, IncidentFacts
+from incident_commander.incidents.impact.periods import Period
+from incident_commander.incidents.impact.results import Trend
+from incident_commander.incidents.impact.selection import TeamScope
+from incident_commander.incidents.insights.result_tallies import FIGURES_OF_INCIDENTS, tally_error_budget, tally_figure
+from incident_commander.incidents.insights.tallies import IncidentTally
 
 from ..markdown import render_html_around_figure
 from ..model.record import build_model_record_row
@@ -16,50 +20,94 @@ from ..reports.executive import load_executive_report
 from ..results import (
     ExecutiveView,
     PeriodView,
+    TrendRow,
     VersionLink,
     build_error_budget_row,
     build_risk_trend_rows,
     build_trend_rows,
     describe_reporting_period,
+    drop_repeated_durations,
 )
 from ..trend_plots import draw_trend_plots, split_trend
+from .listing import CountedIncidentsView, build_counted_incidents, build_missing_figure
+from .tables import FigurePlace, hash_row_key
 
-DEFAULT_PERIODS = {"results": ALL, "report": "month"}
-"""The default period of each tab."""
+_REAL, _DEMO, _BUDGETS = "real", "demo", "budgets"
+"""The names in an address for the groups of figures."""
 
 
-async def load_period_tab(operations: Operations, address: PageAddress) -> OpsView:
-    """Return the content of the Results or Report tab for the period in the address."""
-    written, estimate = address.get("window") or DEFAULT_PERIODS[address.tab], address.get("estimate")
-    now = datetime.now(UTC)
-    try:
-        period = parse_reporting_period(written, now)
-        report = await _report(operations, address, period) if address.tab == "report" else None
-    except (BadPeriod, NotPossible) as error:
-        return OpsView(period=PeriodView(written=written, problem=f"{text.format_as_label(str(error))}."))
-    trend = await operations.results.trend(period, now, amounts="estimated" if estimate else "measured")
+async def load_results_tab(
+    operations: Operations, address: PageAddress, period: Period, team: TeamScope | None, choices: PeriodView
+) -> OpsView:
+    """Return the business figures of a period, or the incidents of one of them."""
+    now, amounts = datetime.now(UTC), _choose_amounts(address)
+    trend = await operations.results.trend(period, now, within=address.within, amounts=amounts, team=team)
     results = trend.results
-    other = _query(tab=address.tab, window=written, version=address.get("version"), estimate="" if estimate else "1")
-    shown = PeriodView(
-        written=written,
-        name=period.name,
-        text=text.format_as_label(period.text),
-        estimate=estimate,
-        estimate_href=f"?{other}" if results.live.estimable and not (report and report.is_edited) else "",
+    if address.get("figure"):
+        return OpsView(period=choices, counted=await _list_incidents(operations, address, trend, team))
+    real, demo = build_trend_rows(trend), build_trend_rows(trend, is_demo=True, at=now)
+    # Demo incidents and the records of models do not belong to any service.
+    has_all = address.within is None
+    budgets = (
+        row.updated({"href": FigurePlace(_BUDGETS, hash_row_key(row.service), "lost").build_href(address)})
+        for row in map(build_error_budget_row, results.error_budgets)
     )
-    if report:
-        return OpsView(period=shown, executive=report)
-    real = build_trend_rows(trend)
     return OpsView(
-        period=shown.updated({"note": describe_reporting_period(trend)}),
-        figures=tuple(real.values()) if results.live.incidents else tuple(build_risk_trend_rows(real)),
-        demo_figures=tuple(build_trend_rows(trend, is_demo=True, at=now).values())
-        if results.practice.incidents
-        else (),
+        period=_offer_estimate(choices, address, trend).updated({"note": describe_reporting_period(trend)}),
+        figures=_link(drop_repeated_durations(real).values(), _REAL, address)
+        if results.live.incidents
+        else tuple(build_risk_trend_rows(real)),
+        demo_figures=_link(demo.values(), _DEMO, address) if results.practice.incidents and has_all else (),
         trend_plots=draw_trend_plots(trend.live),
-        budgets=tuple(map(build_error_budget_row, results.error_budgets)),
-        model_records=tuple(map(build_model_record_row, results.models)),
+        budgets=tuple(budgets),
+        model_records=tuple(map(build_model_record_row, results.models)) if has_all else (),
     )
+
+
+async def load_report_tab(operations: Operations, address: PageAddress, period: Period, choices: PeriodView) -> OpsView:
+    """Return the executive report of a period. Raises NotPossible if it does not have the version in the address."""
+    report = await _report(operations, address, period)
+    trend = await operations.results.trend(period, datetime.now(UTC), amounts=_choose_amounts(address))
+    return OpsView(period=choices if report.is_edited else _offer_estimate(choices, address, trend), executive=report)
+
+
+def _choose_amounts(address: PageAddress) -> Amounts:
+    return "estimated" if address.get("estimate") else "measured"
+
+
+def _offer_estimate(choices: PeriodView, address: PageAddress, trend: Trend) -> PeriodView:
+    other = address.replace_insights(estimate="" if address.get("estimate") else "1", version=address.get("version"))
+    return choices.updated({"estimate_href": other.href if trend.results.live.estimable else ""})
+
+
+def _link(rows: Iterable[TrendRow], group: str, address: PageAddress) -> tuple[TrendRow, ...]:
+    return tuple(
+        row.updated({"href": FigurePlace(group, "", row.key).build_href(address)})
+        if row.known and row.key in FIGURES_OF_INCIDENTS
+        else row
+        for row in rows
+    )
+
+
+async def _list_incidents(
+    operations: Operations, address: PageAddress, trend: Trend, team: TeamScope | None
+) -> CountedIncidentsView:
+    place, amounts = FigurePlace(*address.get("figure").split(".")), _choose_amounts(address)
+    is_demo = place.table == _DEMO and address.within is None
+    services = {hash_row_key(budget.service): budget.service for budget in trend.results.error_budgets}
+    service = services.get(place.row, "") if place.table == _BUDGETS else ""
+    row = build_trend_rows(trend, is_demo=is_demo).get(place.column) if place.column in FIGURES_OF_INCIDENTS else None
+    if not service and row is None:
+        return build_missing_figure(address)
+
+    def compute(incidents: Sequence[IncidentFacts]) -> IncidentTally:
+        own = [facts for facts in incidents if facts.is_demo == is_demo]
+        return tally_figure(place.column, own, amounts) if row else tally_error_budget(service, own)
+
+    key = place, is_demo, amounts
+    tally = await operations.results.summarise(key, compute, trend.results.period, within=address.within, team=team)
+    title = f"{row.name}{' of demo incidents' if is_demo else ''}: {row.text}" if row else f"Error budget: {service}"
+    return build_counted_incidents(title, tally, "seconds", address)
 
 
 async def _report(operations: Operations, address: PageAddress, period: Period) -> ExecutiveView:

@@ -30,7 +30,7 @@ The prefix is followed by the backtest's ID and the name of an episode.
 
 TABS: dict[Page, dict[str, str]] = {
     "incident": {"now": "Overview", "investigate": "Investigate", "timeline": "Timeline", "postmortem": "Postmortem"},
-    "insights": {"results": "Results", "report": "Report"},
+    "insights": {"overview": "Overview", "results": "Results", "report": "Report"},
     "settings": {
         "trust": "Allowed fixes", "dry-runs": "Dry runs", "agents": "Agents", "memory": "Memory", "ai": "AI services",
     },
@@ -40,8 +40,6 @@ INCIDENT_VIEWS = (*TABS["incident"], "why")
 WHY_PARTS = ("evidence", "model", "decision", "what-if")
 """The values of `tab` that open "Why?" at one of its parts. The browser scrolls there, so all share one address."""
 PERIODS = {"hour": timedelta(hours=1), "day": timedelta(1), "week": timedelta(7), "month": timedelta(30)}
-OF_PERIOD = ("results", "report")
-"""The tabs of the Insights page that show a reporting period."""
 MORE_RISKS = ("20", "100")
 """The numbers of risks that a viewer can ask for."""
 MAX_PARAMETER_LENGTH = 200
@@ -50,6 +48,8 @@ MAX_LISTED_ITEMS = 24
 _EXPANDABLE = ("alerts", "changes", "metrics", "logs", "facts", "services")
 """The lists of the Investigate tab that can show more rows."""
 _ITEM_ID = re.compile(r"[\w-]{1,40}", re.ASCII)
+_FIGURE = re.compile(r"[\w-]{1,20}\.\w{0,20}\.[\w-]{1,30}", re.ASCII)
+"""A figure of Insights: its table, its row and its column."""
 _EPOCH_SECONDS = re.compile(r"[0-9]{1,10}")
 _TEXTS = ("q", "service", "environment")
 _CHOICES = {
@@ -98,13 +98,15 @@ class PageAddress:
             return cls(page, incident, tab, _version(query))
         if tab == "investigate":
             return cls(page, incident, tab, _selection(query))
-        if page == "insights" and tab in OF_PERIOD:
-            return cls(page, incident, tab, _period(tab, query))
+        if page == "insights":
+            return cls(page, incident, tab, _insights(tab, query))
         return cls(page, incident, tab, _filters(query) if page in ("list", "practice") else ())
 
     @property
     def is_allowed(self) -> bool:
         """Whether the viewer is allowed to open this page."""
+        if self.page == "insights" and self.tab != "report":
+            return self.within != ()
         return self.within is None or self.page in ("incident", "other") or (self.page == "list" and bool(self.within))
 
     def get(self, name: str) -> str:
@@ -118,9 +120,15 @@ class PageAddress:
         """
         return replace(self, parameters=_filters({**dict(self.parameters), "page": "", **parameters}))
 
+    def replace_insights(self, **parameters: str) -> Self:
+        """Return another address of Insights, which has this one's tab, period and team unless they are given."""
+        query = {name: self.get(name) for name in ("window", "team", "estimate")} | parameters
+        tab = parameters.get("tab", self.tab)
+        return replace(self, tab=tab, parameters=_insights(tab, query))
+
     @property
     def href(self) -> str:
-        """The path and query string. Use it only for incident lists and for tabs with a reporting period."""
+        """The path and query string. Use it only for incident lists and for Insights."""
         return PATHS[self.page] + (f"?{urlencode(self.parameters)}" if self.parameters else "")
 
 
@@ -170,11 +178,18 @@ def _version(query: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
     return (*audience, ("version", str(int(number)))) if number.isdecimal() and len(number) < 7 else audience
 
 
-def _period(tab: str, query: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
-    version = dict(_version(query)).get("version", "") if tab == "report" else ""
-    found = {"tab": tab, "window": _printable(query.get("window", "")), "version": version}
-    found["estimate"] = "1" if query.get("estimate") == "1" else ""
-    return tuple((name, value) for name, value in found.items() if value)
+def _insights(tab: str, query: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
+    """Extract the period, the team and the opened figure of Insights. The form for dates sends `from` and `to`."""
+    days = "..".join(sorted(filter(None, (query.get("from"), query.get("to")))))
+    texts = {"window": days or query.get("window", ""), "team": query.get("team", ""), "more": query.get("more", "")}
+    chosen = {"tab": "" if tab == "overview" else tab} | {name: _printable(text) for name, text in texts.items()}
+    chosen["version"] = dict(_version(query)).get("version", "") if tab == "report" else ""
+    chosen["estimate"] = "1" if query.get("estimate") == "1" else ""
+    if tab != "report" and _FIGURE.fullmatch(query.get("figure", "")):
+        number = query.get("page", "")
+        is_later_page = number.isdecimal() and len(number) < 7 and int(number) > 1
+        chosen |= {"figure": query["figure"], "page": str(int(number)) if is_later_page else ""}
+    return tuple((name, value) for name, value in chosen.items() if value)
 
 
 def _printable(written: str) -> str:

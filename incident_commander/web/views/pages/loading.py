@@ -28,7 +28,7 @@ from ..dashboard.loading import Dashboard
 from ..dashboard.people import find_viewer_responder
 from ..incident.insights import build_insights_view
 from ..incident.learning import build_learning_view
-from ..insights.results import load_period_tab
+from ..insights.loading import load_insights_page
 from ..investigate.clues import build_clue_rows
 from ..investigate.selection import InvestigateSelection
 from ..limited import Within, redact_record
@@ -135,7 +135,7 @@ class Pages:
             case "silences":
                 return await self._silences()
             case "insights":
-                return OpsView(tab=address.tab) | await load_period_tab(self.operations, address)
+                return await load_insights_page(self.operations, address)
             case "settings":
                 return OpsView(
                     tab=address.tab,

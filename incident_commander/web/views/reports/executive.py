@@ -17,6 +17,8 @@ from incident_commander.incidents.impact.results import (
     ListedIncident,
     Trend,
 )
+from incident_commander.incidents.insights.tables import load_noisiest_alert
+from incident_commander.incidents.insights.tallies import INCIDENTS, PAGES, TallyRow
 from incident_commander.incidents.people.requests import PostmortemAsked
 from incident_commander.incidents.people.versions import Version, get_version_text, read_report_versions, save_version
 from incident_commander.incidents.postmortem import escape_markdown
@@ -29,6 +31,7 @@ from ..results import (
     build_risk_trend_rows,
     build_trend_rows,
     describe_reporting_period,
+    drop_repeated_durations,
 )
 from ..trend_plots import TREND_HEADING, build_trend_table
 
@@ -78,8 +81,9 @@ async def load_executive_report(
     """
     async with database.read() as unit:
         edits = await read_report_versions(unit, _name(period))
+    await results.count_all()
     trend = await results.trend(period, datetime.now(UTC), amounts="estimated" if estimate else "measured")
-    generated = executive_markdown(trend)
+    generated = executive_markdown(trend, await load_noisiest_alert(results, period))
     markdown = get_version_text(generated, edits, version)
     return ExecutiveReport(
         period=period, markdown=markdown, version=len(edits) if version is None else version, edits=edits
@@ -92,14 +96,15 @@ async def edit_executive_report(database: Database, period: Period, by: str, ask
         await save_version(unit, _name(period), by, asked)
 
 
-def executive_markdown(trend: Trend) -> str:
+def executive_markdown(trend: Trend, noisiest: TallyRow | None = None) -> str:
     """Return the report of a period, including a comparison with the previous period."""
     results, rows = trend.results, build_trend_rows(trend)
     live = results.live
     parts = [f"# Executive report: {results.period.text}", describe_reporting_period(trend), "## Summary"]
     if live.incidents:
-        parts += ["\n".join(f"- {each}" for each in _summary(trend, rows)), "## Key figures", _figures(rows)]
-        parts.append(_counted_in_mttr(live))
+        points, distinct = (*_summary(trend, rows), *_describe_noisiest(noisiest, live)), drop_repeated_durations(rows)
+        parts += ["\n".join(f"- {point}" for point in points), "## Key figures", _figures(distinct)]
+        parts.append(_counted_in_mttr(live, distinct))
     else:
         parts.append("No incident was opened in this period.")
     if scored := build_risk_trend_rows(rows):
@@ -148,6 +153,19 @@ def _summary(trend: Trend, rows: Mapping[str, TrendRow]) -> Iterator[str]:
         )
 
 
+def _describe_noisiest(alert: TallyRow | None, live: EnvironmentResults) -> Iterator[str]:
+    """Name the alert that paged most often, unless it opened only one incident."""
+    if alert is None or (count := len(alert.tallies[INCIDENTS.key].incidents)) < 2:
+        return
+    pages = int(alert.tallies[PAGES.key].value or 0)
+    yield text.join_sentences(
+        f"The noisiest alert was **{escape_markdown(alert.name, 120)}**.",
+        f"It opened {count:,} of {text.format_count(live.incidents, 'incident')}"
+        + (f", and sent {text.format_count(pages, 'page')}." if pages else "."),
+        alert.remark,
+    )
+
+
 def _counts(found: EnvironmentResults) -> str:
     outages = f"including {text.format_count(found.outages, 'outage')}" if found.outages else "but no outage"
     return f"{text.format_count(found.incidents, 'incident')}, {outages}"
@@ -173,7 +191,7 @@ def _figures(rows: Mapping[str, TrendRow]) -> str:
     known = {
         label + " (estimated)" * (key == "cost" and DEFAULT_SOURCE in rows[key].source): rows[key]
         for key, label in _LABELS.items()
-        if rows[key].known and (rows[key].value or not key.endswith("_spend"))
+        if key in rows and rows[key].known and (rows[key].value or not key.endswith("_spend"))
     }
     if not any(row.before for row in known.values()):
         return _table(["Figure", "This period"], ([label, row.text] for label, row in known.items()))
@@ -184,11 +202,12 @@ def _figures(rows: Mapping[str, TrendRow]) -> str:
     return _table(["Figure", "This period", "Period before", "Change"], cells)
 
 
-def _counted_in_mttr(live: EnvironmentResults) -> str:
+def _counted_in_mttr(live: EnvironmentResults, rows: Mapping[str, TrendRow]) -> str:
     incidents, outages = (live.figures[key].sample_size for key in ("mttr", "mttr_all"))
     counted = f"MTTR counts {text.format_count(incidents, 'ended incident')} of any severity." if incidents else ""
     return text.join_sentences(
-        counted, f"MTTR of outages counts {outages:,} of high or critical severity." if outages else ""
+        counted,
+        f"MTTR of outages counts {outages:,} of high or critical severity." if outages and "mttr_all" in rows else "",
     )
 
 

@@ -16,6 +16,8 @@ from incident_commander.core.store import UnknownIncident
 from incident_commander.core.store.manual_changes import NotPossible
 from incident_commander.core.texts.wording import format_count
 from incident_commander.incidents.people import assignment
+from incident_commander.incidents.people.action_items import mark_action_item
+from incident_commander.incidents.people.requests import MAX_INCIDENTS_PER_COMMAND
 from incident_commander.oncall.decisions.entitlement import Entitlement, OtherTeam
 from incident_commander.oncall.decisions.teams import Responder
 from incident_commander.oncall.silences import IncidentSilenceAsked, end_silence, list_silences, silence_incident
@@ -24,11 +26,6 @@ from incident_commander.web.views.operations import Operations
 from ...operator import Form
 from ..incident.commands import DURATIONS
 
-MAX_INCIDENTS_PER_COMMAND = 50
-"""The maximum number of incidents in one command.
-
-The number is limited because each incident needs its own transaction, and at most 200 silences can exist.
-"""
 _MAX_NAMED_FAILURES = 5
 
 _Change = Callable[[Incident], Awaitable[object]]
@@ -54,11 +51,13 @@ class _Command(NamedTuple):
     """A bulk command.
 
     `said` is the confirmation message, with a placeholder for the number of incidents. `undo` is the reverse command.
+    `item` is the action item that it changes. Only such a command can be undone in an incident that has ended.
     """
 
     change: _Change
     said: str
     undo: str = ""
+    item: str = ""
 
 
 async def run_bulk_command(operations: Operations, who: Operator, fields: Mapping[str, object]) -> BulkResult:
@@ -82,7 +81,7 @@ async def run_bulk_command(operations: Operations, who: Operator, fields: Mappin
             name = f"“{incident.title}”"
             if not who.rights.has("respond", incident.established_services):
                 raise NotPossible("you need the responder role for one of its services")
-            if command.undo and incident.ended_at is not None:
+            if command.undo and not command.item and incident.ended_at is not None:
                 raise NotPossible("it is already resolved or closed")
             await command.change(incident)
         except (NotPossible, OtherTeam, UnknownIncident) as refusal:
@@ -143,7 +142,16 @@ def _command(operations: Operations, who: Operator, form: Form) -> _Command:
             return _Command(partial(_close, operations, who, *_why_closed(form)), "Closed {}.", "reopen")
         case "reopen":
             return _Command(lambda each: manual.reopen(each.id, by, "it was closed by mistake"), "Reopened {}.")
+        case "complete-item":
+            change = partial(_mark_item, operations, by, form["item"], True)
+            return _Command(change, "Marked the follow-up as done in {}.", "reopen-item", form["item"])
+        case "reopen-item":
+            return _Command(partial(_mark_item, operations, by, form["item"], False), "Reopened the follow-up in {}.")
     raise ValueError(f"There is no command {form['do'][:40]!r}.")
+
+
+async def _mark_item(operations: Operations, by: str, item: str, is_done: bool, incident: Incident) -> None:
+    await mark_action_item(operations.database, incident.id, item, by, is_done=is_done)
 
 
 async def _close(
@@ -171,10 +179,11 @@ def _result(command: _Command, changed: list[Incident], failures: list[str], by:
     total = format_count(len(changed) + len(failures), "incident")
     # Undo must not remove an acknowledgement that the person had given before.
     undone = [each.id for each in changed if not (command.undo == "unacknowledge" and each.taken_by == by)]
+    undo = {"do": command.undo, "incidents": " ".join(undone)} | ({"item": command.item} if command.item else {})
     return BulkResult(
         notice=" ".join((command.said.format(f"{len(changed)} of {total}" if failures else total), *skipped)),
         about="; ".join(each.title for each in changed[:_MAX_NAMED_FAILURES]),
         done=[each.id for each in changed],
         is_partial=bool(failures),
-        undo={"do": command.undo, "incidents": " ".join(undone)} if command.undo and undone else {},
+        undo=undo if command.undo and undone else {},
     )

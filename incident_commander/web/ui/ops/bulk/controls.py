@@ -5,6 +5,7 @@ from typing import cast
 import reflex as rx
 
 from incident_commander.core.base import Value
+from incident_commander.incidents.people.requests import MAX_INCIDENTS_PER_COMMAND
 from incident_commander.web.ui.components.dialogs import render_dialog, render_dialog_button
 from incident_commander.web.ui.components.icons import render_icon
 from incident_commander.web.ui.components.operator import (
@@ -23,7 +24,6 @@ from incident_commander.web.ui.components.panels import render_event_button, ren
 from ...components.panels import render_warning
 from ..incident.commands import DURATIONS
 from ..list_hooks import create_hook_var
-from .commands import MAX_INCIDENTS_PER_COMMAND
 from .state import BULK, BulkState
 
 

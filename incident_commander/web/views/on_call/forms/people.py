@@ -27,12 +27,13 @@ def build_person_form(draft: RoutesDraft, name: str) -> Form:
             "account", "Account", person.get("account", "") if name else _INVITE_APPROVER, choices, wide=True
         ),
         FormField(name="names", label="Other names in calendars", value=", ".join(person.get("names", ())), wide=True),
+        FormField(name="time_zone", label="Time zone", example="Europe/Berlin", value=person.get("time_zone", "")),
     ]
 
     def apply(answers: SubmittedValues) -> None:
         own = name or draft.new_name(answers["name"])
         person.update(contacts.apply(answers, own))
-        answers.copy_to(person, names=split_list_field)
+        answers.copy_to(person, names=split_list_field, time_zone=str)
         person["account"] = _account(draft, own, answers["account"])
         draft.section("people")[own] = person
 

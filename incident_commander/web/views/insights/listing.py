@@ -1,0 +1,104 @@
+"""Lists the incidents that a figure of Insights was computed from."""
+
+from collections.abc import Callable
+from math import ceil
+
+from incident_commander.core.base import Value
+from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.core.texts.reader_zone import format_local_time
+from incident_commander.core.texts.wording import format_count, format_duration
+from incident_commander.incidents.impact.facts import IncidentFacts
+from incident_commander.incidents.insights.tallies import IncidentTally
+
+from ..local_times import Verbatim
+from ..pages.address import PageAddress, build_incident_href
+from .tables import format_tally_value
+
+MAX_INCIDENTS_PER_PAGE = 50
+
+
+class CountedIncidentRow(Value):
+    """An incident behind a figure. `part` is what it adds to the figure, and is empty if it is only counted."""
+
+    title: Verbatim
+    detail: Verbatim
+    href: str
+    opened: Verbatim
+    lasted: str
+    part: str
+
+
+class CountedIncidentsView(Value):
+    """One page of a figure's incidents, newest first. It is shown in place of the tab's content if it has a `title`.
+
+    Attributes:
+        part: The heading of the incidents' parts, or empty if they have none.
+        back, previous, following: Links to the tab's content and to other pages. The last two may be empty.
+    """
+
+    title: Verbatim = ""
+    summary: str = ""
+    part: str = ""
+    rows: tuple[CountedIncidentRow, ...] = ()
+    back: str = ""
+    previous: str = ""
+    following: str = ""
+
+
+def name_other_services(facts: IncidentFacts) -> str:
+    """Return the services of an incident that its title does not mention."""
+    return format_shortened_list([name for name in facts.services if name not in facts.title.lower()], 3)
+
+
+def build_counted_incidents(
+    title: str,
+    tally: IncidentTally,
+    unit: str,
+    address: PageAddress,
+    describe: Callable[[IncidentFacts], str] = name_other_services,
+    tab: str = "",
+) -> CountedIncidentsView:
+    """Return the page of a figure's incidents that the address asks for.
+
+    Args:
+        unit: The unit of the figure's parts, as in `InsightColumn`.
+        describe: Returns the line below an incident's title.
+        tab: The tab at which the incidents open.
+    """
+    count = len(tally.incidents)
+    pages = max(1, ceil(count / MAX_INCIDENTS_PER_PAGE))
+    page = min(pages, int(address.get("page") or 1))
+    first = count - 1 - (page - 1) * MAX_INCIDENTS_PER_PAGE
+
+    def build_row(place: int) -> CountedIncidentRow:
+        facts = tally.incidents[place]
+        return CountedIncidentRow(
+            title=facts.title,
+            detail=describe(facts),
+            href=build_incident_href(facts.id, tab),
+            opened=format_local_time(facts.counted_at, "%a %d %b %Y, %H:%M"),
+            lasted=format_duration(round(facts.seconds_until(facts.ended_at))) if facts.ended_at else "Still open",
+            part=format_tally_value(tally.parts[place], unit) if tally.parts else "",
+        )
+
+    def link(number: int) -> str:
+        is_there = 1 <= number <= pages
+        return address.replace_insights(figure=address.get("figure"), page=str(number)).href if is_there else ""
+
+    summary = format_count(count, "incident")
+    if tally.parts and unit == "page":
+        summary = f"{format_count(int(tally.value or 0), 'page')} in {summary}"
+    return CountedIncidentsView(
+        title=title,
+        summary=summary + (f" (page {page:,} of {pages:,})" if pages > 1 else ""),
+        part=("Pages" if unit == "page" else "Time counted") if tally.parts else "",
+        rows=tuple(map(build_row, range(first, max(-1, first - MAX_INCIDENTS_PER_PAGE), -1))),
+        back=address.replace_insights().href,
+        previous=link(page - 1),
+        following=link(page + 1),
+    )
+
+
+def build_missing_figure(address: PageAddress) -> CountedIncidentsView:
+    """Return the list for a figure that the period does not have, or that the reader may not see."""
+    return build_counted_incidents("This figure is not available", IncidentTally(None), "incident", address)

@@ -1,0 +1,85 @@
+"""The facts of incidents are stored, so that a restart reads no event again and an upgrade reads each one once."""
+
+from unittest.mock import Mock, patch
+
+from incident_commander.core.event import INSTALLATION
+from incident_commander.core.store.chain import Archived
+from incident_commander.core.store.repositories.milestones import Milestones
+from incident_commander.incidents.impact import history
+from incident_commander.incidents.impact.periods import parse_reporting_period
+from incident_commander.incidents.impact.results import LedgerResults
+from incident_commander.web.views.pages.address import PageAddress
+from incident_commander.web.views.pages.loading import Pages
+from incident_commander.web.views.results import COUNTING, build_trend_rows
+from tests.core.store.databases import Home, opened
+from tests.incidents.insights.month import build_month, store
+from tests.web.api.operations import MockedOperations
+
+from .ledgers import START, event, incident, status, write
+from .test_model_record import answered
+from .test_same_figures import month
+
+NOVEMBER = parse_reporting_period("2026-11", START)
+
+
+async def list_facts(results: LedgerResults) -> list:
+    return await results.summarise("facts", list, NOVEMBER)
+
+
+async def test_after_a_restart_the_facts_are_the_same_and_no_old_event_is_read(home: Home, monkeypatch) -> None:
+    monkeypatch.setattr("incident_commander.core.store.repositories.milestones._ROWS_AT_ONCE", 2)
+    async with opened(home) as database:
+        await write(database, *month(), *answered("with-a-model"))
+        await store(database, *build_month()[8:13])
+        leader = LedgerResults(database)
+        await leader.count_all(store=True)
+        with patch.object(Milestones, "between", side_effect=AssertionError("an old event was read")):
+            restarted = LedgerResults(database)
+            assert await list_facts(restarted) == await list_facts(leader)
+            assert await restarted.of(NOVEMBER) == await leader.of(NOVEMBER)
+
+        await write(database, status("open", "closed", 600))
+        assert (await LedgerResults(database).of(NOVEMBER)).live.open == 0
+
+
+async def test_a_worker_counts_no_event_twice_when_it_loads_facts_that_are_newer_than_its_own(home: Home) -> None:
+    async with opened(home) as database:
+        await write(database, *incident("a", 0, None))
+        leader, follower = LedgerResults(database), LedgerResults(database)
+        await leader.count_all(store=True)
+        await follower.measure_progress()
+        await write(database, event("a", "alert.grouped", 2))
+        await leader.count_all(store=True)
+        assert [facts.alerts for facts in await list_facts(follower)] == [2]
+
+
+async def test_archived_incidents_leave_the_stored_facts(home: Home) -> None:
+    async with opened(home) as database:
+        await write(database, *incident("old", 0, 5), *incident("new", 10, 5))
+        await LedgerResults(database).count_all(store=True)
+        archived = Archived(file="a.ndjson.gz", sha256="0" * 64, incidents=("old",), gaps=())
+        await write(database, event(INSTALLATION, "incidents.archived", 20, archived))
+        assert [facts.id for facts in await list_facts(LedgerResults(database))] == ["new"]
+        await LedgerResults(database).count_all(store=True)
+        assert [facts.id for facts in await list_facts(LedgerResults(database))] == ["new"]
+
+
+async def test_pages_say_that_old_data_is_being_counted_and_the_counting_resumes(home: Home, monkeypatch) -> None:
+    monkeypatch.setattr(history, "EVENTS_AT_ONCE", 10)
+    monkeypatch.setattr(history, "MAX_EVENTS_BEHIND", 10)
+    address = PageAddress.of("/ops/insights", {"window": "2026-11"})
+    async with opened(home) as database:
+        await write(database, *(written for number in range(10) for written in incident(f"i{number}", number, 5)))
+        interrupted = history.StoredHistory(database)
+        await interrupted.advance()
+        await interrupted.store()
+
+        operations = MockedOperations(database)
+        page = await Pages(operations, Mock()).page(address)
+        assert page.period.progress == "Earlier incidents are still being counted: 25% of the history is done."
+        handled = build_trend_rows(await operations.results.trend(NOVEMBER, START))["handled"]
+        assert (handled.known, handled.note) == (False, COUNTING)
+
+        await LedgerResults(database).count_all(store=True)
+        page = await Pages(operations, Mock()).page(address)
+        assert (page.period.progress, page.insight_tables.services.rows[0].figures[0].text) == ("", "10")
