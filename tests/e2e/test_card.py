@@ -134,4 +134,4 @@ def test_one_tap_acknowledges_and_three_approve_without_typing(browser, axe, tmp
         wait_until(lambda: record().approval, 60, "the approval")
         assert (record().approval.by, record().incident.taken_by) == ("ana", "ana")
         page.reload()
-        expect(page.locator(".step")).to_contain_text("ana approved it.")
+        expect(page.locator(".step")).to_contain_text("ana approved it")

@@ -157,11 +157,6 @@ def describe_built_in_result(opinion: ModelOpinion, *, in_full: bool = False) ->
     return f"{describe_checks_agreement(opinion)} They {_finding(opinion)}."
 
 
-def format_opinion_and_agreement(opinion: ModelOpinion) -> str:
-    """State an opinion and whether the built-in checks agree, for use where their own result is shown anyway."""
-    return f"{format_quoted_opinion(opinion)} {describe_checks_agreement(opinion)}"
-
-
 def format_answer_line(opinion: ModelOpinion) -> str:
     """State an incident's answer in one line, followed by the other opinion."""
     if opinion.leads:

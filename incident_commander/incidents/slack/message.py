@@ -24,8 +24,13 @@ from incident_commander.core.texts.fault_texts import get_fault_text
 from incident_commander.core.texts.proposal_texts import describe_irreversibility, describe_proposer
 from incident_commander.core.texts.wording import format_as_one_line
 from incident_commander.oncall.channels.message import NO_COMMAND
-from incident_commander.oncall.incident_text import MAX_SENTENCE_LENGTH, build_incident_url, fits_a_message
-from incident_commander.oncall.incident_text.manual_fix import describe_manual_fix, find_defect_to_fix
+from incident_commander.oncall.incident_text import (
+    MAX_SENTENCE_LENGTH,
+    build_incident_url,
+    describe_manual_fix,
+    find_defect_to_fix,
+    fits_a_message,
+)
 
 from ..fixing.pending_approval import PendingApproval
 

@@ -4,18 +4,8 @@ from .assignment import describe_assignment, find_pending_assignee
 from .body import WHY_PAGED, format_incident_body, format_incident_line
 from .links import build_incident_url, find_alert_text, list_alert_links
 from .loading import build_page_story, load_recent_record
-from .manual_fix import MAX_SENTENCE_LENGTH, fits_a_message
+from .manual_fix import MAX_SENTENCE_LENGTH, describe_manual_fix, find_defect_to_fix, fits_a_message
 from .other_alerts import OtherAlerts, name_other_alerts, summarise_other_alerts
-from .replaced import (
-    cause_line,
-    describe_action_taken,
-    describe_checks_opinion,
-    describe_manual_fix,
-    describe_next_step,
-    find_defect_to_fix,
-    format_cause_lines,
-    summarise_cause,
-)
 from .responders import format_request_line, format_request_note, format_request_subject
 from .subject import determine_incident_phase, format_incident_subject
 
@@ -25,18 +15,13 @@ __all__ = [
     "OtherAlerts",
     "build_incident_url",
     "build_page_story",
-    "cause_line",
-    "describe_action_taken",
     "describe_assignment",
-    "describe_checks_opinion",
     "describe_manual_fix",
-    "describe_next_step",
     "determine_incident_phase",
     "find_alert_text",
     "find_defect_to_fix",
     "find_pending_assignee",
     "fits_a_message",
-    "format_cause_lines",
     "format_incident_body",
     "format_incident_line",
     "format_incident_subject",
@@ -46,6 +31,5 @@ __all__ = [
     "list_alert_links",
     "load_recent_record",
     "name_other_alerts",
-    "summarise_cause",
     "summarise_other_alerts",
 ]

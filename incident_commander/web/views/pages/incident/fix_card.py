@@ -14,7 +14,7 @@ from incident_commander.core.texts.proposal_texts import REVISED, describe_irrev
 from incident_commander.core.texts.reader_zone import format_local_time
 from incident_commander.incidents.event_text.base import capitalise_prose
 from incident_commander.incidents.fixing.pending_approval import PendingApproval
-from incident_commander.oncall.incident_text.manual_fix import find_defect_to_fix
+from incident_commander.oncall.incident_text import find_defect_to_fix
 from incident_commander.web.views.incident.file_diffs import format_file_title
 from incident_commander.web.views.local_times import ModelText, Verbatim
 from incident_commander.web.views.operator import ApprovalRow, build_approval_rows, split_approval_warnings
