@@ -35,7 +35,6 @@ UNMONITORED = cause(HOST, "dependency_failure", is_monitored=False)
 
 TITLE, SUMMARY = "Release v42 of cart cannot find its shard", "Every request to cart fails since the release at 14:00."
 WORDS = {"title": TITLE, "summary": SUMMARY}
-QUOTED = f"In the model's unverified words (high confidence): {TITLE}. {SUMMARY}"
 FOUND_BY_MODEL = "Likely: a bad deployment of cart. Found by the model."
 """What a message says about `cause()` if it may not quote the model."""
 IN_ITS_WORDS = f"In the model's words: {SUMMARY}"

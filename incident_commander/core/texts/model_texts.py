@@ -15,7 +15,7 @@ from ..llm.opinion import Agreement, ModelOpinion
 from .fault_texts import format_fault_phrase
 from .plain_prose import is_plain_prose
 from .titles import format_hypothesis_title
-from .wording import add_full_stop, format_clause_as_sentence, join_sentences, join_with_and
+from .wording import format_clause_as_sentence, join_sentences, join_with_and
 
 UNNAMED = ServiceName("a component without telemetry")
 """Replaces the name of such a component, which is untrusted and can come from the data of any service.
@@ -112,23 +112,6 @@ def format_brief_opinion(opinion: ModelOpinion) -> str:
     said = opinion.conclusion
     titled = said.title and f"The model says: {said.title} ({said.confidence} confidence)."
     return join_sentences(titled or format_opinion_title(opinion), *list_opinion_notes(opinion))
-
-
-def format_quoted_opinion(opinion: ModelOpinion, *, with_summary: bool = True) -> str:
-    """State an opinion with its title and its summary, labelled as the model's unverified words."""
-    said = opinion.conclusion
-    if not said.title:
-        return format_brief_opinion(opinion)
-    summary = add_full_stop(said.summary) if with_summary else ""
-    return join_sentences(
-        f"{format_model_title_label(opinion)}:", add_full_stop(said.title), summary, *list_opinion_notes(opinion)
-    )
-
-
-def format_model_title_label(opinion: ModelOpinion) -> str:
-    """Return the words that mark a title as the model's own, or an empty string if the opinion has no title."""
-    said = opinion.conclusion
-    return said.title and f"In the model's unverified words ({said.confidence} confidence)"
 
 
 def list_opinion_notes(opinion: ModelOpinion) -> tuple[str, ...]:

@@ -68,23 +68,28 @@ def write_root_cause_section(record: IncidentRecord, label: str = "") -> str:
 def write_evidence_section(whole: IncidentRecord, story: Story) -> str:
     """Write the evidence for the story's cause, and what else changed. It does not repeat the cause."""
     record = select_cause_events(whole)
-    diagnosis, found_by = record.diagnosis, story.cause.found_by
     parts = list(_describe_model_source(record, story))
-    if found_by == "person":
+    if story.cause.found_by == "person":
         reason = record.label.reason if record.label else ""
         parts.append(f"> {escape_markdown(reason, 500)}" if reason else "No reason was given for the stated cause.")
-    parts += (escape_markdown(line, _MAX_QUOTED_CHARACTERS) for line in list_evidence_lines(whole, story))
-    if diagnosis is None:
+    if record.diagnosis is None:
         return "\n\n".join(parts) or "No diagnosis was made."
-    if found_by in ("checks", "both") and (diagnosis.cause or diagnosis.place or story.cause.is_known):
-        parts += map(_evidence, diagnosis.hypotheses[:1])
-        parts += _fix(diagnosis.defect) if diagnosis.defect and story.fix.state != "fixed" else ()
-    if not story.cause.is_known and _lacked_metrics(record, diagnosis):
-        parts.insert(0, "No metrics were available during the last investigation.")
-    if changed := diagnosis.also_changed[:_MAX_OTHER_CHANGES]:
-        lines = (f"- {escape_markdown(describe_changed_metric(metric), 180)}" for metric in changed)
-        parts += ["What else changed:", "\n".join(lines)]
+    if not story.cause.is_known and _lacked_metrics(record, record.diagnosis):
+        parts.append("No metrics were available during the last investigation.")
+    parts += (escape_markdown(line, _MAX_QUOTED_CHARACTERS) for line in list_evidence_lines(whole, story))
+    parts += _list_findings(record.diagnosis, story)
     return "\n\n".join(filter(None, parts)) or "The built-in checks quoted no evidence."
+
+
+def _list_findings(diagnosis: Diagnosis, story: Story) -> Iterator[str]:
+    """Yield the strongest evidence of the built-in checks if the cause is theirs, and what else changed."""
+    if story.cause.found_by in ("checks", "both") and (diagnosis.place or story.cause.is_known):
+        yield from map(_evidence, diagnosis.hypotheses[:1])
+        if diagnosis.defect and story.fix.state != "fixed":
+            yield from _fix(diagnosis.defect)
+    if changed := diagnosis.also_changed[:_MAX_OTHER_CHANGES]:
+        yield "What else changed:"
+        yield "\n".join(f"- {escape_markdown(describe_changed_metric(metric), 180)}" for metric in changed)
 
 
 def format_missing_signals(diagnosis: Diagnosis) -> str:
