@@ -20,7 +20,7 @@ def removes_checks_cause(plan: Plan, diagnosis: Diagnosis) -> bool:
     cures = [step.cure for step in plan.all_steps if step.action in actions]
     if defect is not None and any(cure in defect.cures for cure in cures):
         return True
-    change = cause.change or (defect and (defect.change or defect.rollout))
+    change = cause.change or (defect.change or defect.rollout if defect else "")
     if not change and cause.fault not in _CHANGES:
         return False
     return any(action.target == cause.service and not _undoes_other_release(action, change) for action in actions)
@@ -46,6 +46,6 @@ def _list_removing_actions(plan: Plan) -> list[Action]:
     return removing if all(action.target in targets for action in plan.actions) else []
 
 
-def _undoes_other_release(action: Action, change: str | None) -> bool:
+def _undoes_other_release(action: Action, change: str) -> bool:
     release = action.arguments.get("reference")
     return bool(change and release) and release != change
