@@ -5,6 +5,7 @@ import { continueChoice, forgetOnCancel, openLinkedApproval, rememberChoice } fr
 
 const CONFIRMATION_SECONDS = 10; // long enough to read it and reach Undo
 const NEWS_SECONDS = 15;
+const LOADING_MS = 5000; // what only some viewers may see, such as a diff, arrives after the page
 const REACTION_MS = 800; // long enough to notice a change and hold back a tap
 const dialogs = (selector = "") => [...document.querySelectorAll(`dialog[open]${selector}`)];
 let announced = null; // the newest news that this tab has seen, on any page
@@ -248,6 +249,23 @@ export function TapGuard({ content }) {
     const timer = setTimeout(() => parent.toggleAttribute("data-changing", false), REACTION_MS);
     return () => clearTimeout(timer);
   }, [content]);
+  return h("span", { ref: place, hidden: true });
+}
+
+// If `wanted` is true when the page opens, this keeps the parent in view while it loads, until the reader does anything.
+export function OpensInView({ wanted }) {
+  const place = useRef(null);
+  useEffect(() => {
+    if (!wanted) return;
+    const parent = place.current.parentElement;
+    const observer = new ResizeObserver(() => parent.scrollIntoView({ block: "nearest", behavior: "instant" }));
+    const listening = new AbortController();
+    const stop = () => (observer.disconnect(), listening.abort());
+    for (const name of ["pointerdown", "wheel", "keydown"]) addEventListener(name, stop, { signal: listening.signal });
+    const timer = setTimeout(stop, LOADING_MS);
+    observer.observe(parent);
+    return () => (stop(), clearTimeout(timer));
+  }, []);
   return h("span", { ref: place, hidden: true });
 }
 

@@ -16,6 +16,8 @@ SCENARIO, SEED = "storage_failure", 1
 """Its certified plan grows a volume, which nothing takes back: a person must agree."""
 END_MS = 300_000
 SECOND_OPTION = "(option) => option.after(option.cloneNode(true))"
+NOTE_GUARD = """(card) => new MutationObserver(() => (window.ignoredTaps = true))
+    .observe(card, { attributeFilter: ["data-changing"] })"""
 
 
 def waiting(server: Server, run: str) -> tuple[str, str]:
@@ -153,9 +155,11 @@ def test_on_a_phone_a_link_shows_the_answers_without_scrolling_and_two_taps_appr
     assert axe(page) == []
     press(page, "Approve")
     assert axe(page) == []
+    page.locator("#fix").evaluate(NOTE_GUARD)
     press(page, "Approve")
     expect(page.locator("#notice")).to_contain_text("Approved by Ada Lovelace")
     expect(page.locator("#approver")).to_have_text("Approved by you")
+    assert page.evaluate("window.ignoredTaps")
     expect(viewer.open(f"/ops/incidents/{incident}").locator("#approver")).to_have_text("Approved by Ada Lovelace")
 
     press(earlier, "Menu", "Ada Lovelace", "Sign out")

@@ -93,6 +93,14 @@ class TapGuard(_InBrowser):
     content: rx.Var[str]
 
 
+class OpensInView(_InBrowser):
+    """Scrolls as little as possible to show its parent, if that is `wanted` when it appears. It never scrolls later."""
+
+    tag = "OpensInView"
+
+    wanted: rx.Var[bool]
+
+
 class ScrollIntoView(_InBrowser):
     """Scrolls the page as little as possible to show this place, when it appears and whenever its key changes."""
 

@@ -17,8 +17,8 @@ from incident_commander.incidents.collecting.file_diffs import FileDiff
 
 MAX_BRIEF_LINES = 4
 """How many changed lines of a file the fix card shows, so that its button stays on a phone's first screen."""
-_MAX_SHARED_CHARACTERS = 24
-"""Half a line on a phone. After a longer common start, the difference between two lines would be out of sight."""
+_MAX_BRIEF_CHARACTERS = 44
+"""What fits a line of the fix card on a phone."""
 _KINDS: dict[str, Literal["added", "removed"]] = {"+": "added", "-": "removed"}
 _VISIBLE_WHITESPACE = str.maketrans({" ": "\N{MIDDLE DOT}", "\t": "\N{RIGHTWARDS ARROW}"})
 _BLANK_NAMES = ("VARIATION SELECTOR", "FILLER", "BLANK", "GRAPHEME JOINER")
@@ -117,7 +117,7 @@ def _skip_shared_start(line: DiffLine, changed: tuple[DiffLine, ...]) -> DiffLin
     words = line.text[1:].split()
     opposite = (other.text[1:].split() for other in changed if other.kind != line.kind)
     shared = max((_count_shared_words(words, others) for others in opposite), default=0)
-    if shared < 2 or shared == len(words) or len(" ".join(words[:shared])) <= _MAX_SHARED_CHARACTERS:
+    if len(line.text) <= _MAX_BRIEF_CHARACTERS or not 1 < shared < len(words):
         return line
     return line.updated({"text": f"{line.text[0]}{words[0]} [\N{HORIZONTAL ELLIPSIS}] {' '.join(words[shared:])}"})
 

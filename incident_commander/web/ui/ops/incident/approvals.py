@@ -54,12 +54,13 @@ def render_approval_bar() -> rx.Component:
     return rx.cond(options, rx.el.div(waiting, review, id="approval-bar"))
 
 
-def _approval(row: FixOption, position: int) -> rx.Component:
-    """Render one option. Only the oldest has the primary button, so that nothing changes when another one arrives."""
+def _approval(row: FixOption) -> rx.Component:
+    """Render one option. The oldest comes first, so that it keeps its place. Of two, neither is the primary one."""
+    is_only_option = rx.Var.create(LiveState.approvals).length() == 1
     answers = rx.fragment(
         render_dialog_button("Deny", "deny", "danger"),
         rx.cond(IS_REAL, render_dialog_button("Fix it myself", "by-hand")),
-        render_dialog_button("Approve", "approve", rx.cond(position == 0, "primary", "secondary")),
+        render_dialog_button("Approve", "approve", rx.cond(is_only_option, "primary", "secondary")),
     )
     return rx.el.section(
         rx.el.div(

@@ -3,7 +3,7 @@
 import reflex as rx
 
 from incident_commander.core.story import StoryCheck
-from incident_commander.web.ui.components.browser import TapGuard
+from incident_commander.web.ui.components.browser import OpensInView, TapGuard
 from incident_commander.web.ui.components.dialogs import render_dialog_button
 from incident_commander.web.ui.components.help import render_help_link
 from incident_commander.web.ui.components.icons import render_icon
@@ -43,6 +43,7 @@ def render_fix_card() -> rx.Component:
         ),
         rx.cond(is_asking, _render_request(), _render_progress()),
         render_diff_loader(),
+        OpensInView.create(wanted=is_asking),
         TapGuard.create(content=rx.Var.create(above_buttons).to_string()),
         id="fix",
         class_name="panel",
@@ -62,8 +63,8 @@ def render_remedy(remedy: Remedy) -> rx.Component:
 def _render_request() -> rx.Component:
     has_choice = rx.Var.create(LiveState.approvals).length() > 1
     return rx.fragment(
-        rx.cond(has_choice, rx.el.p(LiveState.fix.next_step, class_name="fix-choice")),
         render_approval_options(),
+        rx.cond(has_choice, rx.el.p(LiveState.fix.next_step, class_name="fix-choice")),
         _render_earlier_fixes(),
     )
 

@@ -5,6 +5,7 @@ from math import ceil
 
 import numpy as np
 
+from incident_commander.core.fixes.approval_options import list_shown_options
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.story import Story, build_story
 from incident_commander.core.story.fix_run import find_newest_run, find_plan
@@ -72,7 +73,9 @@ def _list_marks(record: IncidentRecord, changes: tuple[Change, ...]) -> list[tup
 
 def _find_blamed_change(record: IncidentRecord, story: Story, changes: tuple[Change, ...]) -> Change | None:
     """Return the change that the fix undoes, or else the one that the story's cause is about."""
-    plan = find_plan(record, story.fix.plan)
+    is_by_model = story.cause.found_by == "model"
+    options = (option.plan for option in list_shown_options(record) if (option.proposal is not None) == is_by_model)
+    plan = find_plan(record, story.fix.plan) or next(options, None)
     cause = record.diagnosis.cause if record.diagnosis and story.cause.found_by in ("checks", "both") else None
     references, files = {cause.change if cause else None}, []
     for action in plan.actions if plan else ():
@@ -82,7 +85,7 @@ def _find_blamed_change(record: IncidentRecord, story: Story, changes: tuple[Cha
     newest_first = sorted(before_alert, key=lambda change: change.at, reverse=True)
     blamed = [change for change in changes if change.reference in references]
     blamed += [change for change in newest_first if change.reference.startswith(tuple(files))]
-    if story.cause.found_by == "model" and story.cause.fault == "bad_deploy":
+    if is_by_model and story.cause.fault == "bad_deploy":
         blamed += [c for c in newest_first if (c.kind, c.service) == ("deploy", story.cause.service)]
     return next(iter(blamed), None)
 
