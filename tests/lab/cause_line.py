@@ -2,7 +2,11 @@
 
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.story import build_story
-from incident_commander.core.texts.diagnosis_texts import format_evidence_sentence
+from incident_commander.core.texts.diagnosis_texts import (
+    describe_failing_service,
+    find_lead_title,
+    format_evidence_sentence,
+)
 from incident_commander.core.texts.wording import join_sentences
 
 
@@ -11,4 +15,6 @@ def write_cause_line(record: IncidentRecord) -> str:
     if record.diagnosis is None:
         return ""
     story = build_story(IncidentRecord(record.incident, record.of_kind("diagnosis.made")))
-    return join_sentences(story.cause.headline, format_evidence_sentence(record.diagnosis))
+    place = record.diagnosis.place
+    failing = f"{describe_failing_service(place)}." if place and find_lead_title(record.diagnosis) else ""
+    return join_sentences(story.cause.headline, failing, format_evidence_sentence(record.diagnosis))
