@@ -99,8 +99,8 @@ def _acting(record: IncidentRecord) -> list[str]:
 def _describe_ending(record: IncidentRecord) -> list[str]:
     incident, story = record.incident, build_message_story(record, may_quote=False)
     lines = [describe_cause(story), *story.fix.earlier, describe_fix(story)]
-    if checks := story.fix.checks:
-        lines.append(f"{sum(check.state == 'passed' for check in checks)} of {len(checks)} checks passed.")
+    if results := [check.state for check in story.fix.checks if check.state in ("passed", "failed")]:
+        lines.append(f"{results.count('passed')} of {text.format_count(len(results), 'check')} passed.")
     if story.cause.is_known and story.cause.fault is not None:
         lines.append(get_fault_text(story.cause.fault).withheld)
     if incident.ended_at is not None:

@@ -74,6 +74,7 @@ def test_the_trait_simulated_decides_only_labels() -> None:
         "incidents/updates.py",
         "incidents/learning/memory.py",
         "incidents/slack/message.py",
+        "oncall/incident_text/body.py",
     }
     filters = {"incidents/backtest/history.py"}  # A backtest leaves out the alerts of demo runs.
     assert {path for path in found("simulated") if path.startswith(PRODUCTION)} == labelling | filters

@@ -10,7 +10,7 @@ from incident_commander.core.store import Unit
 from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.core.texts.model_texts import UNNAMED
 
-from ..postmortem.revising import revise_postmortem
+from ..postmortem.revising import update_postmortem
 from .examples import StoredRows, load_candidate_causes, store_training_example
 
 MAX_LABELS = 200
@@ -132,4 +132,4 @@ async def _append(unit: Unit, incident: str, kind: EventKind, by: str, payload: 
     found = await unit.incidents.find(IncidentId(incident))
     await record_manual_change(unit, found.id if found else INSTALLATION, kind, by, payload)
     if found:
-        await revise_postmortem(unit, found.id)
+        await update_postmortem(unit, found.id)

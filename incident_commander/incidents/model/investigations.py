@@ -30,7 +30,7 @@ from incident_commander.fixes.from_model import list_possible_fixes
 from incident_commander.fixes.rehearsal import rehearse_plan
 
 from ..fixing.authorisation import explain_ruled_out_plan
-from ..postmortem.revising import revise_postmortem
+from ..postmortem.revising import update_postmortem
 from ..proposals.examination import add_agent_opinions
 from ..stage_context import load_record
 from ..workers import Workers
@@ -134,7 +134,7 @@ class ModelInvestigations:
         await journal.write("model.finished", result.model_dump(mode="json"))
         await note_shared_conclusions(self.database, record.incident.id)
         async with self.database.write() as unit:
-            await revise_postmortem(unit, record.incident.id)
+            await update_postmortem(unit, record.incident.id)
 
     async def _explain_refusal(self, case: Case, environment: Environment, plan: Plan) -> str:
         """Return why a plan is ruled out, or would be refused by the policy or its executor, or an empty string."""

@@ -22,7 +22,7 @@ def list_causing_changes(record: IncidentRecord, story: Story, changes: Sequence
     if run is not None:
         earlier = [change for change in changes if change.at <= run.request.occurred_at]
         for action in run.plan.actions:
-            causing = dict(_list_undone_changes(action, earlier)) | causing
+            causing = dict(_list_undone_changes(action, earlier, story)) | causing
     return sorted(causing.values())[:MAX_CHANGES]
 
 
@@ -35,20 +35,22 @@ def _list_blamed_references(record: IncidentRecord, story: Story) -> Iterator[st
         yield from (cause.defect.change, cause.defect.rollout) if cause.defect else ()
 
 
-def _list_undone_changes(action: Action, changes: Sequence[Change]) -> Iterator[tuple[str, tuple[datetime, str]]]:
+def _list_undone_changes(
+    action: Action, changes: Sequence[Change], story: Story
+) -> Iterator[tuple[str, tuple[datetime, str]]]:
     """Yield the reference of each change that an action undid, with its time and its summary."""
     for host, file in action.restored_files:
         if file.changed_at is not None:
             yield file.change, (file.changed_at, f"{file.path} was changed on {host}")
     if not action.restored_files and find_action_class(action.name, action.hosts).removes_cause:
-        undone = [change for change in changes if _is_undone_by(action, change)]
+        undone = [change for change in changes if _is_undone_by(action, change, story)]
         if newest := max(undone, key=lambda change: change.at, default=None):
             yield newest.reference, (newest.at, newest.summary)
 
 
-def _is_undone_by(action: Action, change: Change) -> bool:
+def _is_undone_by(action: Action, change: Change, story: Story) -> bool:
     if reference := action.arguments.get("reference"):
         return change.reference == reference
     if path := action.arguments.get("path"):
         return change.reference.partition(":")[0] in action.host_names and f":{path}@" in change.reference
-    return action.name == "rollback" and (change.kind, change.service) == ("deploy", action.target)
+    return story.cause.fault == "bad_deploy" and (change.kind, change.service) == ("deploy", action.target)

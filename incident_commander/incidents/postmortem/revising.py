@@ -11,7 +11,7 @@ from .cause import format_cause_headline, write_cause_sentences
 from .document import write_postmortem
 
 
-async def revise_postmortem(unit: Unit, incident_id: IncidentId) -> None:
+async def update_postmortem(unit: Unit, incident_id: IncidentId) -> None:
     """Store the generated postmortem again if it has changed. A version that a person edited still takes precedence."""
     newest = await unit.ledger.newest_of(incident_id, ("postmortem.written", "incident.status_changed"), 1)
     if not newest or newest[0].kind != "postmortem.written":

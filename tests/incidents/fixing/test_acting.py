@@ -60,7 +60,7 @@ async def test_what_is_not_done_whole_is_not_counted_as_done_and_told_to_a_perso
         assert record.check_outcomes == ()
         assert len(world.hands.asked) == 1
         told = draft_update("escalated", record.incident, record.events)
-        assert "Action applied" not in told.body
+        assert ("This fix worked" in told.body, said in told.body) == (False, True)
         assert "Action applied" not in write_postmortem(record.incident, record.events)
 
 
@@ -95,7 +95,7 @@ async def test_an_outcome_that_stays_unknown_is_told_to_a_person(tmp_path: Path)
         assert "Action outcome unknown" in await titles(world)
         assert (record.receipt, record.actions_taken) == (None, ())
         told = draft_update("escalated", record.incident, record.events)
-        assert "Action outcome unknown." in told.body
+        assert "It is not known whether this fix worked" in told.body
         assert "Action outcome unknown" in write_postmortem(record.incident, record.events)
 
 
@@ -166,7 +166,7 @@ async def test_a_rollback_that_does_not_come_to_its_end_is_told_with_why_it_was_
         assert said in told
         assert any(each.startswith(title) for each in await titles(world))
         update = draft_update("escalated", record.incident, record.events)
-        assert f" {title}" in update.body
+        assert said in update.body
         assert "Rolled back:" not in write_postmortem(record.incident, record.events)
 
 

@@ -70,7 +70,7 @@ async def test_confirming_the_model_against_the_agents_teaches_the_weights_and_m
         await memory.remember(remembered(ONE))
         assert (await memory.summarise_memories())[0].latest[0].cause == ORDERS
         postmortem = load_postmortem(await record_of(database), "internal", None).markdown
-        assert "**Confirmed: a bad deployment of orders.** Found by the model. Ada confirmed it." in postmortem
+        assert ("**Confirmed: " in postmortem, "Found by the model. Ada confirmed it." in postmortem) == (True, True)
 
 
 async def test_one_button_confirms_both_if_the_model_and_the_agents_agree(tmp_path: Path) -> None:

@@ -11,7 +11,7 @@ from incident_commander.incidents.learning.labels import record_labels, withdraw
 from incident_commander.incidents.people.edits import edit_postmortem, require_readable_postmortem
 from incident_commander.incidents.people.requests import PostmortemAsked
 from incident_commander.incidents.postmortem import write_postmortem
-from incident_commander.incidents.postmortem.revising import revise_postmortem
+from incident_commander.incidents.postmortem.revising import update_postmortem
 from incident_commander.incidents.stage_context import load_record
 from incident_commander.web.views.reports.postmortems import load_postmortem
 from tests.core.store.databases import opened
@@ -82,7 +82,7 @@ async def test_it_follows_a_model_that_finishes_after_the_end(tmp_path):
             await record_manual_change(
                 unit, "inc-1", "model.finished", "diagnosis", ledger.finish_model().events[-1].payload
             )
-            await revise_postmortem(unit, "inc-1")
+            await update_postmortem(unit, "inc-1")
         record = await load_record(database, "inc-1")
     assert "**Likely: a bad deployment of checkout.** Found by the model." in record.postmortem
     assert f"**Likely: {MODEL_TITLE}.** Found by the model." in load_postmortem(record, "internal", None).markdown

@@ -84,7 +84,7 @@ def test_the_terminal_and_the_json_have_both(tmp_path: Path) -> None:
     findings = DiagnosisFindings(diagnosis=LOCATED, nothing=0.05, evidence=(), confidence=0.6)
     diagnosed = DiagnosedCase(read_case(small_case(tmp_path / "data")), findings, 0.1)
     printed = format_case_report(diagnosed)
-    assert printed.startswith(f"LOCATED: {FAILING}.\n")
+    assert printed.startswith("LOCATED: tariffs is failing (93% confidence); the reason is not known.\n")
     assert "What else changed\n  - row_lock_waits of tariffs (10.0.0.7:9104) rose from 2 to 340." in printed
     assert "\x1b" not in printed
     assert diagnosed.report().model_dump(mode="json")["also_changed"][0]["after"] == 340
