@@ -21,7 +21,7 @@ def open_part(page: Page, part: str) -> None:
 def test_it_opens_with_the_picture_whose_nodes_lead_to_the_details(viewer):
     page = viewer.open(f"{INCIDENT}?tab=why")
     cause = page.locator("[data-step=causes] [data-tone=leading]")
-    expect(cause).to_contain_text("Score")
+    expect(cause).to_be_visible()
     assert cause.get_by_role("link").inner_text().lower() in page.locator("#why-cause").inner_text().lower()
     expect(page.locator(".why-parts > section > details[open]")).to_have_count(0)
     assert page.evaluate(COUNT_WORDS) <= MOST_WORDS

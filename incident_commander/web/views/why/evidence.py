@@ -17,6 +17,7 @@ from ..incident.findings import (
 )
 from ..ops import HintRow, OpsView, RecentChangeRow
 from ..pages.incident.data import IncidentData
+from ..recording.cause_names import format_cause_heading
 
 MAX_CHANGE_CHARACTERS = 300
 """The length of a change's summary. Investigate shows all of it."""
@@ -52,8 +53,15 @@ def summarise_evidence_part(part: OpsView, alert_count: int) -> str:
 
 def _list_ranked_causes(data: IncidentData, diagnosed: IncidentRecord) -> tuple[HypothesisRow, ...]:
     """Return the possible causes. If there is no telemetry, omit causes whose only evidence is a firing alert."""
+    if (diagnosis := diagnosed.diagnosis) is None:
+        return ()
     rows = build_hypothesis_rows(diagnosed, data.snapshot.cited or data.snapshot.traces)
-    return tuple(row for row in rows if row.leading or row.change or not data.is_blind)
+    shown = []
+    for row, hypothesis in zip(rows, diagnosis.hypotheses, strict=True):
+        if row.leading or row.change or not data.is_blind:
+            is_rival = row.rank > 1 and hypothesis.fault != "unknown"  # It gets the name that it has in the picture.
+            shown.append(row.updated({"title": format_cause_heading(hypothesis, diagnosis)}) if is_rival else row)
+    return tuple(shown)
 
 
 def _build_change_row(change: Change) -> RecentChangeRow:
