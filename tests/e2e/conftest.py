@@ -173,6 +173,8 @@ class Viewer:
         if hydrated and path.startswith("/ops"):
             page.wait_for_selector("#connection[data-state=live]")
             page.wait_for_selector("[data-ready]")
+        elif hydrated and path in ("/demo", "/transparency"):
+            page.wait_for_selector("#first-screen-state", state="detached")
         return page
 
     def close(self) -> None:

@@ -29,7 +29,7 @@ WIDTHS = (390, 768, 1440, 2560)
 
 
 def test_the_first_screen_tells_the_whole_story_in_few_words(viewer: Viewer) -> None:
-    page = viewer.open("/demo")  # with reduced motion, so it opens at the end
+    page = viewer.open("/demo")
     expect(page.locator("#player-status")).to_have_text("Finished.")
     expect(page.locator("#saved")).to_have_text(re.compile(r"^\$[\d,]+$"))
     expect(page.locator("#saved-for")).to_contain_text("mid-size company with an assumed revenue")
@@ -42,7 +42,7 @@ def test_the_first_screen_tells_the_whole_story_in_few_words(viewer: Viewer) -> 
             expect(page.locator(part)).to_be_in_viewport(ratio=0.9)
         assert page.evaluate(COUNT_WORDS) <= MOST_WORDS
     expect(page.locator("#agents-at-work")).to_contain_text(
-        re.compile(r"Root cause.*\d of 5 agents agree.*Action applied.*Resolved", re.DOTALL), use_inner_text=True
+        re.compile(r"Likely: .*\d of 5 agents agree.*Action applied.*Resolved", re.DOTALL), use_inner_text=True
     )
     expect(page.locator("#agents-at-work")).not_to_contain_text("%")
     before = page.locator("#saved").inner_text()
@@ -99,7 +99,7 @@ def test_a_run_is_its_viewers_own(viewer: Viewer, server: Server) -> None:
     assert viewer.errors == []
 
 
-def test_the_story_starts_by_itself_and_nothing_moves_while_it_plays(viewer: Viewer) -> None:
+def test_a_linked_run_starts_by_itself_and_nothing_moves_while_it_plays(viewer: Viewer) -> None:
     page = viewer.open("/demo?at=0")
     clock, slider, reached = page.locator("#clock"), page.get_by_role("slider"), page.locator("[data-reached=true]")
     expect(page.locator("#player-status")).to_have_text("Paused at 0 s.")
@@ -112,7 +112,7 @@ def test_the_story_starts_by_itself_and_nothing_moves_while_it_plays(viewer: Vie
     page.get_by_role("button", name="Play", exact=True).click()
     expect(page.locator("#player-status")).to_have_text("Finished.")
     page.emulate_media(reduced_motion="no-preference")
-    page.goto(page.url.partition("?")[0])
+    page.goto(page.url.partition("?")[0] + "?scenario=memory_leak&case=3")
     expect(page.locator("#player-status")).to_have_text("Playing.")
     expect(clock).not_to_have_text("0 s")
     page.get_by_role("button", name="Pause").click()

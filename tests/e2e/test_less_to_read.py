@@ -11,7 +11,7 @@ pytestmark = pytest.mark.e2e
 
 MOST_WORDS = 400
 MOST_WORDS_TO_INVESTIGATE = 750
-"""The Investigate tab has a limit of its own, because it quotes log lines and labels each of its plots."""
+"""The tabs Investigate and AI services have a higher limit, because they quote log lines and runbooks."""
 QUICK = "ddos_attack-1"
 RECORDINGS = [pytest.param(file.stem, marks=() if file.stem == QUICK else pytest.mark.full) for file in FILES]
 COUNT_WORDS = r"""() => {
@@ -57,4 +57,5 @@ def test_no_tab_of_transparency_opens_with_too_many_words(viewer, name):
     expect(page.locator("#recordings summary strong")).to_be_in_viewport(ratio=1)
     expect(page.locator(".tabs [aria-current=page]")).to_be_in_viewport()
     counts = words_by_tab(page, RECORDING_TABS)
+    assert max(counts.pop(("services", width)) for width in (390, 1440)) <= MOST_WORDS_TO_INVESTIGATE
     assert 50 < min(counts.values()) <= max(counts.values()) <= MOST_WORDS, counts

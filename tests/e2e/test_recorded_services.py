@@ -10,7 +10,7 @@ from playwright.sync_api import expect
 
 from incident_commander.demo.replay.recording import Recording, load_recording
 from tests.e2e.conftest import Server, Viewer
-from tests.loopback.account.stand_in_recordings import INVESTIGATED, RUNS, SCRIPTED
+from tests.loopback.account.stand_in_recordings import INVESTIGATED, LOCAL, RUNS, SCRIPTED
 from tests.loopback.aws.ai.test_practice_with_services import SCENARIO, SEED
 from tests.loopback.aws.all_services import all_services, settings_of
 from tests.web.ui.recorded import FILES
@@ -55,6 +55,9 @@ def test_shipped_recordings_are_local_or_say_who_really_answered(server: Server,
             badges = page.locator(".tab .provenance")
             others = badges.filter(has_not_text="stand-in, not AWS")
             expect(others.filter(has_not_text="OpenAI-compatible endpoint")).to_have_count(0)
+        elif file.stem == LOCAL:
+            expect(page.locator("#service-steps").get_by_text("Local, not AWS")).to_have_count(7)
+            expect(page.locator("#service-guardrails")).to_contain_text("password=[hidden-")
         else:
             expect(page.locator(".tab[data-tab=services]")).to_contain_text("No AI service was used in this run")
     assert viewer.errors == []

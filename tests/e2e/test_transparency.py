@@ -43,7 +43,9 @@ def test_the_first_screen_shows_the_picture_the_model_and_the_aws_services(viewe
         ["Alert", "Evidence", "Possible causes", "Vote", "Fix and result"]
     )
     expect(page.locator("[data-node=model]")).to_contain_text("not Bedrock")
-    expect(page.locator("[data-contributor=Claude]")).to_contain_text("Emulated")
+    expect(page.locator("[data-contributor=Guardrails]")).to_contain_text("LocalMasked a secret.")
+    expect(page.locator("h1")).to_contain_text("Confirmed: ")
+    expect(page.locator("[data-node=cause-1]")).to_contain_text(re.compile(r"Score \d+%"))
     for part in ("#picture", "#contributions"):
         expect(page.locator(part)).to_be_in_viewport(ratio=1)
     contradicting = page.locator(".diagram-lines [data-kind=contradicts]").first
@@ -62,7 +64,7 @@ def test_a_node_leads_to_its_details_and_takes_the_keyboard_there(viewer: Viewer
         "[data-node=cause-1] a": ("[data-claim='hypothesis.1']", "Total weight"),
         "[data-node=vote] a": ("#ballots", "5 of 5"),
         "[data-node=model] a": ("#model-trace", "The model's conclusion"),
-        "[data-contributor=Nova] a": ("#requests", "Estimates the severity."),
+        "[data-contributor=Nova] a": ("#service-nova", "Gives a quick opinion"),
     }
     for link, (target, said) in details.items():
         page.locator(link).press("Enter")

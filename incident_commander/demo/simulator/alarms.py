@@ -27,7 +27,8 @@ STILL_FIRING = "0001-01-01T00:00:00Z"
 class SimulatedAlertRule(Value):
     """An alert rule that watches one metric on services of the given kinds.
 
-    `hold` selects the assumption that sets how long the condition must be true before the alert fires.
+    `hold` selects the assumption that sets how long the condition must be true before the alert fires. `summary`
+    and the further `annotations` are templates, which may contain `{service}` and `{value}`.
     """
 
     alertname: str
@@ -37,6 +38,7 @@ class SimulatedAlertRule(Value):
     severity: Severity
     hold: Literal["critical", "warning"] = Field(alias="for")
     summary: str
+    annotations: dict[str, str] = {}
 
 
 class _RulesFile(Value):
@@ -208,11 +210,12 @@ def _entry(alarm: SimulatedAlarm, run: RunId, starts_at: str, ends_at: str | Non
         "severity": alarm.rule.severity,
         DEMO_RUN_LABEL: run,
     }
+    templates = {"summary": alarm.rule.summary, **alarm.rule.annotations}
     return {
         "status": "firing" if ends_at is None else "resolved",
         "labels": labels,
         "annotations": {
-            "summary": alarm.rule.summary.format(service=alarm.service, value=alarm.value),
+            **{name: text.format(service=alarm.service, value=alarm.value) for name, text in templates.items()},
             "description": f"{alarm.rule.metric} above {alarm.rule.above:g} for {alarm.hold_seconds:.0f} s",
         },
         "startsAt": starts_at,

@@ -2,7 +2,8 @@
 
 A test fails if another file imports a private module or uses a private attribute of Reflex.
 Because rxconfig.py imports this file, any Reflex module that reads the configuration is imported inside a function.
-docs/development/architecture.md explains why the pages need the private API.
+docs/development/architecture.md explains why the pages need the private API. In the browser,
+assets/first-screen.js also uses the client's store of states.
 """
 
 from collections.abc import Callable, Mapping
@@ -17,6 +18,7 @@ from reflex.utils.exec import is_prod_mode as is_prod_mode
 from reflex.vars import VarData
 from reflex_base.constants import LogLevel, SocketEvent
 from reflex_base.constants.state import FIELD_MARKER
+from reflex_base.plugins.base import PostBuildContext as PostBuildContext
 from reflex_base.registry import RegistrationContext
 from reflex_base.utils.form import transform_form_data
 from starlette.requests import HTTPConnection
@@ -27,6 +29,7 @@ if TYPE_CHECKING:
     from reflex.state import StateUpdate as StateUpdate
 
 T = TypeVar("T")
+StateT = TypeVar("StateT", bound="rx.State")
 
 EVENT_NAMESPACE = "/_event"
 _CLIENT_CHANGES = {
@@ -85,6 +88,28 @@ def build_state_update(state: "BaseState | None") -> "StateUpdate":
     from reflex.state import StateUpdate
 
     return StateUpdate() if state is None else StateUpdate(delta=state.get_delta())
+
+
+async def create_visitor_state(state: type[StateT], path: str) -> StateT:
+    """Create the state of a visitor who has just opened a page, without a browser."""
+    from reflex.config import get_config
+
+    root = rx.State(_reflex_internal_init=True)  # type: ignore[call-arg]
+    config = get_config()
+    sub_path, config.frontend_path = config.frontend_path, ""  # Event handlers see paths without the sub-path.
+    try:
+        root.router = RouterData.from_router_data({"asPath": path, "headers": {"origin": "http://localhost"}})
+    finally:
+        config.frontend_path = sub_path
+    root._clean()  # type: ignore[no-untyped-call]
+    return await root.get_state(state)
+
+
+def serialise_state_changes(state: "BaseState") -> str:
+    """Return the changes of all of a visitor's states, as the JSON that the browser would receive."""
+    from reflex.utils.format import json_dumps
+
+    return json_dumps(state._get_root_state().get_delta())
 
 
 def create_row_list_var(rows: tuple[T, ...]) -> tuple[T, ...]:

@@ -82,7 +82,7 @@ async def run(viewer: Viewer, seed: str = "7") -> None:
 
 async def test_the_page_opens_with_the_result_and_a_recorded_run_that_is_ready_to_play(viewer: Viewer) -> None:
     assert (viewer.demo.view.origin, viewer.demo.view.seed, viewer.demo.seed) == ("recorded", "3", "3")
-    assert (viewer.demo.view.saved, viewer.player.position, viewer.player.cued) == ("$120", 0, True)
+    assert (viewer.demo.view.saved, viewer.player.position, viewer.player.cued) == ("$120", 1500, False)
     assert not viewer.player.playing
 
 

@@ -102,7 +102,7 @@ def test_the_steps_show_the_cause_the_vote_and_the_fix_with_time_to_read_each() 
     shown = played(recording())
     assert {step.name: step.updates[-1].text for step in shown.steps} == {
         "Alert": "An alert fires: checkout-api fails 12% of its requests.",
-        "Diagnose": "Root cause confirmed: the connection pool of orders-db is exhausted.",
+        "Diagnose": "Likely: the connection pool of orders-db is exhausted.",
         "Vote": "4 of 5 agents agree: Raise the connection pool of orders-db (size 80).",
         "Fix": "Action applied: Raise the connection pool of orders-db (size 80).",
         "Verify": "Resolved.",
@@ -164,7 +164,7 @@ def test_both_sides_are_told_in_the_order_of_time() -> None:
         assert [sentence.at for sentence in told] == sorted(sentence.at for sentence in told)
     words = " ".join(sentence.text for sentence in ours)
     assert "An alert fires: checkout-api fails 12% of its requests." in words
-    assert "Likely cause: the connection pool of orders-db is exhausted." in words
+    assert "Likely: the connection pool of orders-db is exhausted." in words
     assert "4 of 5 agents agree, 4 needed." in words
     assert "Action applied: Raise the connection pool of orders-db (size 80)." in words
     assert "1 of 1 check passed." in words
@@ -268,9 +268,9 @@ def test_many_cases_are_counted_from_their_file(tmp_path: Path) -> None:
     assert many.date == when.date().isoformat()
 
 
-def test_a_prediction_says_how_likely_by_when_and_how_it_came_out() -> None:
+def test_a_prediction_says_by_when_and_how_it_came_out() -> None:
     (line,) = list_checked_predictions(recording())
-    assert (line.text, line.probability, line.by) == ("checkout-api error ratio above 5%", "78%", "4 min")
+    assert (line.text, line.by) == ("checkout-api error ratio above 5%", "4 min")
     assert line.state == "hit"
     assert line.outcome == "The response prevented this. It happened in the simulation in which nobody responded."
 

@@ -26,10 +26,15 @@ CHOICE_FILE = Path(__file__).parent / "recordings.toml"
 
 
 class Chosen(Value):
-    """A seed that was chosen for recording, and the reason for choosing it."""
+    """A seed that was chosen for recording, and the reason for choosing it.
+
+    Attributes:
+        after: The seed of a run that happens first, and that the agents remember.
+    """
 
     scenario: str
     seed: int = Field(ge=0, lt=2**32)
+    after: int | None = Field(default=None, ge=0, lt=2**32)
     why: str = Field(min_length=1)
 
 
@@ -78,20 +83,22 @@ def record_scenarios(
 def _runs(services: Services, record: Path | None, replay: Path | None) -> DemoRuns:
     settings = apply_saved_model(read_settings()) if "model" in services else read_settings()
     require_model(settings, services, record, replay)
-    if services == "local":
-        return DemoRuns(at_once=1)
+    earlier_seeds = {(chosen.scenario, chosen.seed): chosen.after for chosen in load_chosen_recordings()}
     if record is not None:
         record.mkdir(parents=True, exist_ok=True)
 
     def options(scenario: str, seed: int) -> list[str]:
         given = ["--with", services]
+        if (earlier_seed := earlier_seeds.get((scenario, seed))) is not None:
+            given += ["--after", str(earlier_seed)]
         for option, folder in (("--record", record), ("--replay", replay)):
             if folder is not None:
                 given += [option, str(folder.resolve() / f"{scenario}-{seed}.jsonl")]
         return given
 
     patience = PATIENCE_SECONDS + (settings.ai_investigation_seconds if "model" in services else 0)
-    return DemoRuns(at_once=1, patience_seconds=patience, services=build_ai_variables(settings), options=options)
+    variables = {} if services == "local" else build_ai_variables(settings)
+    return DemoRuns(at_once=1, patience_seconds=patience, services=variables, options=options)
 
 
 async def _record_all(runs: DemoRuns, wanted: Sequence[tuple[str, int]], folder: Path) -> list[str]:

@@ -12,6 +12,7 @@ import typer
 from pydantic import ValidationError
 
 from incident_commander.core.access.identity import NAME_HEADER
+from incident_commander.core.diagnosis.memory import MemoryMode
 from incident_commander.core.fixes.ballot import Voter
 from incident_commander.core.fixes.voter_faults import VoterFault
 from incident_commander.core.settings import Settings, read_settings
@@ -94,6 +95,10 @@ def record(
     replay_from: Annotated[
         Path | None, typer.Option("--replay", metavar="FILE", help="Take the model's answers from this file.")
     ] = None,
+    after: Annotated[
+        int | None,
+        typer.Option(min=0, max=2**32 - 1, metavar="SEED", help="Run this seed first, so that the agents remember it."),
+    ] = None,
 ) -> None:
     """Run a scenario and record it in one file, with everything needed to show and verify it."""
     _require_scenario(name)
@@ -106,7 +111,7 @@ def record(
     tell: Tell = _print_progress if progress else lambda _: None
     tell(build_step_start_progress("start", "A demo company is being set up"))
     try:
-        recording = asyncio.run(_recorded_in_process(name, seed, tell, figures, made_to_fail, services, model))
+        recording = asyncio.run(_recorded_in_process(name, seed, tell, figures, made_to_fail, services, model, after))
         if model is not None:
             _require_conclusion(recording, model)
         write_recording(recording, out)
@@ -161,9 +166,13 @@ async def _recorded_in_process(
     faults: Mapping[Voter, VoterFault],
     services: Services,
     model: RecordedModel | None,
+    earlier_seed: int | None,
 ) -> Recording:
-    async with _commander_for_one_run(figures, services, model) as commander:
+    memory: MemoryMode = "off" if earlier_seed is None else "shared"
+    async with _commander_for_one_run(figures, services, model, memory) as commander:
         model_seconds = model.settings.ai_investigation_seconds if model else 0
+        if earlier_seed is not None:
+            await commander.recorder.record(name, earlier_seed, tell, model_seconds=model_seconds)
         return await commander.recorder.record(name, seed, tell, faults, model_seconds)
 
 
@@ -176,7 +185,10 @@ async def _in_process(name: str, seed: int, faults: Mapping[Voter, VoterFault]) 
 
 @contextlib.asynccontextmanager
 async def _commander_for_one_run(
-    figures: Assumptions | None = None, services: Services = "local", model: RecordedModel | None = None
+    figures: Assumptions | None = None,
+    services: Services = "local",
+    model: RecordedModel | None = None,
+    memory: MemoryMode = "off",
 ) -> AsyncIterator[Commander]:
     with tempfile.TemporaryDirectory(prefix="incident-commander-") as folder:
         settings = Settings(
@@ -194,8 +206,7 @@ async def _commander_for_one_run(
         if model is not None and "aws" not in services:
             endpoint = ("ai", "ai_base_url", "ai_model", "ai_api_key")
             settings = settings.model_copy(update={name: getattr(model.settings, name) for name in endpoint})
-        # Memory is off, so that the result depends only on the scenario and seed, not on earlier runs.
-        built = build_commander(settings, awaited=True, assumptions=figures, memory="off", recorded_model=model)
+        built = build_commander(settings, awaited=True, assumptions=figures, memory=memory, recorded_model=model)
         async with open_worker(built) as commander:
             yield commander
 

@@ -2,9 +2,12 @@
 
 import reflex as rx
 
+from incident_commander.demo.runs.demo import CASES
+
 from ..components.panels import render_event_button, render_muted_text
 from ..components.seed import render_seed_field
-from .state import DemoState
+from .state import PATH, DemoState
+from .view import format_scenario_label
 
 
 def render_scenario_list() -> rx.Component:
@@ -21,12 +24,20 @@ def render_scenario_list() -> rx.Component:
 
 def render_case_form() -> rx.Component:
     """Render the form that runs a case of the chosen scenario."""
+    scenario, case = CASES[0]
     return rx.el.form(
         rx.el.h2("Run another case of this scenario"),
         rx.el.label("Case number", html_for="demo-seed"),
         render_seed_field("demo", DemoState, "Random"),
         rx.el.button("Run", type="submit", class_name="secondary", disabled=DemoState.running),
         rx.el.p(DemoState.seed_problem, id="demo-seed-note", class_name="demo-note problem", role="status"),
+        rx.el.p(
+            "Operations starts its demo with ",
+            rx.el.a(f"{format_scenario_label(scenario)}, case {case}", href=f"{PATH}?scenario={scenario}&case={case}"),
+            ", and counts its recovery from the alert, not the fault.",
+            id="demo-other-figures",
+            class_name="demo-note",
+        ),
         on_submit=DemoState.run,
         reset_on_submit=False,
         id="demo-form",

@@ -13,13 +13,14 @@ from incident_commander.core.demo import Courses
 from incident_commander.core.diagnosis.scores import Scores
 from incident_commander.core.event import Event, EventKind
 from incident_commander.core.record import IncidentRecord
+from incident_commander.core.story import build_story
 from incident_commander.core.texts import wording as text
 from incident_commander.core.times import measure_seconds_between
 from incident_commander.demo.replay.recording import Recording
 from incident_commander.incidents.event_text import EventText, Tone, describe_ledger_event
 from incident_commander.incidents.event_text.words import describe_prediction
 
-_FINDINGS: tuple[EventKind, ...] = ("anomalies.detected", "diagnosis.made", "round.opened", "quorum.reached")
+_FINDINGS: tuple[EventKind, ...] = ("anomalies.detected", "round.opened", "quorum.reached")
 """The kinds of event up to the vote that the timeline lists."""
 _DECISIONS: tuple[EventKind, ...] = (
     "approval.requested", "approval.answered",
@@ -52,7 +53,6 @@ class PredictionLine(Value):
     """A prediction of what happens if nobody acts, and whether it came true. `by` is its deadline after the start."""
 
     text: str
-    probability: str
     by: str
     state: Literal["hit", "miss"]
     outcome: str
@@ -146,7 +146,6 @@ def list_checked_predictions(recording: Recording) -> tuple[PredictionLine, ...]
         lines.append(
             PredictionLine(
                 text=describe_prediction(prediction),
-                probability=text.format_probability(prediction.probability),
                 by=format_elapsed_time(measure_seconds_between(start, prediction.by)),
                 state=outcome,
                 outcome=_came_out(outcome, prediction.reference() in scores.happened),
@@ -193,6 +192,19 @@ def narrate_first_alert(record: IncidentRecord) -> list[Told]:
     return [(at, EventText(f"An alert fires: {words}", more if others else "", "mark"))]
 
 
+def narrate_cause(record: IncidentRecord) -> list[Told]:
+    """Tell the cause as the incident's story had it after each diagnosis, and at the end if that differs."""
+    told: list[Told] = []
+    for event in (*record.of_kind("diagnosis.made"), *record.of_kind("incident.status_changed")[-1:]):
+        is_diagnosis = event.kind == "diagnosis.made"
+        so_far = tuple(earlier for earlier in record.events if earlier.sequence <= event.sequence)
+        cause = build_story(IncidentRecord(record.incident, so_far) if is_diagnosis else record).cause
+        if not told or told[-1][1].title != cause.headline:
+            tone: Tone = "mark" if cause.certainty in ("likely", "confirmed") else "warn"
+            told.append((event.occurred_at, EventText(cause.headline, cause.basis, tone)))
+    return told
+
+
 def narrate_checks(record: IncidentRecord) -> list[Told]:
     """Describe how many checks passed and which ones failed."""
     outcomes = record.check_outcomes
@@ -222,7 +234,8 @@ def _came_out(outcome: Literal["hit", "miss"], happened_here: bool) -> str:
 
 def _events(record: IncidentRecord) -> list[Told]:
     events = sorted((*record.of_kind(*_FINDINGS), *select_decision_events(record)), key=lambda event: event.sequence)
-    return [(event.occurred_at, describe_ledger_event(event, record.all_plans)) for event in events]
+    told = [(event.occurred_at, describe_ledger_event(event, record.all_plans)) for event in events]
+    return [*narrate_cause(record), *told]
 
 
 def _end(courses: Courses) -> datetime:

@@ -191,7 +191,7 @@ def _prediction(line: PredictionLine) -> rx.Component:
         rx.el.div(
             render_chip(rx.cond(line.state == "hit", "Correct", "Wrong"), line.state, "status"),
             rx.el.strong(line.text),
-            rx.el.span(line.probability, " likely within ", line.by, " of the start"),
+            rx.el.span("Expected within ", line.by, " of the start"),
             class_name="row-line",
         ),
         render_muted_text(line.outcome),

@@ -3,10 +3,11 @@
 import reflex as rx
 
 from ..components.chrome import render_page
+from ..components.first_screen import render_first_screen
 from ..components.panels import render_muted_text
 from . import assumed, choosing, outcome, playing
 from .player import PlayerState
-from .state import DemoState
+from .state import PATH, DemoState
 
 
 def render_demo_page() -> rx.Component:
@@ -21,41 +22,42 @@ def render_demo_page() -> rx.Component:
         outcome.render_true_cause(),
         outcome.render_checked_predictions(),
     )
-    return render_page(
-        rx.el.div(
-            rx.el.header(
-                rx.el.h1("Incident Commander finds the cause of an outage and fixes it"),
-                render_muted_text(
-                    "Watch its software agents handle a simulated outage at an online shop, and see what that saves."
-                ),
-                class_name="demo-intro",
+    content = rx.el.div(
+        rx.el.header(
+            rx.el.h1("Incident Commander finds the cause of an outage and fixes it"),
+            render_muted_text(
+                "Watch its software agents handle a simulated outage at an online shop, and see what that saves."
             ),
-            choosing.render_demo_problems(),
-            rx.cond(shown, result, outcome.render_empty_demo()),
-            rx.el.div(
-                rx.cond(shown, playing.render_player()),
-                rx.el.div(choosing.render_scenario_list(), sharing(), class_name="demo-tools"),
-                class_name="panel demo-bar",
-            ),
-            rx.el.div(
-                rx.cond(shown, rx.fragment(playing.render_response_steps(), playing.render_running_costs())),
-                choosing.render_run_progress(),
-                class_name="demo-stage",
-            ),
-            rx.cond(
-                DemoState.scenario != "",
-                rx.el.div(
-                    rx.cond(shown, details),
-                    outcome.render_stored_cases(),
-                    assumed.render_assumptions_form(),
-                    choosing.render_case_form(),
-                    class_name="demo-details",
-                ),
-            ),
-            class_name="demo",
-            data_running=DemoState.running,
-            data_present=DemoState.presenting,
+            class_name="demo-intro",
         ),
+        choosing.render_demo_problems(),
+        rx.cond(shown, result, outcome.render_empty_demo()),
+        rx.el.div(
+            rx.cond(shown, playing.render_player()),
+            rx.el.div(choosing.render_scenario_list(), sharing(), class_name="demo-tools"),
+            class_name="panel demo-bar",
+        ),
+        rx.el.div(
+            rx.cond(shown, rx.fragment(playing.render_response_steps(), playing.render_running_costs())),
+            choosing.render_run_progress(),
+            class_name="demo-stage",
+        ),
+        rx.cond(
+            DemoState.scenario != "",
+            rx.el.div(
+                rx.cond(shown, details),
+                outcome.render_stored_cases(),
+                assumed.render_assumptions_form(),
+                choosing.render_case_form(),
+                class_name="demo-details",
+            ),
+        ),
+        class_name="demo",
+        data_running=DemoState.running,
+        data_present=DemoState.presenting,
+    )
+    return render_page(
+        render_first_screen(content, PATH, DemoState, ready=DemoState.scenario != ""),
         Playback.create(
             cued=rx.State.is_hydrated & PlayerState.cued,
             query=DemoState.query,

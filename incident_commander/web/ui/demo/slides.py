@@ -4,10 +4,9 @@ import re
 from collections.abc import Mapping, Sequence
 
 from incident_commander.core.record import IncidentRecord
+from incident_commander.core.story import build_story
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.diagnosis_texts import describe_failing_service
 from incident_commander.core.texts.missing_data import describe_missing_data
-from incident_commander.core.texts.titles import format_capitalised_title, format_diagnosis_title
 from incident_commander.demo.replay.recording import Recording
 from incident_commander.web.views.charts import HEIGHT, WIDTH
 
@@ -157,15 +156,10 @@ def _newest(sentences: Sequence[NarratedSentence], seconds: float, count: int) -
 
 def _cause(record: IncidentRecord | None) -> Slide | None:
     diagnosis = record.diagnosis if record else None
-    if diagnosis is None or not diagnosis.hypotheses:
+    if record is None or diagnosis is None or not diagnosis.hypotheses:
         return None
     lead = diagnosis.cause or diagnosis.hypotheses[0]
-    title = describe_failing_service(diagnosis.place) if diagnosis.place else format_capitalised_title(diagnosis)
-    if diagnosis.cause:
-        title = (
-            f"Root cause ({diagnosis.verdict}): "
-            f"{format_diagnosis_title(diagnosis)} ({text.format_probability(lead.probability)})"
-        )
+    title = build_story(record).cause.headline
     basis = f"{_SIMULATED} The real agents made this diagnosis without knowing the true cause."
     against = [["against", each.signal, each.what] for each in lead.against[:2]]
     return {

@@ -122,6 +122,8 @@ class DemoState(SeedState, rx.State):
                 self._begin(scenario, int(self.seed) if address.case is None else address.case, address.at_seconds)
                 await self._show(None, "none")
                 return DemoState.run_linked
+            if not address.query():  # The page opens with the result, and only a link to a run plays by itself.
+                pause_player(await self.get_state(PlayerState))
         else:
             await self._recompute_cost()  # the viewer may have chosen another time zone
         await self._go_to(address.at_seconds)

@@ -7,12 +7,10 @@ from itertools import groupby
 from typing import Literal
 
 from incident_commander.core.base import Value
-from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.event import Event
 from incident_commander.core.fixes.ballot import VOTERS, Tally
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.titles import format_diagnosis_title
 from incident_commander.core.times import measure_seconds_between
 from incident_commander.demo.replay.recording import Recording
 from incident_commander.incidents.event_text import EventText, Tone, describe_ledger_event
@@ -117,23 +115,13 @@ def _entries(recording: Recording) -> Iterator[_Entry]:
     if record is None:
         return
     yield from (_Entry("Alert", *told) for told in narration.narrate_first_alert(record))
-    yield from (_Entry("Diagnose", each.occurred_at, _diagnosis(each)) for each in record.of_kind("diagnosis.made"))
+    yield from (_Entry("Diagnose", *told) for told in narration.narrate_cause(record))
     yield from (_vote(event, record) for event in record.of_kind("quorum.reached", "quorum.failed"))
     yield from (
         _Entry("Verify", *told) for told in (*narration.narrate_recovery(courses), *narration.narrate_checks(record))
     )
     yield from _decisions(record)
     yield from (_Entry("Fix", *told) for told in narration.narrate_after_handover(courses))
-
-
-def _diagnosis(event: Event) -> EventText:
-    diagnosis = Diagnosis.model_validate(event.payload)
-    if diagnosis.cause is None:
-        return EventText(describe_ledger_event(event, ()).title, tone="warn")
-    evidence = diagnosis.cause.evidence
-    sources = ", ".join(dict.fromkeys(each.signal for each in evidence))
-    detail = f"It is based on {text.format_count(len(evidence), 'observation')} ({sources})" if evidence else ""
-    return EventText(f"Root cause {diagnosis.verdict}: {format_diagnosis_title(diagnosis)}", detail, "mark")
 
 
 def _vote(event: Event, record: IncidentRecord) -> _Entry:

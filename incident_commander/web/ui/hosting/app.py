@@ -14,6 +14,7 @@ from incident_commander.core.settings import Settings
 
 from ..reflex_internals import allow_socket_origins, get_app_routes, is_prod_mode
 from .config import enter_project_folder
+from .first_screens import may_show_first_screens
 from .pending import PendingPages
 from .proxy import BehindProxy, KnownHosts
 from .static import StaticPages
@@ -43,7 +44,12 @@ class HostedApp(rx.App):
         config.frontend_path = ""
         match routes := get_app_routes(self):
             case [*_, Mount(name="frontend", app=StaticFiles(directory=Path() as folder))]:
-                load = partial(StaticPages, base_path=self.settings.base_path, route_of=self.router)
+                load = partial(
+                    StaticPages,
+                    base_path=self.settings.base_path,
+                    route_of=self.router,
+                    first_screens=may_show_first_screens(self.settings),
+                )
                 pages = self.pending.serve_with(load) if self.pending else load(folder)
                 routes[-1] = Mount("", KnownHosts(pages, self.settings), name="frontend")
         return BehindProxy(self.shortcut(application) if self.shortcut else application, self.settings)

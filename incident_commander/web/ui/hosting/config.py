@@ -13,8 +13,9 @@ from reflex.plugins import CommonContext, Plugin, PreCompileContext
 
 from incident_commander.core.settings import PROJECT, Settings, read_valid_settings
 
-from ..reflex_internals import EVENT_NAMESPACE, adapt_client, is_prod_mode
+from ..reflex_internals import EVENT_NAMESPACE, PostBuildContext, adapt_client, is_prod_mode
 from .cache import get_cache_folder
+from .first_screens import split_first_screens
 from .node import prepare_node_environment
 
 _BUILDING_COMMANDS = ("init", "compile", "run", "export", "deploy")
@@ -59,7 +60,7 @@ def reflex_config() -> rx.Config:
         show_built_with_reflex=False,
         state_manager_mode=rx.constants.StateManagerMode.MEMORY,
         default_color_mode="system",
-        plugins=[AnyAddress()],
+        plugins=[AnyAddress(), SplitFirstScreens()],
         disable_plugins=[rx.plugins.SitemapPlugin],
     )
 
@@ -90,6 +91,14 @@ class AnyAddress(Plugin):
     def pre_compile(self, **context: Unpack[PreCompileContext]) -> None:
         """Patch the source of the Reflex client before the pages are compiled."""
         context["add_modify_task"]("utils/state.js", adapt_client)
+
+
+class SplitFirstScreens(Plugin):
+    """Keeps recordings out of the pages that every visitor receives."""
+
+    def post_build(self, **context: Unpack[PostBuildContext]) -> None:
+        """Move the first screens into files of their own."""
+        split_first_screens(context["static_dir"])
 
 
 class _Config(rx.Config):

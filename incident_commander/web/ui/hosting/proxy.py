@@ -91,7 +91,7 @@ class KnownHosts:
     """Serves the pages only under known host names when the server listens on loopback.
 
     A server that listens on a network address serves the pages under any host name, because a proxy may replace the
-    Host header. This is safe because the page files contain no data.
+    Host header. This is safe because the page files contain no data of this installation.
     """
 
     def __init__(self, app: ASGIApp, settings: Settings) -> None:

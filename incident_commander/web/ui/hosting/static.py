@@ -18,6 +18,7 @@ from starlette.websockets import WebSocketClose
 from incident_commander.core.access.content_policy import build_content_policy, hash_inline_scripts
 
 from .build import BASE_PLACEHOLDER
+from .first_screens import FIRST_SCREEN_FILE, is_default_view
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,14 +37,22 @@ class StaticPages:
     Args:
         route_of: A function that returns the route for a path. It is needed for dynamic pages, such as an incident's
             page, which have no file of their own.
+        first_screens: Whether to serve the pages that have a recording in their HTML.
     """
 
-    def __init__(self, folder: Path, base_path: str, route_of: Callable[[str], str | None]) -> None:
+    def __init__(
+        self, folder: Path, base_path: str, route_of: Callable[[str], str | None], *, first_screens: bool = False
+    ) -> None:
         self._route_of = route_of
         self._files = {
             f"/{path.relative_to(folder).as_posix()}": _read(path, base_path)
             for path in folder.rglob("*")
-            if path.is_file() and path.suffix != ".gz"
+            if path.is_file() and path.suffix != ".gz" and path.name != FIRST_SCREEN_FILE
+        }
+        self._first_screens = {
+            f"/{path.parent.relative_to(folder).as_posix()}": _read(path, base_path)
+            for path in folder.rglob(FIRST_SCREEN_FILE)
+            if first_screens
         }
         # The card of a notification is not part of the build, so it needs a name for the typeface that has no hash.
         if typeface := next((file for name, file in self._files.items() if "/inter-latin-wght" in name), None):
@@ -59,6 +68,8 @@ class StaticPages:
             raise HTTPException(405)
         path, asked = scope["path"].rstrip("/"), Headers(scope=scope)
         own = self._files.get(path) or self._files.get(f"{path}/index.html")
+        if path in self._first_screens and is_default_view(scope["query_string"].decode("latin-1")):
+            own = self._first_screens[path]
         exists = own is not None or self._route_of(path) not in (None, "404", "index")
         file = own or self._files["/404.html"]
         # The names in /assets contain a hash of the content.

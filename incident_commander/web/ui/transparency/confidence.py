@@ -31,7 +31,7 @@ def render_confidence_tab() -> rx.Component:
 def _causes() -> rx.Component:
     shown = TransparencyState.confidence
     return render_panel(
-        "Probability of each cause",
+        "Score of each cause",
         render_rows(
             shown.hypotheses,
             _likelihood,
@@ -44,8 +44,11 @@ def _causes() -> rx.Component:
             class_name="facts stacked",
         ),
         render_expandable(
-            "How the probabilities are computed and judged",
-            rx.el.p("These are posterior probabilities, computed from the weights of the evidence. ", shown.rule),
+            "How the scores are computed and judged",
+            rx.el.p(
+                "The scores come from the weights of the evidence, and are not calibrated for your system. ",
+                shown.rule,
+            ),
         ),
         name="causes",
         aside=rx.el.span(shown.verdict_text, class_name="verdict", data_state=shown.verdict),
@@ -68,7 +71,7 @@ def _likelihood(row: LikelihoodRow) -> rx.Component:
 
 def _agents() -> rx.Component:
     return render_folded_panel(
-        "Confidence of each agent",
+        "Score of each agent",
         rx.el.ul(rx.foreach(TransparencyState.confidence.agents, _sureness), class_name="sureness"),
         name="sureness",
     )
@@ -93,7 +96,7 @@ def _forecasts() -> rx.Component:
             scored.scored > 0,
             rx.el.dl(
                 render_fact("Came true", rx.fragment(scored.hits, " of ", scored.scored, " (", scored.share, ")")),
-                render_fact("Average stated probability", scored.stated),
+                render_fact("Average score", scored.stated),
                 render_fact("95% confidence interval", scored.interval),
                 render_fact("Brier score", rx.fragment(scored.brier, " (0 is perfect, guessing scores 0.25)")),
                 class_name="facts calibration",
@@ -111,7 +114,7 @@ def _forecast(forecast: ForecastRow) -> rx.Component:
 def _held() -> rx.Component:
     held = TransparencyState.held
     return render_folded_panel(
-        "Accuracy of stated probabilities",
+        "Accuracy of the scores",
         rx.cond(
             held.missing == "",
             rx.fragment(
@@ -160,7 +163,7 @@ def _truth() -> rx.Component:
             "What happened, and what would have fixed it",
             rx.el.p(truth.explanation),
             rx.el.dl(
-                rx.cond(truth.given != "", render_fact("Probability that the agents gave this service", truth.given)),
+                rx.cond(truth.given != "", render_fact("Score that the agents gave this service", truth.given)),
                 rx.cond(truth.onset != "", render_fact("Started", truth.onset)),
                 rx.cond(truth.seen != "", render_fact("First abnormal metric", truth.seen)),
                 render_fact("Would have fixed it", truth.remedies),

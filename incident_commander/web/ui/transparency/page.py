@@ -5,6 +5,7 @@ import reflex as rx
 from ..components.badges import render_chip
 from ..components.chrome import render_page
 from ..components.commands import render_command
+from ..components.first_screen import render_first_screen
 from ..components.icons import render_icon
 from ..components.panels import render_empty_state, render_placeholder, render_question, render_tabs
 from .address import PATH, TABS, YOURS, Place, format_tab_label
@@ -26,32 +27,29 @@ from .what_if import render_what_if_tab
 
 def render_transparency_page() -> rx.Component:
     """Render the page for engineers."""
-    return render_page(
+    content = rx.el.div(
+        _recordings(),
         rx.el.div(
-            _recordings(),
-            rx.el.div(
-                rx.cond(
-                    TransparencyState.problem != "",
-                    rx.el.div(
-                        rx.cond(
-                            TransparencyState.head.name == "",
-                            rx.el.h1("This recording cannot be shown"),
-                            rx.el.h2("Something went wrong"),
-                        ),
-                        rx.el.p(TransparencyState.problem, id="problem"),
-                        class_name="panel problem-panel",
-                        role="alert",
+            rx.cond(
+                TransparencyState.problem != "",
+                rx.el.div(
+                    rx.cond(
+                        TransparencyState.head.name == "",
+                        rx.el.h1("This recording cannot be shown"),
+                        rx.el.h2("Something went wrong"),
                     ),
+                    rx.el.p(TransparencyState.problem, id="problem"),
+                    class_name="panel problem-panel",
+                    role="alert",
                 ),
-                rx.match(
-                    TransparencyState.place, ("own", render_own_run()), ("live", render_live_faults()), _recording()
-                ),
-                class_name="exhibit",
             ),
-            class_name="transparency",
+            rx.match(TransparencyState.place, ("own", render_own_run()), ("live", render_live_faults()), _recording()),
+            class_name="exhibit",
         ),
-        current=PATH,
+        class_name="transparency",
     )
+    is_ready = TransparencyState.loaded | (TransparencyState.problem != "")
+    return render_page(render_first_screen(content, PATH, TransparencyState, ready=is_ready), current=PATH)
 
 
 def _recording() -> rx.Component:
@@ -160,9 +158,9 @@ def _tabs() -> rx.Component:
 def _shown() -> rx.Component:
     shown = {
         "decisions": ("Why was this plan chosen, and is the vote genuine?", render_decisions_tab()),
-        "confidence": ("How sure were the agents, and how reliable are their probabilities?", render_confidence_tab()),
+        "confidence": ("How sure were the agents, and how reliable are their scores?", render_confidence_tab()),
         "communication": ("Which messages were written, and for whom?", render_communication_tab()),
-        "services": ("Which AI services were asked, and what did they change?", render_ai_services_tab()),
+        "services": ("What did each AI service contribute?", render_ai_services_tab()),
         "analytics": ("What did the incident cost, and where did the time go?", render_analytics_tab()),
         "what-if": ("What would have changed the decision?", render_what_if_tab()),
     }

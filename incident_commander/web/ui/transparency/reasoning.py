@@ -45,7 +45,7 @@ def _step(row: ReasoningStepRow) -> rx.Component:
             rx.cond(row.at != "", rx.el.span("Started at ", row.at)),
             rx.cond(row.took != "", rx.el.span(row.took, " simulated")),
             rx.cond(row.computed != "", rx.el.span(row.computed, " to compute")),
-            rx.cond(row.confidence != "", rx.el.span("Confidence ", row.confidence)),
+            rx.cond(row.confidence != "", rx.el.span("Score ", row.confidence)),
             class_name="row-meta",
         ),
         rx.cond(row.claims_name != "", rx.el.h4(row.claims_name)),

@@ -19,11 +19,17 @@ from ..components.panels import (
     render_panel,
     render_rows,
 )
+from .contributions import render_ai_service_steps
 from .state import TransparencyState
 
 
 def render_ai_services_tab() -> rx.Component:
-    """Render the answers, with the calls next to them."""
+    """Render what each service contributed, and below that the details of the displayed recording."""
+    title = rx.el.h2("Details of ", TransparencyState.label)
+    return rx.fragment(render_ai_service_steps(), title, _render_details())
+
+
+def _render_details() -> rx.Component:
     shown = TransparencyState.services
     return rx.cond(
         shown.calls,

@@ -18,7 +18,11 @@ from incident_commander.web.views.recording.analytics import AnalyticsView, buil
 from incident_commander.web.views.recording.calibration import HeldView, load_calibration_view
 from incident_commander.web.views.recording.communication import CommunicationView, build_communication_view
 from incident_commander.web.views.recording.confidence import ConfidenceView, build_confidence_view
-from incident_commander.web.views.recording.contributions import ContributionsView, build_contributions_view
+from incident_commander.web.views.recording.contributions import (
+    ContributionsView,
+    build_contributions_view,
+    fill_unused_steps,
+)
 from incident_commander.web.views.recording.decisions import DecisionsView, build_decisions_view
 from incident_commander.web.views.recording.evidence import (
     MAX_CLAIM_ID_LENGTH,
@@ -50,21 +54,19 @@ from .own_run_state import get_own_recording
 
 View = TypeVar("View")
 
-_VERDICTS = {"confirmed": "Cause confirmed", "likely": "Cause likely", "inconclusive": "Cause unknown"}
-
 
 class CardRow(Value):
     """A recording in the list, or an unreadable file with the reason in `problem`. `query` is its URL parameter."""
 
-    name: str
-    query: str
-    label: str
-    title: str
-    status: str
-    status_text: str
-    verdict: str
-    services: str
-    problem: str
+    name: str = ""
+    query: str = ""
+    label: str = ""
+    title: str = ""
+    status: str = ""
+    status_text: str = ""
+    verdict: str = ""
+    services: str = ""
+    problem: str = ""
 
 
 class OpenedClaim(Value):
@@ -81,6 +83,7 @@ class TransparencyState(rx.State):
     Attributes:
         place: What is shown: a recording, or one of the fault injection views.
         label: The scenario and case of the displayed recording.
+        example: The recording that shows best what the AI services are for. It is empty if there is none.
         loaded: Whether the list of recordings was loaded.
         problem: Why the requested recording cannot be shown. It is empty if there is no problem.
         opened: The expanded statements, by id.
@@ -88,6 +91,7 @@ class TransparencyState(rx.State):
 
     loaded: bool = False
     cards: list[CardRow] = []
+    example: CardRow = CardRow()
     place: Place = "recording"
     name: str = ""
     label: str = ""
@@ -126,6 +130,7 @@ class TransparencyState(rx.State):
             folder = get_recording_services().folder
             cards = await folder.cards()
             self.cards = [card_row(card) for card in cards]
+            self.example = next((card_row(card) for card in cards if card.recalls), CardRow())
             self.loaded = True
             if self.place != "recording":
                 self.problem = ""
@@ -221,7 +226,7 @@ class TransparencyState(rx.State):
         match self.tab:
             case "reasoning":
                 self.picture = await _compute_view(build_picture_view, recording)
-                self.contributions = await _compute_view(build_contributions_view, recording)
+                self.contributions = await self._build_contributions(name, recording)
                 self.reasoning = await _compute_view(build_reasoning_view, recording)
             case "decisions":
                 self.decisions = await _compute_view(build_decisions_view, recording)
@@ -232,6 +237,7 @@ class TransparencyState(rx.State):
             case "communication":
                 self._show_communication(name, recording)
             case "services":
+                self.contributions = await self._build_contributions(name, recording)
                 self.services = await _compute_view(build_ai_services_view, recording)
             case "analytics":
                 figures = await _compute_view(build_analytics_view, recording)
@@ -239,6 +245,16 @@ class TransparencyState(rx.State):
                 curves = tuple(curve.model_copy(update={"usd": ()}) for curve in figures.impact.curves)
                 impact = figures.impact.model_copy(update={"curves": curves})
                 self.analytics = figures.model_copy(update={"impact": impact})
+
+    async def _build_contributions(self, name: str, recording: Recording) -> ContributionsView:
+        """Return the steps of the AI services. The recording that opens first shows those of the example instead."""
+        own = await asyncio.to_thread(build_contributions_view, recording, name)
+        folder, example = get_recording_services().folder, self.example.name
+        has_aws = any(row.origin == "recorded" for row in own.services)
+        if has_aws or not example or name != await folder.default_name():
+            return own
+        steps = await asyncio.to_thread(build_contributions_view, await folder.open(example), example)
+        return fill_unused_steps(steps, own, recording.run.seed)
 
     def _show_communication(self, name: str, recording: Recording) -> None:
         view = build_communication_view(recording)
@@ -275,7 +291,7 @@ def card_row(card: RecordingCard) -> CardRow:
         title=card.title,
         status=card.status or "",
         status_text=describe_recorded_outcome(card.status) if card.status else "",
-        verdict="Service found, reason not known" if card.located else _VERDICTS.get(card.verdict or "", ""),
+        verdict=f"Cause {card.certainty or 'unknown'}",
         services=describe_answering_services(card.services),
         problem=card.problem,
     )

@@ -1,4 +1,4 @@
-"""The top of a recording, which says what the page shows, and the details of how the recording was made."""
+"""The top of a recording, which gives its cause, and the details of how the recording was made."""
 
 import reflex as rx
 
@@ -13,13 +13,13 @@ from .state import TransparencyState
 
 
 def render_recording_summary() -> rx.Component:
-    """Render what the product does, and that the incident is simulated."""
+    """Render the cause of the incident, and say that the incident is simulated."""
     head = TransparencyState.head
     on_call = rx.el.a(
         "Incident page", render_icon("arrow-right"), href=f"{INCIDENTS}{RECORDING}{head.name}", class_name="onward"
     )
     return rx.el.header(
-        rx.el.h1("Why the agents decided"),
+        rx.el.h1(head.answer),
         rx.el.p(
             render_provenance("recorded", "simulated incident"),
             rx.foreach(head.faults, lambda fault: render_chip(fault, "fault")),
@@ -28,8 +28,8 @@ def render_recording_summary() -> rx.Component:
             id="label",
         ),
         rx.el.p(
-            "When a service fails, software agents find the cause, vote on a fix, apply it and verify it. "
-            "This page shows their reasoning.",
+            head.basis,
+            " This page shows the agents' reasoning.",
             class_name="introduction",
         ),
         class_name="recording-head",

@@ -7,6 +7,7 @@ from incident_commander.core.base import Value
 from incident_commander.core.diagnosis.findings import Diagnosis, Hypothesis
 from incident_commander.core.event import AgentRun
 from incident_commander.core.record import IncidentRecord
+from incident_commander.core.story import build_story
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.reader_zone import format_local_date_time
 from incident_commander.demo.replay.recording import Recording
@@ -110,14 +111,15 @@ def build_confidence_view(recording: Recording) -> ConfidenceView:
     if record is None:
         return ConfidenceView(truth=_truth(recording, None))
     diagnosis = record.diagnosis or Diagnosis(verdict="inconclusive")
-    ranked = diagnosis.hypotheses
+    ranked, certainty = diagnosis.hypotheses, build_story(record).cause.certainty
     return ConfidenceView(
-        verdict=diagnosis.verdict,
-        verdict_text="Located" if diagnosis.place else text.format_as_label(diagnosis.verdict),
+        verdict=certainty or "inconclusive",
+        verdict_text=text.format_as_label(certainty or "unknown"),
         rule=(
-            f"A cause is confirmed if its probability is at least {text.format_probability(CONFIRMED)}, two kinds of "
-            "telemetry support it, and no metrics are missing. A cause is reported as likely if its probability is "
-            f"at least {text.format_probability(LIKELY)}. Otherwise the result is inconclusive."
+            f"The built-in checks accept a cause whose score is at least {text.format_probability(LIKELY)}. The "
+            f"policy treats it as proven if its score is at least {text.format_probability(CONFIRMED)}, two kinds of "
+            "telemetry support it, and no metrics are missing. It is called Confirmed only after a person has "
+            "confirmed it, or a verified fix has undone it."
         ),
         hypotheses=tuple(_likelihood(recording, diagnosis, each) for each in ranked),
         rest=_rest(ranked),

@@ -1,117 +1,121 @@
-"""What each AWS AI service contributed to a recorded run, and whether it was AWS that answered."""
+"""What each AWS AI service is for, what its step contributed to a recorded run, and who did that work."""
 
-from collections.abc import Sequence
 from typing import Literal
 
 from incident_commander.core.base import Value
-from incident_commander.core.llm.usage import AiService, ReasoningTask, Usage
+from incident_commander.core.llm.usage import Usage
+from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
 from incident_commander.demo.replay.recording import Recording
 
+from ..incident.insights import truncate_external_text
+from ..local_times import Verbatim
+from .service_steps import CHANGED_NOTHING, SERVICE_STEPS, ServiceStep, StepResult
+
 Origin = Literal["recorded", "emulated", "local", "failed", "unused"]
 
-_SERVICES: dict[AiService, tuple[str, ReasoningTask]] = {
-    "Claude": ("Claude on Bedrock", "investigate"),
-    "Nova": ("Amazon Nova", "classify"),
-    "Q Business": ("Amazon Q Business", "ask"),
-    "Knowledge Bases": ("Knowledge Bases", "retrieve"),
-    "Titan embeddings": ("Titan embeddings", "embed"),
-    "Guardrails": ("Guardrails", "guard"),
-    "Agent memory": ("Agent memory", "recall"),
-    "Strands": ("Strands Agents", "investigate"),
+_LABELS: dict[Origin, str] = {
+    "recorded": "AWS",
+    "emulated": "Emulated",
+    "local": "Local",
+    "failed": "No answer",
+    "unused": "Not used",
 }
-"""The full name of each service, and its main task."""
-_JOBS: dict[ReasoningTask, str] = {
-    "classify": "rate severity",
-    "match": "classify faults",
-    "analyse": "suggest causes",
-    "investigate": "investigate incidents",
-    "answer": "answer questions",
-    "draft": "draft updates",
-    "embed": "rank passages",
-    "retrieve": "search runbooks",
-    "ask": "search documents",
-    "recall": "recall incidents",
-    "remember": "store outcomes",
-    "guard": "screen prompts",
+_WITHOUT_RESULT: dict[Origin, str] = {
+    "emulated": "The request went to a mock server, not to AWS.",
+    "failed": "The request failed.",
 }
-_WORDS: dict[Origin, tuple[str, str]] = {
-    "recorded": ("Recorded", "Used to"),
-    "emulated": ("Emulated", "Asked to"),
-    "failed": ("No answer", "Asked to"),
-    "unused": ("Not used", "Can"),
+_NOTES: dict[Origin, str] = {
+    "local": "Local steps were done by our own implementation, not by AWS.",
+    "emulated": "Emulated requests went to a mock server.",
 }
-"""The label of each origin, and the words before the service's jobs."""
 
 
 class Contribution(Value):
-    """One service's part in a run. `anchor` is the ID of its details on the AI services tab."""
+    """One service's step in a run.
+
+    Attributes:
+        purpose: What the service is for, in one sentence.
+        origin: Who did the work.
+        text, detail: What the step contributed in a few words, and an explanation.
+        item, source: What it found or wrote, exactly as the ledger has it, and where that comes from.
+        anchor: The ID of the step on the AI services tab.
+    """
 
     service: str
     name: str
+    purpose: str
     origin: Origin
     origin_text: str
     text: str
+    detail: str = ""
+    item: Verbatim = ""
+    source: Verbatim = ""
     anchor: str
 
 
 class ContributionsView(Value):
-    """Every supported service, and a note that explains their labels."""
+    """Every supported service. `note` explains their labels, and `recording` is the name of their recording."""
 
     services: tuple[Contribution, ...] = ()
     note: str = ""
+    recording: str = ""
 
 
-def build_contributions_view(recording: Recording) -> ContributionsView:
-    """Return the contribution of every AWS AI service, including those that were not used."""
+def build_contributions_view(recording: Recording, name: str = "") -> ContributionsView:
+    """Return the step of every AWS AI service in the recording with this name, including steps that did not run."""
     record = recording.shown_record
-    usage = record.ai_usage if record else ()
-    services = tuple(_contribution(service, usage) for service in _SERVICES)
-    return ContributionsView(services=services, note=_note({each.origin for each in services}))
+    services = tuple(_build_contribution(step, record) for step in SERVICE_STEPS)
+    return ContributionsView(services=services, note=_explain_labels(services), recording=name)
 
 
-def _contribution(service: AiService, usage: Sequence[Usage]) -> Contribution:
-    name, main_task = _SERVICES[service]
-    if service == "Strands" and any(each.task == "investigate" and each.service for each in usage):
-        said = "Ran the model's investigation"
-        return Contribution(
-            service=service, name=name, origin="local", origin_text="Local", text=said, anchor="model-trace"
-        )
-    calls = [each for each in usage if _called_service(each) == service]
-    answered = [each for each in calls if not each.error]
-    origin = _origin(calls, answered)
-    label, verb = _WORDS[origin]
-    jobs = dict.fromkeys(_JOBS[each.task] for each in answered or calls) or [_JOBS[main_task]]
-    details = "calls" if usage else "answers"
+def fill_unused_steps(example: ContributionsView, selected: ContributionsView, case: int) -> ContributionsView:
+    """Return an example's steps. A step that only the selected recording has is taken from there, with its case."""
+    rows = []
+    for row, own in zip(example.services, selected.services, strict=True):
+        if row.origin == "unused" and own.item:
+            rows.append(own.updated({"text": f"In case {case}: {own.text}"}))
+        else:
+            rows.append(row)
+    return example.updated({"services": tuple(rows)})
+
+
+def _explain_labels(services: tuple[Contribution, ...]) -> str:
+    origins = {row.origin for row in services}
+    return text.join_sentences(*(note for origin, note in _NOTES.items() if origin in origins))
+
+
+def _build_contribution(step: ServiceStep, record: IncidentRecord | None) -> Contribution:
+    origin, result = _find_result(step, record) if record else ("unused", None)
+    result = result or StepResult(CHANGED_NOTHING, _WITHOUT_RESULT.get(origin, ""))
     return Contribution(
-        service=service,
-        name=name,
+        service=step.service,
+        name=step.name,
+        purpose=step.purpose,
         origin=origin,
-        origin_text=label,
-        text=f"{verb} {text.join_with_and(list(jobs))}",
-        anchor="requests" if origin == "emulated" else details,
+        origin_text=_LABELS[origin],
+        text=result.summary,
+        detail=result.detail,
+        item=truncate_external_text(result.item),
+        source=truncate_external_text(result.source),
+        anchor=f"service-{step.service.lower().replace(' ', '-')}",
     )
 
 
-def _called_service(usage: Usage) -> str | None:
+def _find_result(step: ServiceStep, record: IncidentRecord) -> tuple[Origin, StepResult | None]:
+    """Return who did a step's work, and its result. A result is attributed to AWS only if that service answered."""
+    calls = [usage for usage in record.ai_usage if _name_called_service(usage) == step.service]
+    if any(not call.error and not call.is_stand_in for call in calls):
+        return "recorded", step.describe_aws_result(record)
+    if local_result := step.describe_local_result(record):
+        return "local", local_result
+    if any(call.is_stand_in for call in calls):
+        return "emulated", None
+    return ("failed" if calls else "unused"), None
+
+
+def _name_called_service(usage: Usage) -> str | None:
     """Return the service that got a call. Strands is a library, and its calls go to a model on Bedrock."""
     if usage.service == "Strands":
         return "Nova" if "nova" in usage.model else "Claude"
     return usage.service
-
-
-def _origin(calls: Sequence[Usage], answered: Sequence[Usage]) -> Origin:
-    if any(each.is_stand_in for each in calls):
-        return "emulated"
-    if answered:
-        return "recorded"
-    return "failed" if calls else "unused"
-
-
-def _note(origins: set[Origin]) -> str:
-    notes: dict[Origin, str] = {
-        "recorded": "Responses labelled Recorded came from AWS.",
-        "emulated": "Emulated requests went to a mock server, not AWS, and contributed nothing.",
-    }
-    said = text.join_sentences(*(note for origin, note in notes.items() if origin in origins))
-    return said or "No request was answered by AWS. Only the built-in checks ran."

@@ -9,8 +9,8 @@ from cachetools import LRUCache
 from pydantic import Field
 
 from incident_commander.core.base import UtcDatetime, Value
-from incident_commander.core.diagnosis.findings import Verdict
 from incident_commander.core.incident import IncidentStatus
+from incident_commander.core.story import Certainty, build_story
 from incident_commander.demo.replay.recording import Recording, UnreadableRecording, load_recording
 
 from ..incident.insights import list_answering_services
@@ -28,10 +28,11 @@ class RecordingCard(Value):
         name: The name by which the recording is opened, which is the file name without its suffix.
         title: The title of the recording. If the file cannot be played, this is the file name, and the fields that
             describe the run are None.
-        located: Whether the diagnosis identified the service at fault but missed the cause.
+        certainty: How certain the cause is in the incident's story, or None if it is not known.
         acceptable: Whether the decision was right, according to the run's report.
         services: Each AI service that answered during the run, with its location.
         investigated: Whether a real language model investigated the incident and gave an answer.
+        recalls: Whether the run had AI services or their local implementations, and an earlier incident to recall.
         problem: Why the file cannot be played, and what to do. It is empty if the file can be played.
     """
 
@@ -41,11 +42,11 @@ class RecordingCard(Value):
     seed: int | None = Field(default=None, ge=0)
     recorded_at: UtcDatetime | None = None
     status: IncidentStatus | None = None
-    verdict: Verdict | None = None
-    located: bool = False
+    certainty: Certainty | None = None
     acceptable: bool | None = None
     services: tuple[tuple[str, str], ...] = ()
     investigated: bool = False
+    recalls: bool = False
     problem: str = ""
 
 
@@ -121,11 +122,11 @@ class RecordingsFolder:
             seed=recording.run.seed,
             recorded_at=recording.recorded_at,
             status=recording.report.status,
-            verdict=recording.report.verdict,
-            located=bool(record and record.diagnosis and record.diagnosis.place),
+            certainty=build_story(record).cause.certainty if record else None,
             acceptable=recording.report.plan.acceptable,
             services=list_answering_services(record.ai_usage) if record else (),
             investigated=bool(record and record.standing_investigation),
+            recalls=bool(record and record.ai_usage and record.recalled.similar),
         )
         self._cards[name] = _Read(stamp, card)
         return card

@@ -59,7 +59,7 @@ Tell = Callable[[ProgressReport], None]
 class RunRecorder:
     """Records demo runs of one installation.
 
-    The ledger should contain only one run, since a recording includes all of the ledger's events.
+    Runs must not overlap, since a recording includes the installation's events during its incident.
     """
 
     database: Database

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 
 from incident_commander.core.base import Value
 from incident_commander.core.llm.usage import ENDPOINT_KINDS
+from incident_commander.core.story import build_story
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.reader_zone import format_local_date_time
 from incident_commander.demo.replay.recording import Recording
@@ -18,6 +19,7 @@ class HeadView(Value):
     """The header that is shown above a recording. `name` is empty if no recording is displayed.
 
     Attributes:
+        answer, basis: The cause with its certainty, and who found it, as the incident's story tells them.
         incident: The title of the incident. It is empty if no alert fired.
         judgement: The outcome compared with the real cause, which the agents never saw.
         right: Whether the cause was identified correctly.
@@ -33,6 +35,8 @@ class HeadView(Value):
     seed: int = 0
     recorded: str = ""
     versions: str = ""
+    answer: str = "No alert fired."
+    basis: str = ""
     incident: str = ""
     events: int = 0
     judgement: str = ""
@@ -66,8 +70,11 @@ def build_recording_header(name: str, recording: Recording) -> HeadView:
     if record is None:
         return view
     services = list_answering_services(record.ai_usage)
+    cause = build_story(record).cause
     return view.model_copy(
         update={
+            "answer": cause.headline,
+            "basis": text.join_sentences(cause.basis, cause.disagreement),
             "incident": record.incident.title,
             "events": len(record.events),
             "services": services,

@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from incident_commander.core.story import build_story
 from incident_commander.demo.replay.recording import (
     MAX_RECORDING_BYTES,
     Recording,
@@ -46,7 +47,7 @@ async def test_every_recording_has_a_card_and_a_bad_one_says_why(folder: Path, r
     assert "more than" in problems["huge"]
     good = cards["good"]
     assert (good.title, good.scenario, good.seed) == (recording.title, SCENARIO, SEED)
-    assert (good.status, good.verdict) == (recording.report.status, recording.report.verdict)
+    assert (good.status, good.certainty) == (recording.report.status, build_story(recording.record).cause.certainty)
     assert good.recorded_at == recording.recorded_at
 
 

@@ -111,10 +111,10 @@ def test_a_run_without_an_alert_has_no_nodes_and_used_no_service():
 
 def test_a_stand_in_is_emulated_and_the_recorded_model_is_not_credited_to_claude():
     parts = parts_in(shipped(LEAKING_DEPLOYMENT))
-    assert parts.pop("Strands") == ("Local", "Ran the model's investigation")
-    assert parts["Claude"] == ("Emulated", "Asked to draft updates")
+    assert parts.pop("Strands") == ("Local", "Ran the model's investigation.")
+    assert parts["Claude"] == ("Emulated", "Changed nothing.")
     assert {origin for origin, _ in parts.values()} == {"Emulated"}
-    assert "not AWS, and contributed nothing" in build_contributions_view(shipped(LEAKING_DEPLOYMENT)).note
+    assert "went to a mock server" in build_contributions_view(shipped(LEAKING_DEPLOYMENT)).note
 
 
 def test_only_an_answer_from_aws_counts_as_recorded():
@@ -123,13 +123,13 @@ def test_only_an_answer_from_aws_counts_as_recorded():
         answered("AWS qbusiness", service="Q Business", task="ask", error="access was denied"),
     )
     parts = parts_in(with_events(("counsel.given", "response", story.json(AiAnswers(usage=usage)), 400)))
-    assert parts["Nova"] == ("Recorded", "Used to rate severity")
+    assert parts["Nova"] == ("AWS", "Rated the incident.")
     assert (parts["Q Business"][0], parts["Claude"][0]) == ("No answer", "Not used")
 
 
 @pytest.mark.parametrize(
     ("source", "model", "claude"),
-    [("AWS bedrock-runtime", "From Amazon Bedrock", "Recorded"), ("loopback", "", "Emulated")],
+    [("AWS bedrock-runtime", "From Amazon Bedrock", "AWS"), ("loopback", "", "Emulated")],
 )
 def test_an_investigation_through_bedrock_is_shown_only_if_aws_answered(source, model, claude):
     run = investigated(answered(source, service="Strands", task="investigate", model="eu.anthropic.claude-sonnet"))

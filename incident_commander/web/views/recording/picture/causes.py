@@ -57,7 +57,7 @@ def build_inconclusive_node(diagnosis: Diagnosis) -> PictureNode:
         return PictureNode()
     doubt = "The evidence was too weak for any cause."
     if place := diagnosis.place:
-        doubt = f"The fault is in this service with a probability of {text.format_probability(place.probability)}."
+        doubt = f"The fault is in this service, with a score of {text.format_probability(place.probability)}."
     return PictureNode(
         id="inconclusive",
         label="Inconclusive",
@@ -91,7 +91,7 @@ def _cause(hypothesis: Hypothesis, letter: str, diagnosis: Diagnosis) -> CauseNo
     omits_change = hypothesis.change is not None and hypothesis.change not in title
     return CauseNode(
         id=f"cause-{hypothesis.rank}",
-        label=f"{text.format_as_label(diagnosis.verdict)} root cause" if is_accepted else "",
+        label="Leading cause" if is_accepted else "",
         title=title,
         notes=(_attribution(hypothesis),) if is_accepted and omits_change else (),
         tone="leading" if is_accepted else "",
