@@ -51,7 +51,7 @@ def test_an_outage_stands_out_from_old_warnings(browser, tmp_path, request, axe,
     expect(page.locator("#status-band[data-tone=critical]")).to_contain_text("not acknowledged")
     card = page.locator("[data-large=true]")
     expect(card).to_contain_text("CheckoutDown")
-    expect(page.locator("#agents .panel-head")).to_contain_text("CheckoutDown")
+    expect(page.locator("#agents > header")).to_contain_text("CheckoutDown")
     expect(page.locator(".introduction")).to_have_count(0)
     assert axe(page) == []
 

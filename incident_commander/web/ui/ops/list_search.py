@@ -9,6 +9,7 @@ from incident_commander.web.views.pages.incident_list import AppliedFilter, Inci
 from ..components.dialogs import render_dialog_button
 from ..components.icons import render_icon
 from ..components.operator import SIGNED_IN, render_choice_field, render_hidden_field, render_text_field
+from ..reflex_internals import create_row_list_var
 from .state import LiveState, OpsState
 
 
@@ -99,7 +100,7 @@ def _status() -> rx.Component:
     def render_option(group: IncidentGroupRow) -> rx.Component:
         return rx.el.option(f"{group.label} ({group.total})", value=group.name)
 
-    options = rx.el.option("Any", value=""), rx.foreach(LiveState.groups, render_option)
+    options = rx.el.option("Any", value=""), rx.foreach(create_row_list_var(LiveState.groups), render_option)
     return rx.el.label(
         rx.el.span("Status"), rx.el.select(*options, name="status", default_value=LiveState.listing.filters["status"])
     )

@@ -84,7 +84,7 @@ def _find_unread_source(name: AgentName, record: IncidentRecord) -> Gap | None:
 
 
 def _add_unread_source(finding: AgentFinding, gap: Gap) -> AgentFinding:
-    label = f"Missing {text.format_signal_name(gap.signal)}"
+    label = "Missing data"
     reason = text.format_clause_as_sentence(text.format_as_one_line(gap.reason))
     if finding.is_empty:
         return AgentFinding(reason, "incomplete", label)

@@ -50,16 +50,13 @@ _LEADS: tuple[EventKind, ...] = (
 
 For each kind, the incident with the newest event of that kind is a candidate for display.
 """
-_READ: tuple[EventKind, ...] = (
-    *(kind for kind in _LEADS if kind not in MODEL_EVENTS), "stage.finished", "agent.ran", "round.opened",
-    "plan.edited", "quorum.reached", "order.accepted", "checks.registered", "action.received", "rollback.received",
-    "incident.opened", "incident.status_changed", "model.started", "model.finished", "cause.labelled",
-    "label.withdrawn", "approval.requested", "approval.answered", "action.requested", "incident.taken",
-    "incident.released", "incident.handed_over",
+_ALSO_READ: tuple[EventKind, ...] = (
+    "agent.ran", "incident.opened", "incident.taken", "incident.released", "incident.handed_over",
 )  # fmt: skip
+_READ = tuple(dict.fromkeys((*(kind for kind in _LEADS if kind not in MODEL_EVENTS), *STORY_EVENTS, *_ALSO_READ)))
 _ENDINGS: tuple[EventKind, ...] = ("postmortem.written", "outcome.remembered")
 _CONTROLS: tuple[EventKind, ...] = ("fault.injected", "agent.quarantined", "agent.released", "agents.reset")
-_WATCHED = tuple(dict.fromkeys((*_LEADS, *_READ, *STORY_EVENTS, *_ENDINGS, *_CONTROLS, "incident.edited")))
+_WATCHED = tuple(dict.fromkeys((*_LEADS, *_READ, *_ENDINGS, *_CONTROLS, "incident.edited")))
 
 
 class Dashboard:

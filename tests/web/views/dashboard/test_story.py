@@ -66,7 +66,7 @@ def test_a_majority_is_green_only_while_its_fix_goes_ahead():
     assert result(voted("deny")) == ("reached", "Not fixed", True)
     assert result(voted("allow").verify(works=True)) == ("reached", "Fixed", False)
     assert result(voted("allow").verify(works=False)) == ("reached", "Fix failed", True)
-    assert result(voted("deny").start_model().finish_model(ROLLBACK)) == ("reached", "Replaced by another fix", True)
+    assert result(voted("deny").start_model().finish_model(ROLLBACK)) == ("failed", "Waiting for approval", True)
 
 
 def with_gap(gap, *, is_blind):
@@ -85,7 +85,7 @@ def with_gap(gap, *, is_blind):
 def test_no_agent_that_needs_an_unreadable_source_is_done(is_blind):
     cards = with_gap(TIMEOUT, is_blind=is_blind)
     for name in ("detection", "diagnosis", "prediction"):
-        assert (cards[name].state, cards[name].state_text, cards[name].setup) == ("incomplete", "Missing metrics", "")
+        assert (cards[name].state, cards[name].state_text, cards[name].setup) == ("incomplete", "Missing data", "")
         assert cards[name].finding.endswith("Prometheus timed out.")
     assert "No abnormal" not in cards["detection"].finding
     assert cards["communication"].state == "done"
