@@ -13,7 +13,7 @@ from incident_commander.web.views.pages.address import PageAddress
 from incident_commander.web.views.pages.moved import find_moved_address
 
 INCIDENT = "/ops/incidents/inc-1"
-FILTERS = "q=disk+full&service=cart&environment=staging&status=over&severity=high&since=week&sort=oldest&mine=1&risks=20&page=2"
+FILTERS = "q=disk&service=cart&environment=dev&status=over&severity=high&since=week&sort=oldest&mine=1&risks=20&page=2"
 SELECTION = "service=cart&q=timeout&find=heap&cite=c1&from=100&to=200&metric=m1&open=r1&more=logs&item=i1"
 RELEASED = {
     # The released address: the page, the tab and the parameters that select the same content today.

@@ -138,7 +138,7 @@ class DemoOperator:
         return ApprovalAnswer(
             answer="approved",
             by=OPERATOR,
-            reason="The agents agree on the plan, and its checks will show whether it works.",
+            reason="The agents agree on the fix, and its checks will show whether it works.",
             answered_at=asked_at + self._answer_after,
         )
 

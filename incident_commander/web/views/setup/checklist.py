@@ -25,8 +25,9 @@ _MAX_FAILURES = 3
 """How many failed readings the services step shows. One outage often causes many similar failures."""
 
 _SENDERS = {
-    "alertmanager": "Alertmanager", "prometheus": "Prometheus", "sns": "Amazon SNS", "pagerduty": "a tool that uses PagerDuty's API",
-    "eventbridge": "Amazon EventBridge", "generic": "a webhook", "opsgenie": "a tool that uses Opsgenie's API",
+    "alertmanager": "Alertmanager", "prometheus": "Prometheus", "sns": "Amazon SNS",
+    "eventbridge": "Amazon EventBridge", "generic": "a webhook",
+    "pagerduty": "a tool that uses PagerDuty's API", "opsgenie": "a tool that uses Opsgenie's API",
 }  # fmt: skip
 _READ_ONLY = {
     "metrics": ("prometheus_url", "topology_file"),
