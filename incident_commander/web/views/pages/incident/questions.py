@@ -180,6 +180,8 @@ def _overview(data: IncidentData) -> Iterator[str]:
     yield text.join_sentences(f"Affected: {text.add_full_stop(overview.affected)}", describe_symptom(data))
     yield text.join_sentences(f"Fix: {story.fix.summary}", story.fix.reason)
     yield f"Next step: {story.next_step.text}"
+    if data.is_blind:
+        yield explain_missing_telemetry(data).text
     for suggestion in list_open_suggestions(record):
         yield describe_suggested_cause(suggestion)
 
