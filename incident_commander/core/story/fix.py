@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from ..event import Event
 from ..fixes.approval_options import list_shown_options
 from ..fixes.attempts import list_attempts
-from ..fixes.plan import Plan
+from ..fixes.plan import Check, Plan
 from ..record import IncidentRecord
 from ..texts import wording as text
 from ..texts.proposal_texts import describe_fix_options
@@ -111,12 +111,21 @@ def _list_checks(run: FixRun) -> Iterator[StoryCheck]:
     # An alert that the fix has caused is judged without having been registered.
     checks |= {key: outcome.check for key, outcome in results.items()}
     for key, check in checks.items():
-        condition = text.describe_check_condition(check)
+        condition = _describe_goal(check)
         if key in results:
             yield StoryCheck(condition=condition, state="passed" if results[key].met else "failed")
         else:
             is_waiting = run.state in ("running", "recovering")
             yield StoryCheck(condition=condition, state="waiting" if is_waiting else "skipped")
+
+
+def _describe_goal(check: Check) -> str:
+    """State the condition of a check. That of an alert leaves out its deadline, so that it can be read at a glance."""
+    if not check.alert or check.guard:
+        return text.describe_check_condition(check)
+    limit = text.format_quantity(check.threshold, text.check_unit(check))
+    duration = f" for {text.format_duration(check.hold_seconds)}" if check.hold_seconds else ""
+    return f"the value of the alert {check.metric} stays {check.direction} {limit}{duration}"
 
 
 def _build_ending(record: IncidentRecord) -> StoryFix:

@@ -8,7 +8,6 @@ from incident_commander.core.fixes.plan import ActionName, Plan, TrustLevel
 from incident_commander.core.incident import Incident
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
-from incident_commander.core.texts.wording import format_identifier
 from incident_commander.core.traits import World
 from incident_commander.fixes.policy.kill_switch import read_kill_switch, set_kill_switch
 from incident_commander.fixes.policy.ladder import Ladder
@@ -61,10 +60,8 @@ class TrustStore:
             change = await self._ladder.record_failure(unit, incident, plan.digest, plan.action.name, reason)
         if change.before == change.after:
             return ""
-        return (
-            f"Under Allowed fixes, the level of {format_identifier(change.action)} was lowered from "
-            f"{change.before} to {change.after}."
-        )
+        consequence = "needs an approval" if change.after == "approve" else "is only recommended"
+        return f"From now on, this kind of fix {consequence}. An admin can change that under Allowed fixes."
 
     async def report(self, incident_id: IncidentId, right: bool, by: str, reason: str) -> TrustChange | None:
         """Record whether a person considers a plan at the Observe or Advise trust level to have been right.

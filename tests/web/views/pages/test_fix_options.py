@@ -18,7 +18,7 @@ def test_the_card_has_the_worst_harm_and_every_warning_that_changes_what_an_appr
     disagreement = "The model disagrees with the cause that this fix is for."
     assert option.first_warnings == (disagreement, DRY_RUN, hidden, "Data is lost.")
     assert option.all_warnings == (*option.first_warnings, "A port is opened.")
-    assert option.more_warnings == "The next screen has 1 more warning."
+    assert option.more_warnings == "You will see 1 more warning before you confirm."
     assert option.consequence.endswith("This fix cannot be undone.")
 
 

@@ -83,7 +83,9 @@ def render_step_changes(option: FixOption, step: FixStepRow, *, is_brief: bool) 
         )
         return rx.cond(rx.Var.create(change.plans).contains(option.plan) & shown_files.contains(diff.title), shown)
 
-    others = rx.cond(files.length() > 1, render_muted_text(f"The next screen has all {files.length()} files."))
+    others = rx.cond(
+        files.length() > 1, render_muted_text(f"You will see all {files.length()} files before you confirm.")
+    )
     return rx.cond(SIGNED_IN, rx.fragment(rx.foreach(DiffsState.rows, render_file), *([others] if is_brief else [])))
 
 
@@ -103,7 +105,7 @@ def _lines(lines: tuple[DiffLine, ...]) -> rx.Component:
 
 def _first_lines(diff: DiffView) -> rx.Component:
     count = rx.Var.create(diff.changed_lines).length()
-    rest = render_muted_text(f"The next screen has all {count} changed lines.")
+    rest = render_muted_text(f"You will see all {count} changed lines before you confirm.")
     return rx.fragment(_lines(diff.brief_lines), rx.cond(count > MAX_BRIEF_LINES, rest))
 
 

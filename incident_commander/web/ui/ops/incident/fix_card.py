@@ -20,12 +20,7 @@ from .manual_fix import render_manual_fix
 from .people import IS_OPEN
 
 _TONE_ICONS = {"working": "loader-circle", "attention": "circle-alert", "good": "circle-check", "bad": "circle-x"}
-_CHECK_MARKS = {
-    "passed": ("circle-check", "Passed: "),
-    "failed": ("circle-x", "Failed: "),
-    "waiting": ("circle-dashed", "Waiting: "),
-    "skipped": ("circle-minus", "Not checked: "),
-}
+_CHECK_ICONS = {"passed": "circle-check", "failed": "circle-x", "waiting": "circle-dashed", "skipped": "circle-minus"}
 
 
 def render_fix_card() -> rx.Component:
@@ -96,10 +91,7 @@ def _render_approver() -> rx.Component:
 
 
 def _render_check(check: StoryCheck) -> rx.Component:
-    marks = (
-        (state, rx.fragment(render_icon(icon), rx.el.span(word, class_name="sr-only")))
-        for state, (icon, word) in _CHECK_MARKS.items()
-    )
+    marks = ((state, render_icon(icon)) for state, icon in _CHECK_ICONS.items())
     return rx.el.li(rx.match(check.state, *marks, rx.fragment()), rx.el.span(check.condition), data_state=check.state)
 
 

@@ -28,8 +28,10 @@ def render_cause_controls() -> rx.Component:
     """Render the buttons with which a person confirms the cause of a real incident, or says that it is wrong."""
     label, cause = LiveState.label, LiveState.overview.cause
     initial = {name: getattr(label.form, name) for name in CorrectionForm.model_fields}
+    # A fix may have confirmed the cause already. The diagnosis still learns only from people.
+    agreement = render_icon_label("check", rx.cond(cause.certainty == "confirmed", "I agree", "Confirm cause"))
     buttons = rx.el.div(
-        rx.foreach(cause.confirm, lambda button: _confirm(button, render_icon_label("check", "Confirm cause"))),
+        rx.foreach(cause.confirm, lambda button: _confirm(button, agreement)),
         render_dialog_button(
             rx.cond(
                 cause.certainty == "",

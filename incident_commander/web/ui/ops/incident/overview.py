@@ -51,8 +51,8 @@ def _render_cause() -> rx.Component:
         rx.foreach(overview.declarations, lambda declaration: rx.el.p(declaration)),
         rx.el.h2(cause.headline),
         rx.el.p(cause.basis, " ", rx.el.a("Why?", href="?tab=why"), class_name="cause-basis"),
-        rx.cond(cause.disagreement != "", rx.el.p(cause.disagreement, id="disagreement")),
         evidence,
+        rx.cond(cause.disagreement != "", rx.el.p(cause.disagreement, id="disagreement")),
         rx.cond(
             cause.missing != "", render_expandable("Some data is missing", rx.el.p(cause.missing), id="missing-data")
         ),

@@ -12,7 +12,6 @@ from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.model_texts import FIX_DECLINED, format_opinion_phrase
 from incident_commander.core.texts.proposal_texts import REVISED, describe_irreversibility
 from incident_commander.core.texts.reader_zone import format_local_time
-from incident_commander.incidents.event_text.base import capitalise_prose
 from incident_commander.incidents.fixing.pending_approval import PendingApproval
 from incident_commander.oncall.incident_text import find_defect_to_fix
 from incident_commander.web.views.incident.file_diffs import format_file_title
@@ -37,6 +36,8 @@ _FIRST_CHECKS: dict[FixState, StoryCheck] = {
     "recovering": _APPLIED,
     "fixed": _APPLIED,
 }
+_CHECK_WORDS = {"waiting": "Checking: ", "passed": "Passed: ", "failed": "Failed: ", "skipped": "Not checked: "}
+"""Begin the text of a check, whose condition would otherwise read like a fact."""
 _UNFIXED: tuple[FixState, ...] = ("blocked", "failed", "undone")
 """The states in which it is up to a person to fix the problem."""
 
@@ -141,13 +142,14 @@ def _build_option(record: IncidentRecord, row: ApprovalRow) -> FixOption:
     if row.objections:
         harms.append(f"{len(row.objections)} of the {len(VOTERS)} agents advised against this fix.")
     undo = describe_irreversibility(len(row.steps)) if row.irreversible else "It can be undone."
+    more = text.format_count(len(harms) - 1, "more warning")
     return FixOption(
         **dict(row),
         step_rows=_list_steps(record.plan(Digest(row.plan)), row.text),
         consequence=text.join_sentences(row.effect, undo),
         all_warnings=(*essential, *harms),
         first_warnings=(*essential, *harms[:1]),
-        more_warnings=f"The next screen has {text.format_count(len(harms) - 1, 'more warning')}." if harms[1:] else "",
+        more_warnings=f"You will see {more} before you confirm." if harms[1:] else "",
     )
 
 
@@ -178,7 +180,7 @@ def _list_steps(plan: Plan | None, description: str) -> tuple[FixStepRow, ...]:
 
 
 def _list_checks(fix: StoryFix) -> tuple[StoryCheck, ...]:
-    checks = tuple(check.updated({"condition": capitalise_prose(check.condition)}) for check in fix.checks)
+    checks = tuple(check.updated({"condition": _CHECK_WORDS[check.state] + check.condition}) for check in fix.checks)
     return (_FIRST_CHECKS[fix.state], *checks) if fix.state in _FIRST_CHECKS else checks
 
 

@@ -2,7 +2,8 @@
 
 from typing import Annotated
 
-from incident_commander.core.alert import SEVERITIES
+from incident_commander.alerts.grouping.titles import is_about
+from incident_commander.core.alert import SEVERITIES, Alert
 from incident_commander.core.base import Value
 from incident_commander.core.record import IncidentRecord, find_latest_impact
 from incident_commander.core.story import Story, StoryCause
@@ -108,12 +109,18 @@ def _quote_alert(data: IncidentData) -> str:
     alerts = [alert for alert in data.alerts if not alert.is_declared]
     if not alerts:
         return ""
+    title = data.record.incident.title
     worst = min(alerts, key=lambda alert: (alert.status != "firing", SEVERITIES.index(alert.severity)))
     summary = text.format_as_one_line(worst.annotations.get("summary", ""), MAX_SYMPTOM_CHARACTERS)
-    said = "" if summary.rstrip(".") in data.record.incident.title else text.add_full_stop(summary)
-    if count_firing_alerts(data.counts) > data.open_declarations:
-        return said
-    return f"No alert is firing now. The alert was: {said}" if said else "No alert is firing now."
+    said = "" if summary.rstrip(".") in title else text.add_full_stop(summary)
+    if count_firing_alerts(data.counts) <= data.open_declarations:
+        return f"The alerts have cleared. They reported: {said}" if said else "The alerts have cleared."
+    is_title_about_other_alert = any(_is_in_title(alert, title) for alert in alerts) and not _is_in_title(worst, title)
+    return f"Another alert says: {said}" if said and is_title_about_other_alert else said
+
+
+def _is_in_title(alert: Alert, title: str) -> bool:
+    return is_about(title, alert.name, alert.service or "")
 
 
 def _describe_impact(record: IncidentRecord) -> str:
