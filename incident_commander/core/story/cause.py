@@ -17,7 +17,7 @@ from .model import Certainty, StoryCause
 
 MAX_TITLE_CHARACTERS = 300
 """A limit for absurd input only. Titles have about a dozen words."""
-_CONFIRMED_BY_FIX = "The fix undid this cause, and the problem ended."
+_CONFIRMED_BY_FIX = "The fix removed this cause, and the problem ended."
 
 
 def build_cause(
@@ -124,7 +124,7 @@ def _build_from_checks(diagnosis: Diagnosis, certainty: Certainty, title: str) -
     if certainty == "suspected":
         basis = "The built-in checks have no proof of this."
     if certainty == "suspected" and not diagnosis.has_path:
-        basis = "The built-in checks know of no link between this and the alert."
+        basis = "The built-in checks found no link between this cause and the alert."
     cause = StoryCause(
         found_by="checks",
         basis=basis,

@@ -35,7 +35,7 @@ FIX_LABELS: dict[FixState, str] = {
     "undoing": "Undoing the fix",
     "undone": "Fix undone",
     "failed": "Fix failed",
-    "unproven": "Fix not confirmed",
+    "unproven": "Fix not verified",
     "not_needed": "Ended without a fix",
     "merged": "Merged",
 }

@@ -17,7 +17,7 @@ def choose_next_step(record: IncidentRecord, cause: StoryCause, fix: StoryFix) -
     """Return the next step for whoever reads the story."""
     incident = record.incident
     if fix.state == "merged":
-        return StoryStep(kind="none", text="Follow the incident that has the alerts now.")
+        return StoryStep(kind="none", text="Open the incident that the alerts were moved to.")
     if incident.ended_at is not None:
         return _choose_after_end(incident)
     if fix.state == "approve":

@@ -167,7 +167,7 @@ def _list_answers(record: IncidentRecord) -> Iterator[_Obstacle]:
             denial = f"{text.format_as_one_line(answer.by, 60)} denied it."
             yield _Obstacle(event, plan, text.join_sentences(denial, comment and f"Their reason: {comment}"))
         elif plan is not None and answer.answer == "expired":
-            yield _Obstacle(event, plan, text.join_sentences("The request for approval has ended.", comment))
+            yield _Obstacle(event, plan, text.join_sentences("The approval request is no longer open.", comment))
     approval = find_unused_approval(record)
     if approval is not None and (stop := find_stop(record, approval)):
         approved = f"{text.format_as_one_line(approval.by, 60)} approved it, but it could not start."
@@ -188,17 +188,17 @@ def _explain_without_model_fix(record: IncidentRecord) -> StoryFix:
         return _build_without_fix("The model advises against all the fixes that are available.", "why")
     if investigation.possible_fixes:
         return _build_without_fix("The model did not choose one of the available fixes.", "why")
-    return _build_without_fix("None of the fixes that are set up fits this cause and its evidence.", "fixes")
+    return _build_without_fix("No configured fix fits this cause and its evidence.", "fixes")
 
 
 def _explain_without_agents_fix(record: IncidentRecord, defect: Defect | None) -> StoryFix:
     if any(plan.action for plan in record.plans):
         if record.voted_plan is None:
             return _build_without_fix("The agents did not agree on a fix.", "why")
-        return _build_without_fix("The agents expect none of the available fixes to help.", "why")
+        return _build_without_fix("The agents do not expect any available fix to help.", "why")
     if defect is not None and not _may_have_fix(defect):
         return _build_without_fix("There is no automatic fix for this kind of cause.", None)
-    return _build_without_fix("None of the fixes that are set up fits this cause.", "fixes")
+    return _build_without_fix("No configured fix fits this cause.", "fixes")
 
 
 def _may_have_fix(defect: Defect) -> bool:
@@ -215,7 +215,7 @@ def _explain_without_cause(record: IncidentRecord, cause: StoryCause) -> StoryFi
     unread = next((gap for gap in gaps if gap.signal == "metrics" and not lacks_source(gap)), None)
     if unread is not None and cause.certainty is None:
         reason = text.format_clause_as_sentence(text.format_as_one_line(unread.reason, 300))
-        return _build_without_fix(f"The metrics could not all be read. {reason}", "metrics")
+        return _build_without_fix(f"Some metrics could not be read. {reason}", "metrics")
     if cause.certainty is None:
         return _build_without_fix("A fix is only proposed for a known cause.", "why")
     return _build_without_fix("The evidence for this cause is too weak to propose a fix.", "why")

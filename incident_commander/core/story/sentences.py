@@ -52,7 +52,7 @@ def list_evidence_lines(record: IncidentRecord, story: Story) -> tuple[str, ...]
     if cause.found_by != "model":
         evidence = format_evidence_sentence(diagnosis)
     else:
-        evidence = format_evidence_sentence(diagnosis, "The built-in checks saw this") if diagnosis.cause else ""
+        evidence = format_evidence_sentence(diagnosis, "Evidence from the built-in checks") if diagnosis.cause else ""
     return tuple(filter(None, (evidence, "" if cause.is_known else describe_missing_data(diagnosis))))
 
 

@@ -44,7 +44,7 @@ def test_a_verified_rollback_confirms_the_release_as_the_cause_whatever_is_diagn
     assert cure(Ledger().diagnose(RELEASE).vote(ROLLBACK)).story.cause.certainty == "confirmed"
     cause = cure(ask_model(DATABASE, ROLLBACK)).diagnose(NOTHING).story.cause
     assert (cause.headline, cause.disagreement) == (f"Confirmed: {MODEL_TITLE}.", "")
-    assert cause.basis == "Found by the model. The fix undid this cause, and the problem ended."
+    assert cause.basis == "Found by the model. The fix removed this cause, and the problem ended."
 
 
 def test_a_rollback_confirms_nothing_before_it_is_verified_or_after_the_problem_came_back():

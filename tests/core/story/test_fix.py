@@ -77,4 +77,4 @@ def test_an_incident_that_ends_without_a_fix_says_how():
     closed = Ledger().set_status("closed", "", "Ben", **closure).story
     assert closed.fix.summary == "Ben closed the incident as a false alarm. A load test."
     merged = Ledger().set_status("closed", "", reason_code="merged", successor="inc-2").story
-    assert (merged.fix.state, merged.next_step.text) == ("merged", "Follow the incident that has the alerts now.")
+    assert (merged.fix.state, merged.next_step.text) == ("merged", "Open the incident that the alerts were moved to.")

@@ -54,7 +54,7 @@ def test_after_a_verified_rollback_the_cause_is_stated_once_and_the_deployment_i
     ledger.run(ledger.answer("approved")).verify(works=True)
     changes = deploy("checkout", "6", 50), deploy("checkout", "7", 2), deploy("search", "3", 1)
     written = write_postmortem(ledger.incident, ledger.events, changes)
-    assert "**Confirmed: a bad deployment of checkout.** Found by the model. The fix undid this cause" in written
+    assert "**Confirmed: a bad deployment of checkout.** Found by the model. The fix removed this cause" in written
     assert (written.count("Confirmed"), written.count("Deployed")) == (1, 1)
     assert "| 03:09:00 | **Change**: Deployed checkout 7 |" in written
     assert "| The model found the cause |" in written

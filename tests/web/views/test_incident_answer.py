@@ -150,7 +150,7 @@ def test_without_a_proposed_fix_the_page_says_why_and_shows_the_models_steps():
 
     withheld = ModelFix(plan=story.RAISE_POOL, withheld="No cited metric shows the fault in orders-db.")
     unfitting = record(*model(cause()), status="escalated")
-    assert steps(unfitting) == ("None of the fixes that are set up fits this cause and its evidence.", f"Run {COMMAND}")
+    assert steps(unfitting) == ("No configured fix fits this cause and its evidence.", f"Run {COMMAND}")
     blocked = record(*model(cause(), fix=withheld), status="escalated")
     assert steps(blocked) == (withheld.withheld, f"Run {COMMAND}")
     assert [step.text for step in page(blocked).fix.steps] == [describe_plan(withheld.plan)]
