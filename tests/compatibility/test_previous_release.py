@@ -157,6 +157,8 @@ def test_the_previous_release_refuses_upgraded_data_and_resumes_from_the_copy_as
     team.fire(new, "after")
     team.wait_for_page("ana", "after")
     assert site.client.get(f"{new.url}/api/ledger/verify").json()["valid"]
+    alerts = site.client.get(f"{new.url}/api/reports/insights?table=alerts").raise_for_status().text
+    assert '"before","before",1,' in alerts, "Insights counts the incident that the previous release stored"
     new.group.kill()
 
     command = [sys.executable, "-m", "incident_commander", "migrate"]

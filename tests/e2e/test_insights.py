@@ -66,6 +66,12 @@ def test_a_team_lead_gets_from_a_figure_to_its_incidents_and_closes_a_follow_up(
     press(page, "Mark done")
     expect(page.locator("#follow-ups")).to_contain_text("no open action items")
     press(page, "Undo")
-    expect(page.locator("#follow-ups")).to_contain_text(TASK)
+    expect(page.locator("#done-follow-ups")).to_have_count(0)
+    press(page, "Mark done")
+    page.get_by_text("Recently done").click()
+    expect(page.locator("#done-follow-ups")).to_contain_text(TASK)
+    assert axe(page) == []
+    press(page, "Reopen")
+    expect(page.locator("#follow-ups").get_by_role("button", name="Mark done")).to_be_visible()
     assert viewer.errors == []
     viewer.close()

@@ -6,12 +6,14 @@
 from collections.abc import Callable, Iterable, Sequence
 from datetime import datetime
 from decimal import Decimal
+from functools import partial
 from statistics import fmean
+from typing import NamedTuple
 
 from incident_commander.core.diagnosis.risk import RiskScore
 from incident_commander.core.impact import DEFAULT_SOURCE
 from incident_commander.core.provenance import Figure, Provenance
-from incident_commander.core.texts.wording import format_count
+from incident_commander.core.texts.wording import format_count, join_sentences
 from incident_commander.core.times import MEANINGS, TO_ACKNOWLEDGE, TO_DETECT, TO_RESOLVE
 
 from .facts import Amounts, Bounds, IncidentFacts
@@ -19,6 +21,7 @@ from .facts import Amounts, Bounds, IncidentFacts
 LIVE = Provenance(kind="live", source="local", reason="computed from the ledger's real incidents")
 SIMULATED = Provenance(kind="simulated", source="practice company", reason="computed from the ledger's demo incidents")
 _SEVERITIES = {"incident": " of any severity", "outage": " of high or critical severity"}
+_OF_OUTAGES = ("recovery", "mttr_all")
 DURATIONS: dict[str, Callable[[IncidentFacts], float | None]] = {
     "recovery": lambda facts: facts.recovery_seconds if facts.is_outage else None,
     "mttd": lambda facts: facts.seconds_until(facts.opened_at) if facts.onset_known else None,
@@ -39,7 +42,8 @@ def compute_incident_figures(
     """
     provenance = SIMULATED if is_demo else LIVE
     genuine = [each for each in incidents if each.ending == "outage"]
-    found = _durations(genuine, provenance) | _counts(incidents, provenance)
+    dismissed = [facts for facts in incidents if facts.ending == "no_outage"]
+    found = _durations(genuine, dismissed, provenance) | _counts(incidents, provenance)
     if is_demo:
         del found["mtbf"], found["mttr_all"]  # each run is a world of its own, and ends when a person is called
         return found | _demo_money(genuine)
@@ -80,19 +84,45 @@ def build_money_figure(name: str, amount: Bounds | None, provenance: Provenance,
     return Figure(name=name, value=low, high=high, unit="USD", provenance=provenance, detail=detail)
 
 
-def _durations(incidents: Sequence[IncidentFacts], provenance: Provenance) -> dict[str, Figure]:
-    def mean(name: str, seconds: Sequence[float], meaning: str, missing: str, of: str = "incident") -> Figure:
-        detail = (
-            f"Mean time {meaning} ({format_count(len(seconds), of)}{_SEVERITIES.get(of, '')})." if seconds else missing
-        )
+def describe_dismissed(count: int) -> str:
+    """Return the sentence that says how many incidents a mean duration leaves out. It is empty if there are none."""
+    if count == 1:
+        return "1 false alarm or duplicate is left out."
+    return f"{count:,} false alarms or duplicates are left out." if count else ""
+
+
+class _Measured(NamedTuple):
+    """The seconds behind a mean duration, and sentences about the incidents that it does or does not include."""
+
+    seconds: Sequence[float]
+    caveat: str = ""
+
+
+def _measure(key: str, incidents: Sequence[IncidentFacts], dismissed: Sequence[IncidentFacts]) -> _Measured:
+    measure = DURATIONS[key]
+    caveat = describe_dismissed(sum(measure(facts) is not None for facts in dismissed))
+    if key == "mtta" and (withheld := sum(facts.was_unpaged for facts in incidents if facts.acknowledged_at)):
+        caveat = join_sentences(caveat, f"It leaves out {format_count(withheld, 'incident')} from trial mode.")
+    if key in _OF_OUTAGES:
+        cleared = sum(facts.has_cleared_by_itself and measure(facts) is not None for facts in incidents)
+        caveat = f"This includes {cleared:,} that cleared without a fix." if cleared else ""
+    return _Measured([seconds for seconds in map(measure, incidents) if seconds is not None], caveat)
+
+
+def _durations(
+    incidents: Sequence[IncidentFacts], dismissed: Sequence[IncidentFacts], provenance: Provenance
+) -> dict[str, Figure]:
+    def mean(name: str, measured: _Measured, meaning: str, missing: str, of: str = "incident") -> Figure:
+        seconds = measured.seconds
+        counted = f"Mean time {meaning} ({format_count(len(seconds), of)}{_SEVERITIES.get(of, '')})."
+        detail = join_sentences(counted if seconds else missing, measured.caveat)
         # Rounding to less than the clock's precision could change the whole seconds that a page shows.
         value = round(fmean(seconds), 6) if seconds else None
         return Figure(
             name=name, value=value, unit="seconds", provenance=provenance, detail=detail, sample_size=len(seconds)
         )
 
-    def measure(key: str) -> list[float]:
-        return [seconds for seconds in map(DURATIONS[key], incidents) if seconds is not None]
+    measure = partial(_measure, incidents=incidents, dismissed=dismissed)
 
     return {
         "recovery": mean(
@@ -122,7 +152,7 @@ def _durations(incidents: Sequence[IncidentFacts], provenance: Provenance) -> di
         ),
         "mtbf": mean(
             "MTBF",
-            _pauses([each for each in incidents if each.is_outage]),
+            _Measured(_pauses([each for each in incidents if each.is_outage])),
             "from the end of one outage to the start of the next",
             "At least two separate outages are needed to calculate this.",
             "interval",

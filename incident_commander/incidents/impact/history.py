@@ -33,6 +33,8 @@ MAX_EVENTS_BEHIND = 5000
 """How many events a page may apply before it is shown. With more, it says that the counting is not finished."""
 _EVER = datetime.min.replace(tzinfo=UTC)
 _FACTS = TypeAdapter(IncidentFacts)
+_FOLLOW_UPS = 'follow_ups":['
+"""The text that stored facts contain if they have open or done follow-ups. Empty lists are not stored."""
 _log = logging.getLogger(__name__)
 
 
@@ -53,12 +55,13 @@ class StoredHistory:
 
     Attributes:
         revision: A number that changes whenever an event has changed any facts.
+        edits: A number that changes whenever a person has edited a postmortem.
         share_read: The share of the ledger that the facts include, as of the last call of `catch_up`.
     """
 
     def __init__(self, database: Database) -> None:
         self._database = database
-        self.revision = 0
+        self.revision = self.edits = 0
         self.share_read = 0.0
         self._start_at(_Checkpoint())
 
@@ -66,6 +69,7 @@ class StoredHistory:
         self.history = ImpactHistory({}, checkpoint.costs, checkpoint.archived_at, checkpoint.last_at)
         self._read = self._stored = checkpoint.sequence
         self._loaded_since: datetime | None = None
+        self._has_follow_ups = False
         self._changed: set[IncidentId] = set()
         self._archived: set[IncidentId] = set()
         self.revision += 1
@@ -93,6 +97,14 @@ class StoredHistory:
                 documents = await unit.milestones.read_facts_between(since, self._loaded_since)
             self._adopt(await asyncio.to_thread(_parse, documents))
             self._loaded_since = since
+
+    async def load_follow_ups(self) -> None:
+        """Load the stored facts of the incidents that have follow-ups, however old they are."""
+        if not self._has_follow_ups:
+            async with self._database.read() as unit:
+                documents = await unit.milestones.read_facts_between(_EVER, self._loaded_since, _FOLLOW_UPS)
+            self._adopt(await asyncio.to_thread(_parse, documents))
+            self._has_follow_ups = True
 
     async def store(self) -> None:
         """Store the facts that have changed, unless another process has stored newer ones."""
@@ -136,6 +148,7 @@ class StoredHistory:
         rescoped = sum(map(self.history.rescope, scopes))
         self._changed |= touched & incidents.keys()
         self.revision += bool(events or rescoped)
+        self.edits += any(event.kind == "postmortem.edited" for event in events)
         with limit_logs_to(None):  # all readers share the facts
             await self._read_model_fixes([incidents[key] for key in touched if key in incidents])
             await self._review({event.incident_id for event in events if event.kind in REVIEWED_AFTER})

@@ -76,6 +76,8 @@ class EnvironmentResults(Value):
         oldest_open: The oldest open incidents, with outages listed before warnings.
         measuring_since: When the newest incident ended whose impact has not been measured yet. It is not exported.
         has_run_fix: Whether a fix was applied in any of the incidents. It is not exported.
+        dismissed: The number of false alarms and duplicates. It is not exported.
+        cleared_outages: The number of outages that cleared by themselves. It is not exported.
     """
 
     incidents: int
@@ -88,6 +90,8 @@ class EnvironmentResults(Value):
     longest_outages: tuple[ListedIncident, ...]
     measuring_since: UtcDatetime | None = Field(default=None, exclude=True)
     has_run_fix: bool = Field(default=False, exclude=True)
+    dismissed: int = Field(default=0, exclude=True)
+    cleared_outages: int = Field(default=0, exclude=True)
 
 
 class Results(Value):
@@ -200,25 +204,31 @@ class LedgerResults:
         within: Within = None,
         team: TeamScope | None = None,
         earlier: Period | None = None,
+        only_follow_ups: bool = False,
     ) -> T:
         """Call `compute` in a thread with a period's real and demo incidents, as far as the ledger has been counted.
 
         Args:
             key: Identifies the computation and its other inputs, so that its result can be cached.
             earlier: An earlier period whose incidents must be loaded too.
+            only_follow_ups: Whether `compute` needs only the incidents that have follow-ups. Others may be missing.
         """
 
         def run() -> tuple[T, int]:
             incidents = select_incidents(self._stored.history, period, within, team)
             return compute(incidents), len(incidents)
 
-        key = key, period, within, team
         async with self._lock:
             await self._stored.catch_up()
+            # A person who has ticked a follow-up must see that at once, so the edit ends the reuse of a result.
+            key = key, period, within, team, self._stored.edits if only_follow_ups else None
             cached, revision = self._cache.get(key), self._stored.revision
             if cached and (cached.revision == revision or time.monotonic() < cached.usable_until):
                 return cast(T, cached.value)
-            await self._stored.load((earlier or period).start)
+            if only_follow_ups:
+                await self._stored.load_follow_ups()
+            else:
+                await self._stored.load((earlier or period).start)
             value, count = await asyncio.to_thread(run)
             seconds = count // _INCIDENTS_PER_SECOND_OF_REUSE if self._stored.share_read == 1 else 0
             self._cache[key] = _Cached(value, revision, time.monotonic() + seconds)
@@ -299,6 +309,8 @@ def _environment(incidents: Sequence[IncidentFacts], found: dict[str, Figure], a
         most_expensive=list_first(nlargest(MAX_LISTED_INCIDENTS, priced, key=lambda each: each.cost(amounts) or ())),
         oldest_open=list_first(sorted(unfinished, key=lambda each: not each.is_outage)),
         outages=len(outages),
+        dismissed=sum(facts.ending == "no_outage" for facts in incidents),
+        cleared_outages=sum(facts.has_cleared_by_itself for facts in outages),
         has_run_fix=any(facts.resolved or facts.is_demo or facts.response.has_run_fix for facts in incidents),
         measuring_since=max((each.measuring_since for each in incidents if each.measuring_since), default=None),
         estimable=sum(each.default_prices and each.cost("estimated") is not None for each in incidents),

@@ -1,7 +1,8 @@
-"""Reads what an ended incident leaves behind: its cause, the fix that held, and its open follow-ups."""
+"""Reads what an ended incident leaves behind: its cause, the fix that held, and its follow-ups."""
 
 import logging
 from dataclasses import dataclass
+from datetime import datetime
 from typing import NamedTuple
 
 from incident_commander.core.diagnosis.findings import FaultKind
@@ -41,8 +42,8 @@ class ReviewedCause(NamedTuple):
     fault: FaultKind | None
 
 
-class OpenFollowUp(NamedTuple):
-    """An open action item. If it `is_restricted`, its text is only for readers who may see all log lines."""
+class FollowUp(NamedTuple):
+    """An action item. If it `is_restricted`, its text is only for readers who may see all log lines."""
 
     id: str
     text: str
@@ -52,11 +53,19 @@ class OpenFollowUp(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class IncidentReview:
-    """The outcome of an incident. `held_fix` describes the fix that ended it, if the checks showed that one did."""
+    """The outcome of an incident.
+
+    Attributes:
+        held_fix: The fix that ended the incident, if the checks showed that one did.
+        follow_ups, done_follow_ups: The open and the ticked action items of the postmortem.
+        edited_at: When a person last edited the postmortem, which ticking an item also does.
+    """
 
     cause: ReviewedCause | None = None
     held_fix: str = ""
-    follow_ups: tuple[OpenFollowUp, ...] = ()
+    follow_ups: tuple[FollowUp, ...] = ()
+    done_follow_ups: tuple[FollowUp, ...] = ()
+    edited_at: datetime | None = None
 
 
 async def read_incident_review(unit: Unit, incident: Incident) -> IncidentReview | None:
@@ -70,16 +79,23 @@ async def read_incident_review(unit: Unit, incident: Incident) -> IncidentReview
 
 
 def _build_review(record: IncidentRecord) -> IncidentReview:
-    story, items = build_story(record), list_action_items(record)
-    if story.cause.certainty is None and not items:
+    story, edit = build_story(record), record.latest("postmortem.edited")
+    if story.cause.certainty is None and edit is None and not list_action_items(record):
         return IncidentReview()
     concealed = _conceal(record)
-    readable = {item.id for item in list_action_items(concealed)}
     return IncidentReview(
         cause=_review_cause(story.cause, concealed),
         held_fix=story.fix.description if story.fix.state == "fixed" else "",
-        follow_ups=tuple(OpenFollowUp(item.id, item.text, item.url, item.id not in readable) for item in items),
+        follow_ups=_list_follow_ups(record, concealed, is_done=False),
+        done_follow_ups=_list_follow_ups(record, concealed, is_done=True),
+        edited_at=edit.occurred_at if edit else None,
     )
+
+
+def _list_follow_ups(record: IncidentRecord, concealed: IncidentRecord, *, is_done: bool) -> tuple[FollowUp, ...]:
+    readable = {item.id for item in list_action_items(concealed, is_done=is_done)}
+    items = list_action_items(record, is_done=is_done)
+    return tuple(FollowUp(item.id, item.text, item.url, item.id not in readable) for item in items)
 
 
 def _review_cause(cause: StoryCause, concealed: IncidentRecord) -> ReviewedCause | None:

@@ -90,7 +90,7 @@ def _build_response_row(name: str, incidents: Sequence[IncidentFacts]) -> TallyR
 def _build_person_row(
     person: str, incidents: Sequence[IncidentFacts], staff: Staff, on_call: IncidentTally
 ) -> TallyRow:
-    paged_at = [_list_page_times(facts, person, staff) for facts in incidents]
+    paged_at = [list_page_times(facts, person, staff) for facts in incidents]
     nights = (sum(staff.is_night(moment, person) for moment in moments) for moments in paged_at)
     answered = [
         (facts, moments)
@@ -109,7 +109,8 @@ def _build_person_row(
     return TallyRow(person, person, str(staff.find_zone(person)), tallies)
 
 
-def _list_page_times(facts: IncidentFacts, person: str, staff: Staff) -> list[datetime]:
+def list_page_times(facts: IncidentFacts, person: str, staff: Staff) -> list[datetime]:
+    """Return when an incident paged a person."""
     return [page.at for page in facts.response.pages if staff.find_person(page.recipient) == person]
 
 

@@ -9,17 +9,17 @@ from typing import Literal, NamedTuple
 from incident_commander.oncall.routes.routing import Routing
 
 from ..impact.facts import IncidentFacts
-from ..impact.periods import Period
+from ..impact.periods import ALL, Period, parse_reporting_period
 from ..impact.results import LedgerResults
 from ..impact.selection import TeamScope, Within
 from .alerts import compute_alerts_table
 from .causes import compute_causes_table
-from .follow_ups import compute_follow_ups_table
+from .follow_ups import compute_done_table, compute_follow_ups_table
 from .people import compute_hours_table, compute_people_table, compute_services_table
 from .staff import Staff
 from .tallies import InsightTable, TallyRow
 
-TableName = Literal["alerts", "people", "services", "hours", "causes", "follow-ups"]
+TableName = Literal["alerts", "people", "services", "hours", "causes", "follow-ups", "done-follow-ups"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,13 +28,29 @@ class InsightsReader:
 
     Attributes:
         is_signed_in: Whether they may see figures about people.
-        has_all_logs: Whether they may see the log lines of all services.
+        own_services: The services of their own roles, without what visitors may read. None means all services.
     """
 
     within: Within = None
     is_signed_in: bool = False
-    has_all_logs: bool = False
+    own_services: Within = ()
     zone: tzinfo = UTC
+
+    @property
+    def has_all_logs(self) -> bool:
+        """Whether the reader may see the log lines of all services."""
+        return self.own_services is None
+
+    @property
+    def people_within(self) -> Within:
+        """The services for which the reader may see figures about people. Visitors' rights never widen them."""
+        if self.within is None or self.own_services is None:
+            return self.own_services if self.within is None else self.within
+        return tuple(name for name in self.within if name in self.own_services)
+
+    def limit_services(self, team: TeamScope | None) -> Within:
+        """Return the services that the figures for a team count. A team of people reveals whom an incident paged."""
+        return self.people_within if team and team.people else self.within
 
     @property
     def may_read_all(self) -> bool:
@@ -57,11 +73,24 @@ async def load_insights(
     reader: InsightsReader,
     team: TeamScope | None = None,
 ) -> TeamInsights:
-    """Return the tables for the real incidents that were opened in a period, as far as they have been counted."""
+    """Return the tables for the real incidents that were opened in a period, as far as they have been counted.
+
+    The tables of follow-ups do not depend on the period.
+    """
     until = min(period.end, now.replace(second=0, microsecond=0) + timedelta(minutes=1))
     compute = partial(_compute_tables, Staff(routing, reader.zone), period.start, until, reader, team)
     version = "insights", reader, until, routing.directory, routing.on_call and routing.on_call.revision
-    return await results.summarise(version, compute, period, within=reader.within, team=team)
+    within, hour = reader.limit_services(team), now.replace(minute=0, second=0, microsecond=0)
+    insights = await results.summarise(version, compute, period, within=within, team=team)
+    follow_ups = await results.summarise(
+        ("follow-ups", reader.has_all_logs, hour),
+        partial(_compute_follow_ups, hour, reader),
+        parse_reporting_period(ALL, now),
+        within=within,
+        team=team,
+        only_follow_ups=True,
+    )
+    return insights._replace(tables={**insights.tables, **follow_ups})
 
 
 async def load_noisiest_alert(results: LedgerResults, period: Period) -> TallyRow | None:
@@ -88,11 +117,21 @@ def _compute_tables(
         "services": compute_services_table(real, reader.within),
         "hours": compute_hours_table(real, reader.zone),
         "causes": compute_causes_table(real, may_read_all=reader.may_read_all),
-        "follow-ups": compute_follow_ups_table(real, may_read_all=reader.has_all_logs),
     }
     if reader.is_signed_in:
-        start = start or min((facts.opened_at for facts in real), default=until)
+        within = reader.people_within
+        own = real if within is None else [facts for facts in real if facts.is_within(within)]
+        start = start or min((facts.opened_at for facts in own), default=until)
         # A role for some services is like a team that owns them.
-        scope = team if reader.within is None else team or TeamScope(services=frozenset(reader.within))
-        tables["people"] = compute_people_table(real, staff, start, until, scope)
+        scope = team if within is None else team or TeamScope(services=frozenset(within))
+        tables["people"] = compute_people_table(own, staff, start, until, scope)
     return TeamInsights(len(real), tables)
+
+
+def _compute_follow_ups(
+    now: datetime, reader: InsightsReader, incidents: Sequence[IncidentFacts]
+) -> dict[TableName, InsightTable]:
+    return {
+        "follow-ups": compute_follow_ups_table(incidents, now, may_read_all=reader.has_all_logs),
+        "done-follow-ups": compute_done_table(incidents, now, may_read_all=reader.has_all_logs),
+    }

@@ -29,7 +29,7 @@ class InsightColumn(NamedTuple):
 
     key: str
     label: str
-    unit: Literal["incident", "page", "seconds", "hours"] = "incident"
+    unit: Literal["incident", "page", "seconds", "hours", "days"] = "incident"
 
 
 @dataclass(frozen=True, slots=True)

@@ -56,10 +56,10 @@ class _Task(NamedTuple):
     box_at: int
 
 
-def list_action_items(record: IncidentRecord) -> tuple[ActionItem, ...]:
-    """Return the `- [ ] ` lines of an incident's postmortem, in order. Identical lines count as one item."""
+def list_action_items(record: IncidentRecord, *, is_done: bool = False) -> tuple[ActionItem, ...]:
+    """Return the `- [ ] ` lines of a postmortem, or else its ticked lines. Identical lines count as one item."""
     urls = {str(event.payload["id"]): str(event.payload["url"]) for event in record.of_kind("action_item.created")}
-    texts = {task.id: task.text for task in _find_tasks(record.postmortem) if not task.is_done}
+    texts = {task.id: task.text for task in _find_tasks(record.postmortem) if task.is_done == is_done}
     return tuple(ActionItem(id=item_id, text=text, url=urls.get(item_id, "")) for item_id, text in texts.items())
 
 

@@ -1,17 +1,19 @@
 """The facts of incidents are stored, so that a restart reads no event again and an upgrade reads each one once."""
 
+import io
 from unittest.mock import Mock, patch
 
 from incident_commander.core.event import INSTALLATION
 from incident_commander.core.store.chain import Archived
 from incident_commander.core.store.repositories.milestones import Milestones
+from incident_commander.core.store.upkeep.dump import dump_database, load_database_dump
 from incident_commander.incidents.impact import history
 from incident_commander.incidents.impact.periods import parse_reporting_period
 from incident_commander.incidents.impact.results import LedgerResults
 from incident_commander.web.views.pages.address import PageAddress
 from incident_commander.web.views.pages.loading import Pages
 from incident_commander.web.views.results import COUNTING, build_trend_rows
-from tests.core.store.databases import Home, opened
+from tests.core.store.databases import Home, opened, url_of
 from tests.incidents.insights.month import build_month, store
 from tests.web.api.operations import MockedOperations
 
@@ -40,6 +42,28 @@ async def test_after_a_restart_the_facts_are_the_same_and_no_old_event_is_read(h
 
         await write(database, status("open", "closed", 600))
         assert (await LedgerResults(database).of(NOVEMBER)).live.open == 0
+
+
+async def test_follow_ups_are_loaded_without_the_other_old_incidents(home: Home, monkeypatch) -> None:
+    monkeypatch.setattr("incident_commander.core.store.repositories.milestones._ROWS_AT_ONCE", 2)
+    async with opened(home) as database:
+        await store(database, *build_month()[7:13])
+        await LedgerResults(database).count_all(store=True)
+        loaded = await LedgerResults(database).summarise("facts", list, NOVEMBER, only_follow_ups=True)
+        assert [facts.title for facts in loaded] == ["HighErrorRatio on checkout"] * 3
+
+
+async def test_a_restored_backup_has_the_facts_and_reads_no_old_event(home: Home, tmp_path) -> None:
+    async with opened(home) as database:
+        await store(database, *build_month()[8:11])
+        leader = LedgerResults(database)
+        await leader.count_all(store=True)
+        facts = await list_facts(leader)
+    dump, restored = io.BytesIO(), Home(url_of(tmp_path / "restored.db"), home.key)
+    load_database_dump(restored.url, dump_database(home.url, dump).revision, dump.getvalue().splitlines())
+    async with opened(restored) as database:
+        with patch.object(Milestones, "between", side_effect=AssertionError("an old event was read")):
+            assert await list_facts(LedgerResults(database)) == facts
 
 
 async def test_a_worker_counts_no_event_twice_when_it_loads_facts_that_are_newer_than_its_own(home: Home) -> None:

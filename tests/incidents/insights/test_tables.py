@@ -2,25 +2,34 @@
 
 import csv
 import io
+import re
 from dataclasses import replace
+from datetime import timedelta
 from statistics import fmean, median
+from typing import get_args
 from unittest.mock import Mock
 from urllib.parse import parse_qsl, urlsplit
 
 import pytest
+from starlette.requests import HTTPConnection
 
 from incident_commander.core.access import Operator
 from incident_commander.core.access.rights import Rights
 from incident_commander.core.store.manual_changes import NotPossible
 from incident_commander.core.texts.wording import format_duration
 from incident_commander.incidents.insights.follow_ups import RESTRICTED
+from incident_commander.incidents.insights.tables import TableName
+from incident_commander.web.ui.operator import CALLER, build_allowed_address
 from incident_commander.web.ui.ops.bulk.commands import run_bulk_command
+from incident_commander.web.views.insights.tables import hash_row_key
 from incident_commander.web.views.pages.address import PageAddress
 from incident_commander.web.views.pages.loading import Pages
+from tests.core.access.team import team_in
 from tests.core.story.ledgers import MODEL_TITLE
 from tests.incidents.impact import ledgers
 from tests.web.api.acting import ACTING
 from tests.web.api.conftest import served
+from tests.web.api.operations import MockedOperations
 from tests.web.api.served import Served
 
 from .month import DISK, TASK, Happening, build_month, build_routing, on, store
@@ -126,6 +135,9 @@ async def test_people_have_their_own_nights_and_are_timed_from_their_own_page(mo
     ]
     assert read(tables.services)["search"] == {"Incidents": "8", "Acknowledged": "8", "Time to acknowledge": "11 min"}
     assert read(tables.hours)["01:00 to 01:59"]["Time to acknowledge"] == "\u2013"
+    hours, _, nights = [(await visit(month, figure.href)).counted for figure in tables.people.rows[0].figures[:3]]
+    assert hours.summary == "11 incidents opened during 360 hours on call"
+    assert {row.detail for row in nights.rows} == {"Ben was paged at 02:10 local time (America/Los_Angeles)."}
 
 
 async def test_a_repeated_cause_is_told_as_its_incidents_tell_it(month: Served) -> None:
@@ -141,7 +153,7 @@ async def test_every_figure_equals_the_list_that_it_opens(month: Served) -> None
     tables, opened = (await visit(month, f"{NOVEMBER}&more=alerts")).insight_tables, 0
     for name in TABLES:
         for row in getattr(tables, name).rows:
-            for figure in row.figures:
+            for figure in (figure for figure in row.figures if figure.label != "Age"):
                 assert bool(figure.href) == (figure.text not in ("0", "\u2013"))
                 if not figure.href or figure.label == "Hours on call":
                     continue
@@ -188,8 +200,66 @@ async def test_a_team_a_role_and_a_visitor_get_only_their_part(month: Served) ->
 
     visitor = await visit(month, is_signed_in=False)
     assert (visitor.insight_tables.has_people, "Ben" in visitor.model_dump_json()) == (False, False)
-    assert (await visit(month, everything.people.rows[0].figures[1].href, is_signed_in=False)).counted.rows == ()
+    refused = (await visit(month, everything.people.rows[0].figures[1].href, is_signed_in=False)).counted
+    assert (refused.rows, refused.summary, refused.needs_sign_in) == ((), "", True)
     assert "sign-in" in (await visit(month, f"{NOVEMBER}&team=west", is_signed_in=False)).period.problem
+
+
+@pytest.mark.parametrize("anonymous", ["none", "viewer"])
+async def test_what_visitors_may_read_never_shows_a_role_the_pages_of_other_services(tmp_path, anonymous) -> None:
+    async with team_in(tmp_path, anonymous=anonymous) as team:
+        commander = team.commander
+        operations = MockedOperations(commander.database)
+        operations.notifications.routing = commander.operations.notifications.routing = build_routing(tmp_path)
+        await store(commander.database, *build_month()[7:14])
+        pat = await team.member("viewer:checkout", "Pat")
+        cookie = "; ".join(f"{name}={value}" for name, value in pat.cookies.items())
+        headers = [(b"host", b"127.0.0.1:8000"), (b"cookie", cookie.encode())]
+        CALLER.set(await commander.permission.identity.of(HTTPConnection({"type": "http", "headers": headers})))
+
+        async def open_page(**query):
+            address = build_allowed_address("/ops/insights", {"window": "2026-11", **query})
+            return address and await Pages(operations, Mock()).page(address)
+
+        tables, people = (await open_page()).insight_tables, (await pat.get(f"{CSV}people")).text
+        assert {name: row["Pages"] for name, row in read(tables.people).items()} == {"Ana": "3"}
+        assert ("Ana" in people, "Ben" in people) == (True, False)
+        assert (await open_page(figure=f"people.{hash_row_key('Ben')}.pages")).counted.rows == ()
+        assert (await open_page(team="west")).insight_tables.alerts.rows == ()
+        assert (await open_page(team="west", tab="results")).figures == ()
+        assert DISK not in (await pat.get(f"{CSV}alerts&team=west")).text
+        if anonymous == "viewer":
+            assert list(read(tables.services)) == ["search", "checkout", "db"]
+            assert "only the services of your role" in tables.people_note
+            return
+        sheets = [(await pat.get(CSV + name)).raise_for_status().text for name in get_args(TableName)]
+        handled = await open_page(tab="results", figure="real..handled")
+        assert not re.search(f"{DISK}|Slow|search|Ben", "".join([*sheets, tables.model_dump_json()]))
+        assert [row.title for row in handled.counted.rows] == ["HighErrorRatio on checkout"] * 3
+        assert handled.counted.title == "Incidents handled: 3"
+        assert await open_page(tab="report") is None
+        for path in ("/api/reports/executive", "/api/results"):
+            assert (await pat.get(path)).status_code == 403
+
+
+async def test_the_report_drops_the_team_and_reversed_dates_are_swapped(month: Served) -> None:
+    shop = (await visit(month, "/ops/insights?window=2026-11-30..2026-11-01&team=shop")).period
+    assert (shop.problem, shop.report_href) == ("", "/ops/insights?tab=report&window=2026-11-01..2026-11-30")
+    report = (await visit(month, f"{shop.report_href}&team=shop")).period
+    assert (report.team, report.teams, report.note) == ("", (), "The report covers all teams.")
+
+
+async def test_figures_say_which_incidents_they_leave_out_or_include(served: Served) -> None:
+    false_alarm = Happening.open("A", "db", on(2, 1)).at(3).acknowledge("Ana").close("Ana", "false_alarm")
+    cleared = Happening.open("B", "db", on(3, 1)).at(1).acknowledge("Ana").at(9).stop_firing().clear()
+    await store(served.database, false_alarm, cleared)
+    figures = (await served.client.get("/api/results?window=2026-11")).json()["live"]["figures"]
+    for key in ("mtta", "mttr"):
+        assert figures[key]["detail"].endswith("(1 incident of any severity). 1 false alarm or duplicate is left out.")
+    assert figures["mttr_all"]["detail"].endswith("This includes 1 that cleared without a fix.")
+    report = (await served.client.get("/api/reports/executive?window=2026-11")).text
+    assert "**2 incidents, including 1 outage**. Of the outages, 1 cleared without a fix." in report
+    assert "MTTR counts 1 ended incident of any severity. 1 false alarm or duplicate is left out." in report
 
 
 async def test_log_lines_and_the_words_of_a_model_stay_hidden_from_limited_readers(served: Served) -> None:
@@ -216,18 +286,22 @@ async def test_a_spreadsheet_has_all_rows_as_text_and_people_only_after_a_sign_i
     assert '"Ana","Europe/Berlin",360.0,17,6,3,180.0' in people
 
 
-async def test_a_follow_up_is_closed_by_ticking_it_in_its_postmortems(month: Served) -> None:
+async def test_a_follow_up_is_closed_by_ticking_it_in_its_postmortems(month: Served, monkeypatch) -> None:
+    monkeypatch.setattr("incident_commander.incidents.insights.follow_ups.MAX_DONE_AGE", timedelta.max)
     (row,) = (await visit(month)).insight_tables.follow_ups.rows
-    assert (row.name, row.figures[0].text) == (TASK, "3")
-    form = {"do": "complete-item", "item": row.item, "incidents": row.incidents}
+    assert (row.name, [figure.text for figure in row.figures]) == (TASK, ["3", "27 days"])
+    assert read((await visit(month, "/ops/insights?window=month")).insight_tables.follow_ups)[TASK]["Incidents"] == "3"
+    form = {"do": "complete-item", "item": row.item, "text": row.name, "incidents": row.incidents}
     with pytest.raises(NotPossible, match="responder role"):
         await run_bulk_command(month.operations, Operator("Eve", "", Rights.of(["viewer"], {})), form)
 
     done = await run_bulk_command(month.operations, Operator("Ana", ""), form)
-    assert done.notice == "Marked the follow-up as done in 3 incidents."
-    assert (await visit(month)).insight_tables.follow_ups.rows == ()
+    assert (done.notice, done.about) == ("Marked the follow-up as done in 3 incidents.", TASK)
+    tables = (await visit(month)).insight_tables
+    assert tables.follow_ups.rows == ()
+    assert [(ticked.item, ticked.incidents) for ticked in tables.done_follow_ups.rows] == [(row.item, row.incidents)]
     postmortem = await month.client.get(f"/api/incidents/{done.done[0]}/postmortem/file", headers=ACTING)
     assert f"- [x] {TASK}" in postmortem.text
 
-    await run_bulk_command(month.operations, Operator("Ana", ""), done.undo)
+    assert (await run_bulk_command(month.operations, Operator("Ana", ""), done.undo)).about == TASK
     assert (await visit(month)).insight_tables.follow_ups.rows == (row,)

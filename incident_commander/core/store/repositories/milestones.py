@@ -10,7 +10,7 @@ from datetime import datetime
 from typing import NamedTuple
 
 from pydantic_core import from_json
-from sqlalchemy import ColumnElement, Select, bindparam, delete, func, literal, select, union_all
+from sqlalchemy import ColumnElement, Select, bindparam, case, delete, func, literal, select, union_all
 
 from incident_commander.core.alert import Severity
 from incident_commander.core.base import IncidentId, JsonObject
@@ -139,10 +139,16 @@ class Milestones(Repository):
         query = select(_FACTS.c.document).where(_FACTS.c.incident_id.in_(list(incidents)))
         return (await self._session.scalars(query)).all()
 
-    async def read_facts_between(self, start: datetime, end: datetime | None) -> list[str]:
-        """Return the stored facts of the incidents that are counted from `start` until just before `end`."""
-        place = _FACTS.c.counted_at, _FACTS.c.incident_id
-        query = select(*place, _FACTS.c.document).order_by(*place).limit(_ROWS_AT_ONCE)
+    async def read_facts_between(self, start: datetime, end: datetime | None, containing: str = "") -> list[str]:
+        """Return the stored facts of the incidents that are counted from `start` until just before `end`.
+
+        Args:
+            containing: A text that the documents must contain.
+        """
+        place, stored = (_FACTS.c.counted_at, _FACTS.c.incident_id), _FACTS.c.document
+        # As a WHERE clause, the condition could make a single query read the whole table.
+        wanted = case((stored.contains(containing, autoescape=True), stored)) if containing else stored
+        query = select(*place, wanted).order_by(*place).limit(_ROWS_AT_ONCE)
         if end is not None:
             query = query.where(_FACTS.c.counted_at < end)
         documents: list[str] = []
@@ -150,7 +156,7 @@ class Milestones(Repository):
         while True:
             is_next = (_FACTS.c.counted_at > start) | (_FACTS.c.incident_id > last_id)
             rows = (await self._session.execute(query.where(_FACTS.c.counted_at >= start, is_next))).all()
-            documents += (document for _, _, document in rows)
+            documents += (document for _, _, document in rows if document)
             if len(rows) < _ROWS_AT_ONCE:
                 return documents
             start, last_id, _ = rows[-1]

@@ -12,7 +12,7 @@ from ..components.panels import render_empty_state, render_panel
 from ..ops.frame import render_live_page, render_page_title
 from ..ops.state import LiveState, OpsState
 from .results import render_report_tab, render_results_tab
-from .tables import render_insight_tables
+from .tables import render_insight_tables, render_sign_in_request
 
 
 def render_insights_page() -> rx.Component:
@@ -103,11 +103,16 @@ def _counted() -> rx.Component:
         class_name="buttons",
         aria_label="Pages of the list",
     )
+    nothing = rx.cond(
+        counted.needs_sign_in,
+        render_sign_in_request(),
+        render_empty_state("No incident that you may see counts for this figure."),
+    )
     return rx.fragment(
         rx.el.p(rx.el.a(render_icon("arrow-left"), " Back to all figures", href=counted.back)),
         render_panel(
             counted.title,
-            rx.cond(counted.rows, table, render_empty_state("No incident that you may see counts for this figure.")),
+            rx.cond(counted.rows, table, nothing),
             rx.cond(counted.previous + counted.following != "", pages),
             name="counted",
             aside=rx.el.span(counted.summary, class_name="muted"),

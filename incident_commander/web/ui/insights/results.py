@@ -59,9 +59,7 @@ def render_results_tab() -> rx.Component:
             "Real incidents",
             "figures",
             LiveState.figures,
-            render_empty_state(
-                "No incident was opened in this period. ", rx.el.a("Connect your alerts", href="/ops/setup#alerts")
-            ),
+            render_empty_state("No incident was opened in this period."),
         ),
         rx.cond(LiveState.trend_plots, render_panel("Trend", render_bar_plots(LiveState.trend_plots), name="trend")),
         rx.cond(has_all_services, render_model_record()),

@@ -1,6 +1,7 @@
 """The first tab of Insights: alerts, people, causes that repeat, and open follow-ups."""
 
 from collections.abc import Callable
+from functools import partial
 from typing import NamedTuple
 
 import reflex as rx
@@ -29,6 +30,13 @@ def render_insight_tables() -> rx.Component:
     return rx.fragment(_alerts(), _people(), _causes(), _follow_ups())
 
 
+def render_sign_in_request() -> rx.Component:
+    """Render what a visitor sees in place of figures about people."""
+    return render_empty_state(
+        render_dialog_button("Sign in", "operator", "link-button"), " to see who was on call and who was woken."
+    )
+
+
 def _alerts() -> rx.Component:
     shown = LiveState.insight_tables
     reason = rx.cond(
@@ -37,10 +45,7 @@ def _alerts() -> rx.Component:
         rx.fragment(" No channel is set up. ", rx.el.a("Set up on-call paging", href=ON_CALL_PATH), "."),
     )
     unpaged = render_warning(rx.el.p(rx.el.a(shown.unpaged.text, href=shown.unpaged.href), reason), id="unpaged")
-    nothing = render_empty_state(
-        "No alert opened an incident in this period. Demo incidents are not counted. ",
-        rx.el.a("Connect your alerts", href="/ops/setup#alerts"),
-    )
+    nothing = render_empty_state("No alert opened an incident in this period. Demo incidents are not counted.")
     return _panel(
         "Noisiest alerts",
         "noisy-alerts",
@@ -54,20 +59,23 @@ def _people() -> rx.Component:
     shown = LiveState.insight_tables
     nobody = render_empty_state(
         "Nobody was on call, was paged or acknowledged an incident in this period. ",
-        rx.el.a("Set up a rotation", href=ON_CALL_PATH),
+        rx.cond(~rx.Var.create(shown.has_rotation), rx.el.a("Set up a rotation", href=ON_CALL_PATH)),
     )
-    sign_in = render_empty_state(
-        render_dialog_button("Sign in", "operator", "link-button"), " to see who was on call and who was woken."
+    note = (
+        "This is the median, measured from when the incident was opened, so it includes the time before an escalation. "
+        "MTTA under Results is the mean, without false alarms and duplicates."
     )
     breakdowns = (
-        render_expandable(f"Time to acknowledge by {name}", _table(table), _download(table, f"CSV by {name}"), id=key)
+        render_expandable(
+            f"Time to acknowledge by {name}", _table(table, note=note), _download(table, f"CSV by {name}"), id=key
+        )
         for key, name, table in (("by-service", "service", shown.services), ("by-hour", "hour of day", shown.hours))
     )
     return _panel(
         "Load on people",
         "people-load",
         shown.people,
-        rx.cond(shown.has_people, _table(shown.people, nobody, note=shown.people_note), sign_in),
+        rx.cond(shown.has_people, _table(shown.people, nobody, note=shown.people_note), render_sign_in_request()),
         rx.cond(shown.has_incidents, rx.el.div(*breakdowns, class_name="breakdowns")),
     )
 
@@ -76,15 +84,23 @@ def _causes() -> rx.Component:
     table = LiveState.insight_tables.causes
     nothing = render_empty_state("No cause was found in more than one incident of this period.")
     fixes = _LastColumn("Fixes that held", lambda row: _remark(row.remark, "No fix is known to have worked."))
-    return _panel("Causes that repeat", "repeated-causes", table, _table(table, nothing, fixes))
+    note = "A fix held if it passed its checks and ended that incident, even if the failure returned as a new one."
+    return _panel("Causes that repeat", "repeated-causes", table, _table(table, nothing, fixes, note))
 
 
 def _follow_ups() -> rx.Component:
-    table = LiveState.insight_tables.follow_ups
-    nothing = render_empty_state("The postmortems of this period have no open action items.")
-    note = "These are the action items in the postmortems of this period. Closing an issue does not mark one as done."
+    table, done = LiveState.insight_tables.follow_ups, LiveState.insight_tables.done_follow_ups
+    nothing = render_empty_state("The postmortems have no open action items.")
+    note = "These are the action items of all postmortems, in any period. Closing an issue does not mark one as done."
+    complete = partial(_actions, "complete-item", rx.fragment(render_icon("check"), "Mark done"))
+    reopen = partial(_actions, "reopen-item", rx.fragment("Reopen"))
+    recent = render_expandable("Recently done", _table(done, last=_LastColumn("Actions", reopen)), id="done-follow-ups")
     return _panel(
-        "Open follow-ups", "follow-ups", table, _table(table, nothing, _LastColumn("Actions", _actions), note)
+        "Open follow-ups",
+        "follow-ups",
+        table,
+        _table(table, nothing, _LastColumn("Actions", complete), note),
+        rx.cond(done.rows, recent),
     )
 
 
@@ -140,13 +156,12 @@ def _remark(text: str, otherwise: str) -> rx.Component:
     return rx.el.td(rx.cond(text != "", text, rx.el.span(otherwise, class_name="muted")), class_name="remark")
 
 
-def _actions(row: InsightRowView) -> rx.Component:
-    command = {"do": "complete-item", "item": row.item, "incidents": row.incidents}
-    label = rx.fragment(render_icon("check"), "Mark done")
-    done = rx.cond(
+def _actions(name: str, label: rx.Component, row: InsightRowView) -> rx.Component:
+    command = {"do": name, "item": row.item, "text": row.name, "incidents": row.incidents}
+    button = rx.cond(
         SIGNED_IN,
         rx.cond(has_viewer_right("respond"), render_event_button(label, on_click=BulkState.run(command))),  # type: ignore[misc]
         render_dialog_button(label, "operator", "secondary"),
     )
     issue = rx.cond(row.url != "", rx.el.a("Open the issue", href=row.url, target="_blank", rel="noreferrer"))
-    return rx.el.td(rx.el.div(done, issue, class_name="buttons"), class_name="remark")
+    return rx.el.td(rx.el.div(button, issue, class_name="buttons"), class_name="remark")

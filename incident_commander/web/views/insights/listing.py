@@ -33,6 +33,7 @@ class CountedIncidentsView(Value):
 
     Attributes:
         part: The heading of the incidents' parts, or empty if they have none.
+        needs_sign_in: Whether the figure is about people, and the reader is a visitor.
         back, previous, following: Links to the tab's content and to other pages. The last two may be empty.
     """
 
@@ -40,6 +41,7 @@ class CountedIncidentsView(Value):
     summary: str = ""
     part: str = ""
     rows: tuple[CountedIncidentRow, ...] = ()
+    needs_sign_in: bool = False
     back: str = ""
     previous: str = ""
     following: str = ""
@@ -88,6 +90,8 @@ def build_counted_incidents(
     summary = format_count(count, "incident")
     if tally.parts and unit == "page":
         summary = f"{format_count(int(tally.value or 0), 'page')} in {summary}"
+    elif unit == "hours":
+        summary = f"{summary} opened during {format_count(round(tally.value or 0), 'hour')} on call"
     return CountedIncidentsView(
         title=title,
         summary=summary + (f" (page {page:,} of {pages:,})" if pages > 1 else ""),
@@ -100,5 +104,10 @@ def build_counted_incidents(
 
 
 def build_missing_figure(address: PageAddress) -> CountedIncidentsView:
-    """Return the list for a figure that the period does not have, or that the reader may not see."""
-    return build_counted_incidents("This figure is not available", IncidentTally(None), "incident", address)
+    """Return the list for a figure that the period does not have, or that the reader's role does not cover."""
+    return CountedIncidentsView(title="This figure is not available", back=address.replace_insights().href)
+
+
+def build_sign_in_request(address: PageAddress) -> CountedIncidentsView:
+    """Return what a visitor gets in place of a figure about people."""
+    return CountedIncidentsView(title="Load on people", needs_sign_in=True, back=address.replace_insights().href)

@@ -1,5 +1,6 @@
 """Loads a tab of /ops/insights for the period and the team in its address."""
 
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
 from incident_commander.core.store.manual_changes import NotPossible
@@ -7,7 +8,7 @@ from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.reader_zone import get_reader_zone
 from incident_commander.incidents.impact.periods import ALL, BadPeriod, Period, parse_reporting_period
 from incident_commander.incidents.impact.selection import TeamScope
-from incident_commander.incidents.insights.staff import find_team, list_team_names
+from incident_commander.incidents.insights.staff import Staff, find_team, list_team_names
 from incident_commander.incidents.insights.tables import InsightsReader, load_insights
 
 from ..operations import Operations
@@ -46,24 +47,26 @@ async def load_insights_page(operations: Operations, address: PageAddress) -> Op
             return page | await load_report_tab(operations, address, period, choices)
     except (BadPeriod, NotPossible) as error:
         return page | OpsView(period=choices.updated({"problem": text.format_clause_as_sentence(str(error))}))
+    reader = InsightsReader(address.within, address.is_signed_in, address.log_access, get_reader_zone())
     if address.tab == "results":
-        return page | await load_results_tab(operations, address, period, team, choices)
-    return page | OpsView(period=choices) | await _load_overview(operations, address, period, team)
+        limited = replace(address, within=reader.limit_services(team))
+        return page | await load_results_tab(operations, limited, period, team, choices)
+    return page | OpsView(period=choices) | await _load_overview(operations, address, period, team, reader)
 
 
 async def _load_overview(
-    operations: Operations, address: PageAddress, period: Period, team: TeamScope | None
+    operations: Operations, address: PageAddress, period: Period, team: TeamScope | None, reader: InsightsReader
 ) -> OpsView:
     routing = operations.notifications.routing
-    reader = InsightsReader(address.within, address.is_signed_in, address.log_access is None, get_reader_zone())
     insights = await load_insights(operations.results, routing, period, datetime.now(UTC), reader, team)
     if figure := address.get("figure"):
-        return OpsView(counted=list_figure_incidents(insights, FigurePlace(*figure.split(".")), address, reader))
-    return OpsView(insight_tables=build_tables_view(insights, routing, address, period.name))
+        place, staff = FigurePlace(*figure.split(".")), Staff(routing, reader.zone)
+        return OpsView(counted=list_figure_incidents(insights, place, address, reader, staff))
+    return OpsView(insight_tables=build_tables_view(insights, routing, address, period.name, reader))
 
 
 def _find_team(operations: Operations, address: PageAddress, now: datetime) -> TeamScope | None:
-    if not (name := address.get("team")) or address.tab == "report":
+    if not (name := address.get("team")):
         return None
     # A team of the routes selects incidents by who was paged, which is a figure about people.
     team = find_team(name, operations.teams, operations.notifications.routing if address.is_signed_in else None, now)
@@ -86,6 +89,7 @@ def _build_choices(operations: Operations, address: PageAddress, written: str) -
         ),
         team=address.get("team"),
         teams=() if is_report else tuple(teams),
+        note="The report covers all teams." if is_report and teams else "",
         estimate=address.get("estimate"),
         overview_href=with_window.replace_insights(tab="overview").href,
         results_href=with_window.replace_insights(tab="results").href,

@@ -10,7 +10,7 @@ from incident_commander.core.base import Value
 from incident_commander.core.spreadsheet import write_sheet
 from incident_commander.core.spreadsheet.writing import Cell
 from incident_commander.core.texts.reader_zone import find_time_zone, get_reader_zone
-from incident_commander.core.texts.wording import format_duration
+from incident_commander.core.texts.wording import format_count, format_duration
 from incident_commander.incidents.insights.tables import InsightsReader, TableName
 from incident_commander.incidents.insights.tallies import (
     INCIDENTS,
@@ -29,7 +29,7 @@ MAX_FIRST_ROWS, MAX_ROWS = 8, 200
 BASIS = "basis"
 """The name in an address for the incidents that a row's remark is about."""
 CSV_PATH = "/api/reports/insights"
-_CSV_UNITS = {"seconds": " (median seconds)"}
+_CSV_UNITS = {"seconds": " (median seconds)", "days": " (days)"}
 
 
 class FigureLink(Value):
@@ -90,6 +90,8 @@ def format_tally_value(value: float | None, unit: str) -> str:
     """Format a figure or one incident's part of it. An unknown value is a dash, never 0."""
     if value is None:
         return "\u2013"
+    if unit == "days":
+        return format_count(int(value), "day") if value else "Under 1 day"
     return format_duration(round(value)) if unit == "seconds" else f"{value:,.0f}"
 
 
@@ -111,7 +113,7 @@ def build_table_view(name: TableName, table: InsightTable, address: PageAddress,
 
 def build_sheet_reader(who: Operator, zone: str) -> InsightsReader:
     """Return the reader for whom a CSV file is written. An unknown time zone means UTC."""
-    return InsightsReader(who.rights.within("read"), who.is_signed_in, who.log_access is None, find_time_zone(zone))
+    return InsightsReader(who.rights.within("read"), who.is_signed_in, who.log_access, find_time_zone(zone))
 
 
 def write_table_sheet(table: InsightTable) -> bytes:

@@ -50,6 +50,7 @@ _EXPANDABLE = ("alerts", "changes", "metrics", "logs", "facts", "services")
 _ITEM_ID = re.compile(r"[\w-]{1,40}", re.ASCII)
 _FIGURE = re.compile(r"[\w-]{1,20}\.\w{0,20}\.[\w-]{1,30}", re.ASCII)
 """A figure of Insights: its table, its row and its column."""
+_TWO_DAYS = re.compile(r"(\d{4}-\d\d-\d\d)\.\.(\d{4}-\d\d-\d\d)")
 _EPOCH_SECONDS = re.compile(r"[0-9]{1,10}")
 _TEXTS = ("q", "service", "environment")
 _CHOICES = {
@@ -180,8 +181,11 @@ def _version(query: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
 
 def _insights(tab: str, query: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
     """Extract the period, the team and the opened figure of Insights. The form for dates sends `from` and `to`."""
-    days = "..".join(sorted(filter(None, (query.get("from"), query.get("to")))))
-    texts = {"window": days or query.get("window", ""), "team": query.get("team", ""), "more": query.get("more", "")}
+    window = "..".join(filter(None, (query.get("from"), query.get("to")))) or query.get("window", "")
+    if days := _TWO_DAYS.fullmatch(window):
+        window = "..".join(sorted(days.groups()))
+    # There is one report for each period, which people edit together, so it cannot follow a team.
+    texts = {"window": window, "team": "" if tab == "report" else query.get("team", ""), "more": query.get("more", "")}
     chosen = {"tab": "" if tab == "overview" else tab} | {name: _printable(text) for name, text in texts.items()}
     chosen["version"] = dict(_version(query)).get("version", "") if tab == "report" else ""
     chosen["estimate"] = "1" if query.get("estimate") == "1" else ""

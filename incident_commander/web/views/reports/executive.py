@@ -8,6 +8,7 @@ from incident_commander.core.impact import DEFAULT_SOURCE
 from incident_commander.core.store import Database
 from incident_commander.core.texts import wording as text
 from incident_commander.core.times import TO_RESOLVE
+from incident_commander.incidents.impact.figures import describe_dismissed
 from incident_commander.incidents.impact.model_record import ModelRecord
 from incident_commander.incidents.impact.periods import Period
 from incident_commander.incidents.impact.results import (
@@ -52,7 +53,8 @@ _LABELS = {
 """The figures in the report, in display order."""
 _LISTED, _LISTED_OPEN = 5, 3
 _DEFINITIONS = (
-    "An outage is an incident of high or critical severity. An incident belongs to the period in which it was "
+    "An outage is an incident of high or critical severity that was not a false alarm or a duplicate. "
+    "An incident belongs to the period in which it was "
     "opened. An incident starts when failures are first measured or, if none were measured, with its first alert. "
     "The time to detect and the time to resolve are measured from that start. The time to acknowledge is measured "
     "from detection."
@@ -136,7 +138,8 @@ def _name(period: Period) -> str:
 def _summary(trend: Trend, rows: Mapping[str, TrendRow]) -> Iterator[str]:
     live, before = trend.results.live, trend.before.live if trend.before else None
     earlier = f" The previous period had {_counts(before)}." if before and before.incidents else ""
-    yield f"There {'was' if live.incidents == 1 else 'were'} **{_counts(live)}**.{earlier}"
+    cleared = f" Of the outages, {live.cleared_outages:,} cleared without a fix." if live.cleared_outages else ""
+    yield f"There {'was' if live.incidents == 1 else 'were'} **{_counts(live)}**.{cleared}{earlier}"
     key, what = ("mttr_all", "Outages") if rows["mttr_all"].known else ("mttr", "Incidents")
     if rows[key].known:
         yield f"{what} were resolved in **{rows[key].text}** on average{_against(rows[key])}."
@@ -207,6 +210,7 @@ def _counted_in_mttr(live: EnvironmentResults, rows: Mapping[str, TrendRow]) -> 
     counted = f"MTTR counts {text.format_count(incidents, 'ended incident')} of any severity." if incidents else ""
     return text.join_sentences(
         counted,
+        describe_dismissed(live.dismissed) if incidents else "",
         f"MTTR of outages counts {outages:,} of high or critical severity." if outages and "mttr_all" in rows else "",
     )
 

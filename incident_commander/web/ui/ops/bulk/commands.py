@@ -14,9 +14,9 @@ from incident_commander.core.fixes.manual import Closure
 from incident_commander.core.incident import Incident
 from incident_commander.core.store import UnknownIncident
 from incident_commander.core.store.manual_changes import NotPossible
-from incident_commander.core.texts.wording import format_count
+from incident_commander.core.texts.wording import format_as_one_line, format_count
 from incident_commander.incidents.people import assignment
-from incident_commander.incidents.people.action_items import mark_action_item
+from incident_commander.incidents.people.action_items import MAX_TITLE_LENGTH, mark_action_item
 from incident_commander.incidents.people.requests import MAX_INCIDENTS_PER_COMMAND
 from incident_commander.oncall.decisions.entitlement import Entitlement, OtherTeam
 from incident_commander.oncall.decisions.teams import Responder
@@ -35,7 +35,7 @@ class BulkResult(NamedTuple):
     """The result of a bulk command.
 
     Attributes:
-        about: The titles of the first few incidents that the command changed.
+        about: The follow-up that the command changed, or else the titles of the first few changed incidents.
         done: The IDs of the changed incidents.
         undo: The command that reverses this one, or an empty string if there is none.
     """
@@ -88,7 +88,12 @@ async def run_bulk_command(operations: Operations, who: Operator, fields: Mappin
             failures.append(f"{name} was skipped: {refusal}.")
         else:
             changed.append(incident)
-    return _result(command, changed, failures, who.name)
+    result = _result(command, changed, failures, who.name)
+    if not form["item"]:
+        return result
+    # The form has the follow-up's text as this person may read it.
+    text = format_as_one_line(form["text"], MAX_TITLE_LENGTH)
+    return result._replace(about=text, undo=result.undo and result.undo | {"text": text})
 
 
 async def _readable(operations: Operations, who: Operator, key: str) -> Incident:
