@@ -42,7 +42,7 @@ class ReviewedCause(NamedTuple):
     fault: FaultKind | None
 
 
-class FollowUp(NamedTuple):
+class ReviewedFollowUp(NamedTuple):
     """An action item. If it `is_restricted`, its text is only for readers who may see all log lines."""
 
     id: str
@@ -63,8 +63,8 @@ class IncidentReview:
 
     cause: ReviewedCause | None = None
     held_fix: str = ""
-    follow_ups: tuple[FollowUp, ...] = ()
-    done_follow_ups: tuple[FollowUp, ...] = ()
+    follow_ups: tuple[ReviewedFollowUp, ...] = ()
+    done_follow_ups: tuple[ReviewedFollowUp, ...] = ()
     edited_at: datetime | None = None
 
 
@@ -92,10 +92,12 @@ def _build_review(record: IncidentRecord) -> IncidentReview:
     )
 
 
-def _list_follow_ups(record: IncidentRecord, concealed: IncidentRecord, *, is_done: bool) -> tuple[FollowUp, ...]:
+def _list_follow_ups(
+    record: IncidentRecord, concealed: IncidentRecord, *, is_done: bool
+) -> tuple[ReviewedFollowUp, ...]:
     readable = {item.id for item in list_action_items(concealed, is_done=is_done)}
     items = list_action_items(record, is_done=is_done)
-    return tuple(FollowUp(item.id, item.text, item.url, item.id not in readable) for item in items)
+    return tuple(ReviewedFollowUp(item.id, item.text, item.url, item.id not in readable) for item in items)
 
 
 def _review_cause(cause: StoryCause, concealed: IncidentRecord) -> ReviewedCause | None:

@@ -6,7 +6,7 @@ from datetime import datetime, timedelta
 from incident_commander.core.texts.messages import format_shortened_list
 
 from ..impact.facts import IncidentFacts
-from ..impact.review import FollowUp
+from ..impact.review import ReviewedFollowUp
 from .tallies import INCIDENTS, IncidentTally, InsightColumn, InsightTable, TallyRow, count_incidents, group_incidents
 
 RESTRICTED = "This follow-up quotes logs or the model. Open the incident's postmortem to read it."
@@ -42,7 +42,9 @@ def _get_edit_time(facts: IncidentFacts) -> datetime:
     return (facts.review and facts.review.edited_at) or facts.opened_at
 
 
-def _build_row(item: FollowUp, incidents: Sequence[IncidentFacts], now: datetime, may_read_all: bool) -> TallyRow:
+def _build_row(
+    item: ReviewedFollowUp, incidents: Sequence[IncidentFacts], now: datetime, may_read_all: bool
+) -> TallyRow:
     titles = list(dict.fromkeys(facts.title for facts in incidents))
     age = now - min(facts.ended_at or facts.opened_at for facts in incidents)
     return TallyRow(

@@ -87,14 +87,9 @@ def build_counted_incidents(
         is_there = 1 <= number <= pages
         return address.replace_insights(figure=address.get("figure"), page=str(number)).href if is_there else ""
 
-    summary = format_count(count, "incident")
-    if tally.parts and unit == "page":
-        summary = f"{format_count(int(tally.value or 0), 'page')} in {summary}"
-    elif unit == "hours":
-        summary = f"{summary} opened during {format_count(round(tally.value or 0), 'hour')} on call"
     return CountedIncidentsView(
         title=title,
-        summary=summary + (f" (page {page:,} of {pages:,})" if pages > 1 else ""),
+        summary=_summarise(tally, unit) + (f" (page {page:,} of {pages:,})" if pages > 1 else ""),
         part=("Pages" if unit == "page" else "Time counted") if tally.parts else "",
         rows=tuple(map(build_row, range(first, max(-1, first - MAX_INCIDENTS_PER_PAGE), -1))),
         back=address.replace_insights().href,
@@ -111,3 +106,10 @@ def build_missing_figure(address: PageAddress) -> CountedIncidentsView:
 def build_sign_in_request(address: PageAddress) -> CountedIncidentsView:
     """Return what a visitor gets in place of a figure about people."""
     return CountedIncidentsView(title="Load on people", needs_sign_in=True, back=address.replace_insights().href)
+
+
+def _summarise(tally: IncidentTally, unit: str) -> str:
+    incidents, value = format_count(len(tally.incidents), "incident"), round(tally.value or 0)
+    if unit == "hours":
+        return f"{incidents} opened during {format_count(value, 'hour')} on call"
+    return f"{format_count(value, 'page')} in {incidents}" if tally.parts and unit == "page" else incidents
