@@ -11,4 +11,4 @@ def test_every_quoted_message_and_control_is_in_the_source() -> None:
     source = re.sub(r'"\n\s*f?"', "", source)  # joins the strings that continue on the next line
     quoted = re.findall(r'"(.+?)"', page) + re.findall(r"\*\*(.+?)\*\*", page)
     assert len(quoted) > 40
-    assert [part for each in quoted for part in each.split("...") if part.strip() not in source] == []
+    assert [part for each in quoted for part in re.split(r"\.\.\.| > ", each) if part.strip() not in source] == []
