@@ -20,7 +20,7 @@ def test_the_browsers_zone_applies_until_the_reader_chooses_another(server: Serv
 
     with browser.new_context(viewport={"width": 390, "height": 844}, timezone_id="Asia/Tokyo") as context:
         page, other_tab = context.new_page(), context.new_page()
-        other_tab.goto(f"{server.url}/demo")
+        other_tab.goto(f"{server.url}/transparency")
         expect(other_tab.get_by_role("main")).to_contain_text(" JST")
         page.goto(f"{server.url}/ops/incidents/{outcome['incident_id']}")
         expect(page.get_by_role("main")).to_contain_text(start_in("Asia/Tokyo"))
