@@ -27,7 +27,7 @@ from incident_commander.incidents.stage_context import open_context
 from incident_commander.incidents.workers import Workers
 from incident_commander.platforms.hosts.actions.executor import HostExecutor
 from incident_commander.platforms.hosts.actions.states import HostServices
-from incident_commander.web.ui.ops.incident.approvals import render_approval_request
+from incident_commander.web.ui.ops.incident.approvals import render_approval_options
 from incident_commander.web.views.card.content import summary_of_record
 from incident_commander.web.views.card.review import render_approval_page
 from incident_commander.web.views.incident.file_diffs import build_diff_row
@@ -202,10 +202,9 @@ async def test_only_the_change_that_the_plan_undoes_is_shown_with_its_time(waiti
 
 
 def test_the_approval_dialog_looks_for_the_approvals_plan_among_those_of_each_change():
-    ((change, approval_of_plan),) = re.findall(
-        r'(\w+)\?\.\["plans"]\.includes\((\w+)\?\.\["plan"]', str(render_approval_request())
-    )
-    assert change != approval_of_plan
+    lookups = re.findall(r'(\w+)\?\.\["plans"]\.includes\((\w+)\?\.\["plan"]', str(render_approval_options()))
+    assert lookups
+    assert all(change != approval for change, approval in lookups)
 
 
 async def test_a_request_is_withdrawn_if_the_file_is_changed_again(waiting, monkeypatch):

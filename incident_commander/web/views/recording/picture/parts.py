@@ -4,6 +4,7 @@ from typing import Literal
 
 from incident_commander.core.base import Value
 from incident_commander.web.views.incident.sparklines import Sparkline
+from incident_commander.web.views.local_times import Verbatim
 
 Tone = Literal["", "good", "warn", "bad", "leading"]
 
@@ -23,6 +24,12 @@ class PictureNode(Value):
     tone: Tone = ""
     tab: str = ""
     anchor: str = ""
+
+
+class AlertNode(PictureNode):
+    """The alert, whose title is in its sender's own words."""
+
+    title: Verbatim = ""
 
 
 class EvidenceNode(PictureNode):

@@ -8,17 +8,17 @@ from incident_commander.incidents.event_text import describe_ledger_event
 from incident_commander.web.views.incident.decision import CheckRow, QuorumView, build_action_view, check_rows
 
 from ..summary import describe_recorded_outcome
-from .parts import PictureNode
+from .parts import AlertNode, PictureNode
 
 
-def build_alert_node(record: IncidentRecord) -> PictureNode:
+def build_alert_node(record: IncidentRecord) -> AlertNode:
     """Return the alert that opened the incident."""
     grouped = record.of_kind("alert.grouped")
     stored = grouped[0].payload.get("alert") if grouped else None
     alert = Alert.model_validate(stored) if stored else None
     summary = alert.annotations.get("summary", "") if alert else ""
     others = len(grouped) - 1
-    return PictureNode(
+    return AlertNode(
         id="alert",
         label=text.format_as_label(alert.severity) if alert else "",
         title=summary or record.incident.title,

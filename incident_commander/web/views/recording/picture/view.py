@@ -11,14 +11,14 @@ from incident_commander.web.views.incident.decision import VoteRow, build_quorum
 from ..rule import find_quorum_rule
 from .causes import build_cause_nodes, build_evidence_nodes, build_inconclusive_node, select_competing_causes
 from .model import build_model_node
-from .parts import CauseNode, EvidenceNode, PictureLine, PictureNode
+from .parts import AlertNode, CauseNode, EvidenceNode, PictureLine, PictureNode
 from .response import build_alert_node, build_fix_node, build_result_node, build_vote_node
 
 
 class PictureView(Value):
     """The nodes of each step, and the lines between them. Everything is empty if no alert fired."""
 
-    alert: PictureNode = PictureNode()
+    alert: AlertNode = AlertNode()
     evidence: tuple[EvidenceNode, ...] = ()
     inconclusive: PictureNode = PictureNode()
     causes: tuple[CauseNode, ...] = ()
