@@ -249,13 +249,13 @@ class IncidentRecord:
         """The model's current conclusion, which says whether it is the incident's answer."""
         if (standing := self.standing_investigation) is None:
             return None
-        found = self.diagnosis
+        found, label = self.diagnosis, self.standing_label
         starts = (event for event in self.of_kind("model.started") if event.payload["number"] == standing.number)
         return build_model_opinion(
             standing,
             found.cause if found else None,
-            is_labelled=self.label is not None,
-            confirmed_number=self.label.model_investigation if self.label else None,
+            is_labelled=label is not None,
+            confirmed_number=label.model_investigation if label else None,
             may_be_firing=not self.has_ended_by_itself,
             voted_plan=self.voted_plan,
             is_outdated=bool(standing.declined_fixes) and any(map(self.has_changed_since, starts)),
@@ -388,6 +388,12 @@ class IncidentRecord:
         """The cause that a person assigned to the incident, or None if there is no label or it was withdrawn."""
         last = self.latest("cause.labelled", "label.withdrawn")
         return CauseLabel.model_validate(last.payload) if last and last.kind == "cause.labelled" else None
+
+    @property
+    def standing_label(self) -> CauseLabel | None:
+        """Like `label`, but None if the incident was reopened since. That label is about the earlier occurrence."""
+        stated, reopened = self.latest("cause.labelled"), self.reopened
+        return None if stated and reopened and stated.sequence < reopened.sequence else self.label
 
     @property
     def postmortem(self) -> str:

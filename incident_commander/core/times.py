@@ -32,6 +32,8 @@ MEANINGS = {
 }
 _MIN_FIRST_SIGN_LEAD = timedelta(minutes=1)
 """Pages show times to the minute, so a first sign that is closer to the start adds nothing."""
+_MAX_SAMPLE_SPACING = timedelta(minutes=1)
+"""The longest usual time between two measurements. A later onset is not that of the next measurement."""
 _STARTS: dict[StartBasis, str] = {
     "fault": "the simulated fault began",
     "metrics": "requests began to fail",
@@ -158,6 +160,18 @@ def find_incident_start(
     if isinstance(impact, Assessment) and impact.began_at < alerted_at:
         return impact.began_at, "metrics"
     return alerted_at, "alert"
+
+
+def find_first_failing_measurement(record: IncidentRecord, times: IncidentTimes) -> datetime | None:
+    """Return the onset that the evidence states, if it is the first measurement after a start taken from metrics.
+
+    A measurement covers the interval before it. The start is the beginning of that interval, and the onset is its end.
+    """
+    first = IncidentRecord(record.incident, record.of_kind("diagnosis.made")[:1]).diagnosis
+    onset = first.hypotheses[0].onset if first and first.hypotheses else None
+    if onset is None or times.start_basis != "metrics":
+        return None
+    return onset if timedelta(seconds=1) <= onset - times.started_at <= _MAX_SAMPLE_SPACING else None
 
 
 def is_response(kind: EventKind, payload: JsonObject) -> bool:

@@ -1,5 +1,6 @@
 """The start, detection, recovery and resolution of an incident."""
 
+from datetime import timedelta
 from pathlib import Path
 
 import pytest
@@ -9,6 +10,8 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.times import TO_DETECT, TO_RECOVER, TO_RESOLVE, IncidentTimes, compute_incident_times
 from incident_commander.demo.replay.recording import load_recording
+from incident_commander.incidents.postmortem import write_postmortem
+from tests.core.story.ledgers import BEGAN, RELEASE, ROLLBACK, Ledger
 from tests.incidents.impact.ledgers import at, event, priced
 
 RECORDINGS = sorted((Path(__file__).parents[2] / "assets" / "scenarios").glob("*.json"))
@@ -72,3 +75,16 @@ def test_a_practice_incident_has_the_durations_of_its_run_report(path):
     assert (found.started_at, found.seconds(TO_DETECT)) == (recording.answer.onset, clock.mttd_seconds)
     assert clock.mttr_seconds == (found.seconds(TO_RESOLVE) if recording.report.status == "resolved" else None)
     assert (found.seconds(TO_RECOVER) is None) == (recording.courses.ours.well_at is None)
+
+
+def test_the_postmortem_puts_the_start_between_the_last_healthy_measurement_and_the_onset_of_the_evidence():
+    start, onset = BEGAN - timedelta(seconds=40), BEGAN - timedelta(seconds=20)
+    diagnosis = RELEASE.updated({"hypotheses": (RELEASE.hypotheses[0].updated({"onset": onset}),)})
+    ledger = Ledger().diagnose(diagnosis).vote(ROLLBACK, "allow").verify(works=True)
+    spans = [{"start": start.isoformat(), "end": ledger.now.isoformat()}]
+    ledger.write("impact.assessed", {**priced("a", 0, 1, 2).payload, "spans": spans})
+
+    postmortem = write_postmortem(ledger.incident, ledger.events)
+
+    assert "Requests began to fail between the measurements at 03:10:20 and 03:10:40 UTC." in postmortem
+    assert "**Started**: Requests began to fail between this measurement and that at 03:10:40" in postmortem

@@ -142,7 +142,10 @@ class Assessment(Value):
 def _loss_sentence(impact: ServiceImpact) -> str:
     if not impact.lost_minutes.high:
         return f"No requests to {impact.service} were lost."
+    bounds = (impact.lost_minutes.low, impact.lost_minutes.high)
+    least, most = (text.format_duration(round(minutes * 60)) for minutes in bounds)
+    downtime = most if least == most else f"between {least} and {most}"
     return (
         f"Up to {text.format_quantity(impact.worst_share, 'ratio')} of the requests to {impact.service} failed. "
-        f"A total outage would lose as many requests in {impact.lost_minutes.text('minutes')}."
+        f"The impact adds up to {downtime} of full downtime."
     )

@@ -9,6 +9,7 @@ from ..record import IncidentRecord
 from ..texts.model_texts import prepare_opinion_for_message
 from .cause import build_cause
 from .fix import build_fix
+from .fix_purpose import describe_fix_for_other_cause
 from .fix_run import find_newest_run
 from .model import Story
 from .next_step import choose_next_step
@@ -43,6 +44,7 @@ def _build(whole: IncidentRecord, restate: Callable[[ModelOpinion], ModelOpinion
     run = find_newest_run(record)
     cause = build_cause(record, run, restate)
     fix = build_fix(record, run, cause)
+    cause = cause.updated({"disagreement": cause.disagreement or describe_fix_for_other_cause(record, fix)})
     return Story(
         problem=incident.risk.what if incident.risk else incident.title,
         is_over=incident.ended_at is not None,

@@ -30,11 +30,12 @@ def build_cause(
     """
     if risk := record.incident.risk:
         return StoryCause(headline=risk.evidence, service=risk.service)
-    if record.label is None and run is not None and run.is_verified:
+    label = record.standing_label
+    if label is None and run is not None and run.is_verified:
         # What is concluded after a recovery describes a healthy system, so the cause is the one that was fixed.
         return _build_after_fix(run, restate)
     opinion = _read_opinion(record, restate)
-    cause = _build_from_label(record, record.label, opinion) if record.label else _choose_cause(record, opinion)
+    cause = _build_from_label(record, label, opinion) if label else _choose_cause(record, opinion)
     if cause.certainty == "confirmed" and record.incident.ended_at is not None:
         return cause
     return cause.updated({"disagreement": _describe_disagreement(record, cause, opinion)})
@@ -43,7 +44,7 @@ def build_cause(
 def select_cause_events(record: IncidentRecord) -> IncidentRecord:
     """Return the events from which the story takes its cause, so that the evidence that is shown belongs to it."""
     run = find_newest_run(record)
-    return _select_events_before_fix(run) if record.label is None and run and run.is_verified else record
+    return _select_events_before_fix(run) if record.standing_label is None and run and run.is_verified else record
 
 
 def _select_events_before_fix(run: FixRun) -> IncidentRecord:

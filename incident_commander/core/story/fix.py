@@ -120,7 +120,14 @@ def _list_checks(run: FixRun) -> Iterator[StoryCheck]:
 
 
 def _describe_goal(check: Check) -> str:
-    """State the condition of a check. That of an alert leaves out its deadline, so that it can be read at a glance."""
+    """State the condition of a check so that it can be read at a glance.
+
+    That of an alert leaves out its deadline. A guard leaves out its limit, which would look like the goal of the fix.
+    """
+    if check.guard and not (check.workload or check.units or check.goal):
+        metric = f"{check.service} {text.format_metric_name(check.metric)}"
+        subject = f"the value of the alert {check.metric}" if check.alert else metric
+        return f"{subject} does not get worse"
     if not check.alert or check.guard:
         return text.describe_check_condition(check)
     limit = text.format_quantity(check.threshold, text.check_unit(check))

@@ -52,7 +52,8 @@ class StoryCause(Value):
         title: The cause as a clause or a phrase, without a full stop.
         found_by: Who found the cause. It is `both` if the built-in checks agree with the model.
         basis: Says who found or confirmed the cause. Always show it with the title, which may be a model's own words.
-        disagreement: One sentence, if the model and the built-in checks contradict each other.
+        disagreement: One sentence, if the model and the built-in checks contradict each other, or if the fix is for
+            another cause than the one that a person stated.
         service, fault: The component and the kind of fault, by which the causes of incidents can be compared.
     """
 

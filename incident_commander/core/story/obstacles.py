@@ -16,6 +16,7 @@ from ..texts.model_texts import WITHHELD
 from ..texts.proposal_texts import FIX_BLOCKED, FIX_NOT_ALLOWED
 from ..texts.stored_reasons import lacks_source, read_event_reason
 from .approval import find_stop, find_unused_approval
+from .fix_purpose import is_fix_for_cause
 from .fix_run import FixRun, find_plan
 from .model import RemedyPlace, StoryCause, StoryFix
 
@@ -127,10 +128,7 @@ def _list_agents_obstacles(record: IncidentRecord) -> Iterator[_Obstacle]:
 def _is_for_cause(record: IncidentRecord, vote: Event, plan: Plan) -> bool:
     """Return whether the agents voted for a fix of a known cause. Any other majority is only a guess."""
     earlier = tuple(event for event in record.of_kind("diagnosis.made") if event.sequence < vote.sequence)
-    diagnosis = IncidentRecord(record.incident, earlier).diagnosis
-    if diagnosis is None or (cause := diagnosis.cause) is None:
-        return False
-    return plan.cure is not None or (plan.addresses == cause.fault and cause.service == plan.actions[0].target)
+    return is_fix_for_cause(plan, IncidentRecord(record.incident, earlier).diagnosis)
 
 
 def _explain_denial(event: Event, plan: Plan, authorisation: Authorisation) -> _Obstacle:

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from ..diagnosis.findings import Diagnosis
+from ..diagnosis.findings import Diagnosis, Evidence
 from ..telemetry import Gap, Signal
 from .stored_reasons import lacks_source
 from .wording import (
@@ -16,6 +16,8 @@ from .wording import (
 
 UNKNOWN_FILE_NAME = "it is not a known file name"
 """Why a stray file in a case folder was not read. Such a file matters less than any telemetry that is missing."""
+NO_RESOURCE_METRICS = "There are no metrics of the CPU, memory or other resources of"
+"""How the evidence of missing metrics begins. Stored evidence has no other mark of this, so keep these words."""
 _SIGNALS_BY_IMPORTANCE: tuple[Signal, ...] = (
     "metrics",
     "logs",
@@ -85,3 +87,8 @@ def _failures(gaps: list[Gap]) -> str:
 def _not_connected(gaps: list[Gap]) -> str:
     signals = list(dict.fromkeys(format_signal_name(gap.signal) for gap in gaps))
     return f"Not connected: {join_with_and(signals)}." if signals else ""
+
+
+def is_missing_data(evidence: Evidence) -> bool:
+    """Return whether evidence only says that data is missing. That lowers a score, but contradicts nothing."""
+    return evidence.what.startswith(NO_RESOURCE_METRICS)

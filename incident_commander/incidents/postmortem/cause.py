@@ -11,6 +11,7 @@ from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.diagnosis_texts import (
     describe_changed_metric,
 )
+from incident_commander.core.texts.missing_data import is_missing_data
 from incident_commander.core.texts.model_texts import (
     format_safe_opinion,
     format_suggested_cause_phrase,
@@ -119,9 +120,10 @@ def _evidence(suspect: Hypothesis) -> str:
     evidence = sorted(further, key=lambda each: -each.weight)[:_MAX_EVIDENCE]
     against = sorted(suspect.against, key=lambda each: each.weight)[:1]
     lines = [f"- {escape_markdown_sentence(each.what, 180)}" for each in evidence]
-    return "\n".join(
-        (*lines, *(f"- Evidence against it: {escape_markdown_sentence(each.what, 160)}" for each in against))
-    )
+    for objection in against:
+        label = "Missing data" if is_missing_data(objection) else "Evidence against it"
+        lines.append(f"- {label}: {escape_markdown_sentence(objection.what, 160)}")
+    return "\n".join(lines)
 
 
 def _repeats(evidence: Evidence, defect: Defect | None) -> bool:

@@ -11,14 +11,16 @@ from incident_commander.core.fixes.manual import ORDER_RUNNER
 from incident_commander.core.reason_codes import read_coded_reason
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.story import Story, select_cause_events
+from incident_commander.core.story.fix_purpose import is_guess
 from incident_commander.core.telemetry import Change
 from incident_commander.core.texts import wording as text
-from incident_commander.core.times import IncidentTimes, NamedTime, is_response
+from incident_commander.core.times import IncidentTimes, NamedTime, find_first_failing_measurement, is_response
 
 from ..event_text import describe_ledger_event, is_closure, parse_closing_event
 from ..event_text.words import describe_label_action
 from .alert_history import FiringPeriod, format_name_counts, split_firings_at_start
 from .changes import list_causing_changes
+from .markdown import format_postmortem_time
 
 MAX_KEY_EVENTS = 12
 """The maximum number of key events, chosen so that the longest postmortem fits on two pages."""
@@ -73,6 +75,9 @@ def select_key_events(
     rows = [KeyEvent(each.at, _moment(each, response, end), each.label) for each in times.moments()]
     if end and is_closure(end):
         rows = [row._replace(label="Closed") if row.label == "Resolved" else row for row in rows]
+    if measured := find_first_failing_measurement(record, times):
+        words = f"Requests began to fail between this measurement and that at {format_postmortem_time(measured, times)}"
+        rows = [row._replace(words=words) if row.label == "Started" else row for row in rows]
     _, alerts_since_start = split_firings_at_start(record, alerts)
     rows += _later_alerts(alerts_since_start)
     rows += (KeyEvent(at, words, "Change") for at, words in list_causing_changes(record, story, changes))
@@ -176,4 +181,5 @@ def _agreement_words(event: Event, record: IncidentRecord) -> str:
     if tally.certificate is None:
         return description.title
     votes = tally.votes[tally.certificate.plan_digest]
-    return f"{len(votes)} of {tally.certificate.rule.n} agents agree: {description.detail}"
+    verdict = "guessed a fix, which was not acted on" if is_guess(record, event) else "agree"
+    return f"{len(votes)} of {tally.certificate.rule.n} agents {verdict}: {description.detail}"

@@ -5,7 +5,13 @@ from collections.abc import Iterator, Sequence
 from incident_commander.core.record import IncidentRecord, find_latest_impact, reopens_incident
 from incident_commander.core.story import Story
 from incident_commander.core.texts import wording as text
-from incident_commander.core.times import TO_DETECT, TO_RECOVER, IncidentTimes, NamedTime
+from incident_commander.core.times import (
+    TO_DETECT,
+    TO_RECOVER,
+    IncidentTimes,
+    NamedTime,
+    find_first_failing_measurement,
+)
 
 from ..event_text import is_closure
 from .alert_history import FiringPeriod, format_name_counts, split_firings_at_start
@@ -61,6 +67,10 @@ def _summary_of_start(record: IncidentRecord, times: IncidentTimes, alerts: Sequ
     if times.first_sign_at:
         yield f"The problem first showed in the telemetry at {format_postmortem_time(times.first_sign_at, times)} UTC."
     began = f"At {format_postmortem_time(start.at, times)} UTC, {start.meaning}."
+    if measured := find_first_failing_measurement(record, times):
+        before, after = (format_postmortem_time(at, times) for at in (start.at, measured))
+        began = f"Requests began to fail between the measurements at {before} and {after} UTC."
+        detected = f"within {text.format_duration(delay)}"
     yield began if times.start_basis == "declaration" else f"{began} The incident was detected {detected}."
     earlier, since_start = split_firings_at_start(record, alerts)
     if since_start:

@@ -90,7 +90,7 @@ def _waiting(record: IncidentRecord) -> str:
 
 def _explain_correction_refusal(record: IncidentRecord) -> str:
     """Return a refusal if a person has stated a cause in which none of the model's components is at fault."""
-    label, standing = record.label, record.standing_investigation
+    label, standing = record.standing_label, record.standing_investigation
     if label is None or standing is None:
         return ""
     blamed = {name.lower() for fault in standing.faults for name in (fault.service, fault.link_to) if name}

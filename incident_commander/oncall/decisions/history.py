@@ -292,6 +292,7 @@ class PagingHistory:
         self.is_acting, self.closed_by_person = False, code == "closed_by_person"
         if "began_at" in fact.payload:
             self._recurred_at = fact.at
+            self._is_labelled, self._confirmed_number = False, None
         if status in ("escalated", "awaiting_approval") and status != before:
             self.asked_at = fact.at
         if status in ("resolved", "closed"):

@@ -127,7 +127,7 @@ class Ledger:
         return self.show(stage="predict", verdict=diagnosis.verdict)
 
     def vote(self, plan, decision="needs_approval"):
-        """Let the agents agree on a plan, and the policy decide on it."""
+        """Let the agents agree on a plan, and the policy decide on it. It is not asked about a `guess`."""
         self.write("plans.proposed", {"plans": [plan, NO_ACTION] if plan.action else [plan]})
         about = {"incident_id": self.incident.id, "round": len(self.record.rounds)}
         proof = Certificate(**about, plan_digest=plan.digest, rule=RULE, ballots=(), issued_at=self.now)
@@ -137,6 +137,8 @@ class Ledger:
         )
         if plan.action is None:
             return self.set_status("escalated", "The agents decided to take no action and to notify a person.")
+        if decision == "guess":
+            return self.set_status("escalated", "No action was taken, because the root cause is uncertain.")
         reason = "The policy forbids it during the freeze." if decision == "deny" else "The policy says so."
         decided = Authorisation(decision=decision, rule="shop", reason=reason)
         self.write("authorisation.decided", {"plan": plan.digest, "authorisation": decided}, "policy")
@@ -245,24 +247,32 @@ def ledgers(draw):
     ledger = Ledger().show()
     for _ in range(pick(1, 2, 3)):
         if ledger.incident.ended_at is not None:
+            _correct(ledger, pick)
             ledger.reopen()
         _investigate(ledger, pick)
+        _correct(ledger, pick)
         if list_open_options(ledger.record):
             _decide(ledger, pick)
         if ledger.incident.stage == "verify":
             ledger.verify(works=pick(True, False))
     if ledger.incident.ended_at is None and pick(True, False):
         ledger.clear()
-    if pick(False, False, True):
-        ledger.label("payments", "bad_config")
+    _correct(ledger, pick)
     return ledger
+
+
+def _correct(ledger, pick):
+    if pick(False, False, False, True):
+        ledger.label("payments", "bad_config")
 
 
 def _investigate(ledger, pick):
     diagnosis = pick(NOTHING, RELEASE, LEAD, LEAK, DATABASE)
     ledger.diagnose(diagnosis)
-    plan = pick(ROLLBACK, RESTART, NO_ACTION) if diagnosis in (RELEASE, LEAK) else NO_ACTION
-    ledger.vote(plan, pick("needs_approval", "deny", "allow"))
+    if diagnosis in (RELEASE, LEAK):
+        ledger.vote(pick(ROLLBACK, RESTART, NO_ACTION), pick("needs_approval", "deny", "allow"))
+    else:
+        ledger.vote(pick(NO_ACTION, ROLLBACK), "guess")
     if ledger.incident.stage is None and pick(True, False):
         confidence = pick("high", "low")
         fix = pick(ROLLBACK, RESTART, None) if confidence == "high" else None

@@ -81,3 +81,26 @@ def test_a_message_has_the_models_own_words_only_if_it_may_quote_them():
     record = ask_model(NOTHING).record
     assert build_message_story(record, may_quote=True).cause.title == MODEL_TITLE
     assert build_message_story(record, may_quote=False).cause.headline == "Likely: a bad deployment of checkout."
+
+
+def test_a_cause_that_was_stated_before_a_reopening_confirms_nothing():
+    ledger = cure(Ledger().diagnose(RELEASE).vote(ROLLBACK)).label("storefront", "bad_config")
+    cause = ledger.reopen().diagnose(RELEASE).vote(ROLLBACK).story.cause
+    assert (cause.headline, cause.disagreement) == ("Likely: checkout fails since its last release.", "")
+    assert ledger.record.label.service == "storefront"
+
+
+@pytest.mark.parametrize(
+    ("service", "kind", "differs"),
+    [
+        ("storefront", "bad_deploy", True),
+        ("checkout", "overload", True),
+        ("checkout", "bad_deploy", False),
+        ("Checkout", "unknown", False),
+    ],
+)
+def test_a_fix_for_another_cause_than_the_stated_one_is_a_disagreement_until_the_end(service, kind, differs):
+    ledger = Ledger().diagnose(RELEASE).vote(ROLLBACK).label(service, kind)
+    expected = "The fix is for another cause: a bad deployment of checkout." if differs else ""
+    assert ledger.story.cause.disagreement == expected
+    assert cure(ledger).story.cause.disagreement == ""

@@ -6,7 +6,7 @@ import pytest
 
 from incident_commander.core.story import build_story
 
-from .ledgers import BLOCKED, NO_ACTION, NOTHING, RELEASE, RESTART, ROLLBACK, Ledger
+from .ledgers import BLOCKED, ERRORS, NO_ACTION, NOTHING, RELEASE, RESTART, ROLLBACK, Ledger
 
 
 def ask_model(plan=None, **answer):
@@ -78,3 +78,9 @@ def test_an_incident_that_ends_without_a_fix_says_how():
     assert closed.fix.summary == "Ben closed the incident as a false alarm. A load test."
     merged = Ledger().set_status("closed", "", reason_code="merged", successor="inc-2").story
     assert (merged.fix.state, merged.next_step.text) == ("merged", "Open the incident that the alerts were moved to.")
+
+
+def test_a_guard_does_not_read_like_the_goal_of_the_fix():
+    guard = ERRORS.updated({"service": "storefront", "threshold": 0.5, "guard": True})
+    fix = Ledger().diagnose(RELEASE).vote(ROLLBACK.updated({"checks": (guard,)}), "allow").story.fix
+    assert [check.condition for check in fix.checks] == ["storefront error ratio does not get worse"]

@@ -37,6 +37,13 @@ def test_the_cost_follows_the_curve_from_before_the_alert() -> None:
     assert found.avoided_usd is None
 
 
+def test_the_loss_is_told_as_downtime_in_ordinary_durations() -> None:
+    failing = series("checkout", "error_ratio", 0, (0, 1, 0.5))
+    measured, without_latency = (assess_outage_cost(case, COSTS) for case in (outage(FAST, failing), outage(failing)))
+    assert "The impact adds up to 30 s of full downtime." in " ".join(measured.sentences())
+    assert "adds up to between 30 s and 10 min of full downtime." in " ".join(without_latency.sentences())
+
+
 def test_usual_failures_cost_nothing_but_a_long_outage_is_not_usual() -> None:
     assert lost(outage(FAST, series("checkout", "error_ratio", 0.005))) == {"checkout": NOTHING}
     assert lost(outage(FAST, series("checkout", "error_ratio", 0.51))) == {"checkout": Range.of(20, 20)}

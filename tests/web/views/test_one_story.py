@@ -3,7 +3,7 @@
 import json
 import re
 
-from hypothesis import given, settings
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from incident_commander.core.record import IncidentRecord
@@ -17,10 +17,11 @@ from incident_commander.oncall.incident_text.loading import build_page_story
 from incident_commander.web.api.mcp.answers import build_incident_explanation
 from incident_commander.web.views.card.content import summary_of_record
 from incident_commander.web.views.dashboard.findings import summarise_agent_finding
+from incident_commander.web.views.dashboard.vote import build_vote_view
 from incident_commander.web.views.pages.incident.data import IncidentData
 from incident_commander.web.views.pages.incident.page import build_incident_tab
 from incident_commander.web.views.pages.incident_row import add_story, build_incident_row
-from tests.core.story.ledgers import RULE, ledgers
+from tests.core.story.ledgers import LEAD, RELEASE, ROLLBACK, RULE, Ledger, ledgers
 
 CERTAINTY = re.compile(r"(Suspected|Likely|Confirmed|Unconfirmed): ")
 NO_CAUSE = re.compile(r"cause is not known|no cause was found|found no cause|did not find the root cause", re.I)
@@ -79,3 +80,41 @@ def test_every_place_tells_the_same_cause_certainty_and_state_of_the_fix(ledger,
             if place in ("overview", "card", "message") and not story.is_over:
                 assert story.next_step.text.removesuffix(".") in said, place
                 assert fix.reason in said, place
+
+
+def correct_and_reopen():
+    fixed = Ledger().diagnose(RELEASE).vote(ROLLBACK, "allow").verify(works=True)
+    return fixed.label("payments", "bad_config").reopen().diagnose(RELEASE).vote(ROLLBACK)
+
+
+@settings(max_examples=25, derandomize=True, deadline=None)
+@given(ledgers())
+@example(correct_and_reopen())
+@example(Ledger().diagnose(RELEASE).vote(ROLLBACK).label("payments", "bad_config"))
+def test_a_stated_cause_is_of_this_occurrence_and_no_fix_contradicts_it_silently(ledger):
+    for record in (record for record in ledger.history if record.label):
+        story, stated = build_story(record), record.latest("cause.labelled")
+        is_earlier = record.reopened is not None and record.reopened.sequence > stated.sequence
+        assert (story.cause.found_by == "person") != is_earlier
+        if not is_earlier and story.fix.state == "approve":
+            assert story.cause.disagreement  # People blame payments, and every fix is for checkout.
+
+
+@settings(max_examples=15, derandomize=True, deadline=None)
+@given(ledgers())
+@example(Ledger().diagnose(LEAD).vote(ROLLBACK, "guess"))
+def test_a_majority_that_the_story_does_not_name_is_not_presented_as_the_fix(ledger):
+    for record in ledger.history:
+        decision, fix = record.latest("quorum.reached", "authorisation.decided"), build_story(record).fix
+        if fix.description or fix.state != "blocked" or decision.kind != "quorum.reached":
+            continue
+        if record.voted_plan.action is None:
+            continue
+        why = build_incident_tab(IncidentData("inc-1", record, (), Snapshot(), "working"), "why", RULE).why
+        assert "agree" not in why.picture.vote.title + why.votes[0].quorum.text
+        assert "not acted on, because" in why.picture.vote.notes[-1]
+        assert record.voted_plan.digest in why.runnable
+        assert record.voted_plan.digest in why.guesses or why.cause.is_known  # A cause may have been found since.
+        dashboard = build_vote_view([record], RULE)
+        assert (dashboard.result, dashboard.is_void) == ("Not acted on, for lack of evidence", True)
+        assert "agree" not in dashboard.outcome

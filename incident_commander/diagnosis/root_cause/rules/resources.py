@@ -5,6 +5,7 @@ from collections.abc import Iterator
 
 from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.texts.fault_texts import format_fault_phrase
+from incident_commander.core.texts.missing_data import NO_RESOURCE_METRICS
 from incident_commander.diagnosis.clues import Clue, Lead
 from incident_commander.diagnosis.words import describe_deviation, format_growth_factor
 
@@ -61,7 +62,7 @@ def no_exhausted_resource(candidate: Candidate, context: CauseContext) -> Iterat
     if context.reading.has_resource_metrics(service):
         yield Clue("metrics", f"No measured resource of {service} is near its limit.")
     else:
-        yield Clue("metrics", f"There are no metrics of the CPU, memory or other resources of {service}.")
+        yield Clue("metrics", f"{NO_RESOURCE_METRICS} {service}.")
 
 
 @rule

@@ -115,6 +115,7 @@ def _evidence(node: EvidenceNode, tabs_href: str) -> rx.Component:
     effects = rx.el.p(
         rx.cond(node.supports != "", render_chip(f"Supports {node.supports}", "supports")),
         rx.cond(node.contradicts != "", render_chip(f"Contradicts {node.contradicts}", "contradicts")),
+        rx.cond(node.lowers != "", render_chip(f"Lowers the score of {node.lowers}", "lowers")),
         class_name="node-effects",
         aria_hidden="true",
     )

@@ -14,7 +14,7 @@ from ..incident.decision import QuorumView, VoteRow, build_quorum_view, build_vo
 from ..incident.live_vote import FixVote, list_fix_votes
 from .cards import FINDING_LENGTH, TITLE_LENGTH, FindStory, IncidentLink, is_running
 
-_VOTE_EVENTS: tuple[EventKind, ...] = ("ballot.cast", "quorum.failed", "approval.requested")
+_VOTE_EVENTS: tuple[EventKind, ...] = ("ballot.cast", "quorum.reached", "quorum.failed", "approval.requested")
 _GOING_AHEAD: tuple[FixState, ...] = ("approve", "approved", "running", "recovering", "fixed")
 _BALLOTS = {
     "for": "Agrees",
@@ -80,7 +80,7 @@ def build_vote_view(
         current=is_running(record),
         incident=IncidentLink.to(record.incident),
         plan=shorten(quorum.leading_plan, FINDING_LENGTH, placeholder="…") or nothing,
-        outcome=vote.headline if vote.kind == "opinions" else _outcome(quorum),
+        outcome=vote.headline if vote.kind == "opinions" or vote.is_guess else _outcome(quorum),
         result=result,
         is_void=is_void,
         ballots=tuple(_cell(row, quorum) for row in quorum.votes) or _NO_BALLOTS,
@@ -96,6 +96,8 @@ def _count_current_round(record: IncidentRecord, rule: QuorumRule) -> QuorumView
 
 def _find_result(vote: FixVote, fix: StoryFix) -> tuple[str, bool]:
     """Return what became of the fix that a vote was about, and whether the vote has led nowhere."""
+    if vote.is_guess:
+        return "Not acted on, for lack of evidence", True
     if not vote.is_about_story:
         return "Replaced by another fix", True
     if fix.state == "investigating":

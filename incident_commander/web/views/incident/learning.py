@@ -103,7 +103,9 @@ def build_cause_label_view(record: IncidentRecord) -> LabelView:
     said = f"{_said(label)} {label.unusable}".rstrip() if label else ""
     if label is None and not answers:
         return LabelView()
-    form = _form(label.faults if label else answers[0].faults)
+    is_earlier = label is not None and record.standing_label is None
+    said = f"Before the incident was reopened, {said}" if is_earlier else said
+    form = _form(label.faults if label and not (is_earlier and answers) else answers[0].faults)
     return LabelView(buttons=tuple(each.button for each in answers), form=form, said=said)
 
 

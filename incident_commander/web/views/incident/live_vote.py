@@ -11,6 +11,7 @@ from incident_commander.core.fixes.plan import AgentOpinion, ApprovalRequest, Pl
 from incident_commander.core.fixes.steps import is_same_plan
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.story import Story
+from incident_commander.core.story.fix_purpose import is_guess
 from incident_commander.core.story.fix_run import find_newest_run, find_plan
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.reader_zone import format_local_date_time
@@ -26,6 +27,7 @@ _STANCES: dict[str, tuple[Literal["for", "other", "abstained"], str]] = {
 }
 _OPINIONS = "The model chose this fix. The agents do not vote on it: they give their opinions, and a person decides."
 _NOT_RUN = "A majority alone does not start a fix, and this one has not run."
+_GUESS = "It was not acted on, because the evidence did not link this fix to the incident."
 _OTHER_VOTE = "This vote was only on the agents' own fixes. It did not decide the current fix."
 
 
@@ -37,6 +39,7 @@ class FixVote(Value):
         note: Says what the count means, unless it is a vote that decided the story's fix.
         is_about_story: Whether it concerns the story's fix, or the story has none.
         is_effective: Whether enough agents back a fix that can be approved or has started. Only then is it green.
+        is_guess: Whether the majority was set aside, because its fix is for no known cause.
     """
 
     kind: Literal["vote", "opinions"] = "vote"
@@ -45,6 +48,7 @@ class FixVote(Value):
     note: str = ""
     is_about_story: bool = False
     is_effective: bool = False
+    is_guess: bool = False
 
 
 class LiveVote(Value):
@@ -119,6 +123,10 @@ def _build_other_vote(record: IncidentRecord, quorum: QuorumView, story: Story) 
     is_for_nothing = quorum.state == "reached" and plan is not None and plan.action is None
     headline = f"{quorum.leading} of {quorum.n} agents chose no fix" if is_for_nothing else _format_count(quorum)
     vote = FixVote(quorum=quorum, headline=headline, is_about_story=not story.fix.description)
+    if quorum.state == "reached" and (count := record.latest("quorum.reached")) and is_guess(record, count):
+        guess = f"Only a guess by {quorum.leading} of {quorum.n} agents"
+        told = {"quorum": quorum.updated({"text": guess}), "headline": guess, "note": _GUESS, "is_guess": True}
+        return vote.updated(told)
     if not vote.is_about_story:
         return vote.updated({"note": _OTHER_VOTE})
     is_unused = not is_for_nothing and last is not None and last.kind == "quorum.reached"

@@ -93,7 +93,7 @@ def build_suggestions_view(record: IncidentRecord, now: datetime) -> Suggestions
     if standing is None or not standing.has_answer:
         status = f"There is no suggestion. {newest.ended}" if newest.ended else describe_model_activity(newest)
         return view.updated({"status": status, "leads": is_open and not is_settled})
-    is_outdated = is_settled and (standing.conclusion is None or record.label is not None)
+    is_outdated = is_settled and (standing.conclusion is None or record.standing_label is not None)
     status = (
         "A cause has been confirmed since the model made this suggestion."
         if is_outdated
@@ -120,7 +120,7 @@ def is_cause_settled(record: IncidentRecord) -> bool:
     is_confirmed = record.diagnosis is not None and record.diagnosis.verdict == "confirmed"
     opinion = record.model_opinion
     differs = opinion is not None and (opinion.disputes_cause or (opinion.leads and opinion.agreement != "agree"))
-    return record.label is not None or (is_confirmed and not differs)
+    return record.standing_label is not None or (is_confirmed and not differs)
 
 
 def build_conclusion_rows(investigation: ModelInvestigation) -> tuple[SuggestionRow, ...]:

@@ -83,7 +83,7 @@ def describe_corrected_cause(record: IncidentRecord) -> str:
 
     Return an empty string if there is no such correction.
     """
-    if (label := record.label) is None or label.confirms:
+    if (label := record.standing_label) is None or label.confirms:
         return ""
     if label.service is None:
         return f"According to {label.by}, nothing was wrong."
@@ -115,7 +115,7 @@ def _asked_about(question: str, data: IncidentData) -> tuple[list[ServiceName], 
     known.update(each.service for each in record.anomalies)
     known.update(each.service for each in list_open_suggestions(record))
     known.update(each.service for each in (record.diagnosis.side_notes if record.diagnosis else ()))
-    known.update(record.label.services if record.label else ())
+    known.update(record.standing_label.services if record.standing_label else ())
     services = [ServiceName(name) for name in sorted(known)]
     named = [name for name in services if find_service_names_in_text(asked, [ServiceName(name.lower())])]
     words = _parts(asked).difference(*map(_parts, named))
@@ -132,7 +132,7 @@ def _state_of(service: str, data: IncidentData) -> str:
     record, found = data.record, data.record.diagnosis
     is_over = record.incident.ended_at is not None
     if describe_corrected_cause(record):
-        if record.label and service in record.label.services:
+        if record.standing_label and service in record.standing_label.services:
             return f"{service} {'was' if is_over else 'is'} affected by this incident."
     elif found and found.cause and found.cause.service == service:
         return _cause(found, data)

@@ -108,7 +108,9 @@ def _add_rival(view: PictureView, checks: PictureView) -> PictureView:
     """Add the one cause of the built-in checks as the second cause."""
     rival = checks.causes[0].updated({"letter": "B", "label": "Found by the built-in checks"})
     evidence = tuple(
-        node.updated({"supports": node.supports and rival.letter, "contradicts": node.contradicts and rival.letter})
+        node.updated(
+            {effect: rival.letter for effect in ("supports", "contradicts", "lowers") if getattr(node, effect)}
+        )
         for node in checks.evidence[: MAX_OBSERVATIONS - len(view.evidence)]
     )
     shown = {node.id for node in evidence}

@@ -4,9 +4,11 @@ from datetime import datetime
 from itertools import takewhile
 
 from incident_commander.core.fixes.approval_options import list_open_options
+from incident_commander.core.fixes.plan import Plan
 from incident_commander.core.fixes.steps import is_same_plan
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.story import Story
+from incident_commander.core.story.fix_purpose import is_fix_for_cause
 from incident_commander.core.story.fix_run import find_newest_run, find_plan
 from incident_commander.core.story.model import IN_PROGRESS
 
@@ -37,6 +39,17 @@ def list_runnable_fixes(record: IncidentRecord, story: Story, now: datetime) -> 
     offered = [option.plan for option in list_open_options(record)]
     acting = (plan for plan in record.plans if plan.action is not None)
     return tuple(plan.digest for plan in acting if not any(is_same_plan(plan, other) for other in offered))
+
+
+def select_guesses(record: IncidentRecord, story: Story, runnable: tuple[str, ...]) -> tuple[str, ...]:
+    """Return those of the runnable fixes that are neither the story's fix nor for a cause that was found."""
+    told, cause = find_plan(record, story.fix.plan), story.cause
+
+    def has_grounds(plan: Plan) -> bool:
+        is_for_story = cause.is_known and (plan.actions[0].target, plan.addresses) == (cause.service, cause.fault)
+        return is_for_story or is_same_plan(plan, told) or is_fix_for_cause(plan, record.diagnosis)
+
+    return tuple(plan.digest for plan in record.plans if plan.digest in runnable and not has_grounds(plan))
 
 
 def _select_fix_events(record: IncidentRecord, story: Story) -> IncidentRecord | None:

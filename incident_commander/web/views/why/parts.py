@@ -15,6 +15,7 @@ class WhyView(Value):
         votes: What the agents said about the story's fix, followed by their newest vote if that is another one.
         without_vote: Why there was no vote.
         runnable: The digests of the agents' fixes that a person can start now.
+        guesses: Those of `runnable` that are for no known cause. They are not offered until their row is opened.
     """
 
     cause: StoryCause = StoryCause()
@@ -26,3 +27,4 @@ class WhyView(Value):
     votes: tuple[FixVote, ...] = ()
     without_vote: str = ""
     runnable: tuple[str, ...] = ()
+    guesses: tuple[str, ...] = ()

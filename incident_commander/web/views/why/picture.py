@@ -44,6 +44,8 @@ def _build_vote_node(vote: FixVote | None, fix: StoryFix) -> PictureNode:
         node = node.updated({"label": "Opinions, not a vote"})
     if vote.quorum.leading_plan not in ("", fix.description):
         node = node.updated({"notes": (text.format_as_one_line(vote.quorum.leading_plan, MAX_NOTE_CHARACTERS),)})
+    if vote.is_guess:
+        node = node.updated({"notes": (*node.notes, vote.note)})
     return node.updated({"title": vote.headline, "tone": "good" if vote.is_effective else ""})
 
 

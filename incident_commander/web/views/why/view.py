@@ -17,7 +17,7 @@ from ..pages.address import RECORDING
 from ..pages.incident.data import IncidentData
 from .cause_nodes import build_cause_picture
 from .evidence import build_evidence_part, summarise_evidence_part
-from .fix import build_fix_details, list_runnable_fixes
+from .fix import build_fix_details, list_runnable_fixes, select_guesses
 from .parts import WhyView
 from .picture import build_incident_picture
 
@@ -32,6 +32,7 @@ def build_why_view(data: IncidentData, rule: QuorumRule) -> OpsView:
     )
     votes = list_fix_votes(record, story, rule)
     picture = build_incident_picture(record, story, causes, votes)
+    runnable = list_runnable_fixes(record, story, now)
     why = WhyView(
         cause=story.cause,
         fix=story.fix,
@@ -41,7 +42,8 @@ def build_why_view(data: IncidentData, rule: QuorumRule) -> OpsView:
         vote_note=picture.vote.title,
         votes=votes,
         without_vote="" if votes else build_quorum_view(record, rule).reason or "The agents have not voted on a fix.",
-        runnable=list_runnable_fixes(record, story, now),
+        runnable=runnable,
+        guesses=select_guesses(record, story, runnable),
     )
     view = OpsView(
         why=why,

@@ -5,6 +5,8 @@ from datetime import timedelta
 import pytest
 from hypothesis import given, settings
 
+from incident_commander.core.diagnosis.findings import Evidence
+from incident_commander.core.provenance import Provenance
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.story import build_story
 from incident_commander.core.story.model import IN_PROGRESS
@@ -19,6 +21,7 @@ from tests.core.story.ledgers import (
     MODEL_TITLE,
     NO_ACTION,
     NOTHING,
+    OPENED,
     RELEASE,
     ROLLBACK,
     RULE,
@@ -53,6 +56,32 @@ def test_the_models_cause_comes_first_with_its_citations_and_without_a_score():
         ("Found by the built-in checks", "The disk of orders-db is full", "83%"),
     ]
     assert [(node.title, node.supports) for node in picture.evidence] == [(f"“{LINE}”", "A")]
+
+
+def test_missing_data_contradicts_nothing_and_a_release_without_a_diff_is_told_by_its_timing():
+    def observe(signal, what, weight):
+        source = Provenance(kind="live", source="test")
+        return (Evidence(signal=signal, what=what, weight=weight, when=BEGAN, provenance=source),)
+
+    timing = "It has been active in checkout since 03:10 UTC."
+    evidence = {
+        "evidence": observe("changes", f"Deploy 7 at 03:10 UTC: It has no diff. {timing}", 1),
+        "against": observe("metrics", "There are no metrics of the CPU, memory or other resources of checkout.", -0.5),
+    }
+    diagnosis = RELEASE.updated({"hypotheses": (RELEASE.hypotheses[0].updated(evidence),)})
+    picture = show(Ledger().diagnose(diagnosis).record).why.picture
+    release, missing = picture.evidence
+    assert release.title.startswith("Deploy 7: It has been active in checkout since ")
+    assert (missing.label, missing.lowers, missing.contradicts) == ("Missing data", "A", "")
+    assert [line.kind for line in picture.lines if line.source == missing.id] == ["missing"]
+
+
+def test_the_alert_is_one_short_line_without_control_characters():
+    ledger = Ledger(OPENED.updated({"title": f"Disk \u202efull\n{'W' * 150}"})).diagnose(RELEASE)
+    title = show(ledger.record).why.picture.alert.title
+    assert title.startswith("Disk")
+    assert title.isprintable()
+    assert len(title) <= 120
 
 
 def test_a_visitor_sees_neither_the_models_words_nor_its_citations():

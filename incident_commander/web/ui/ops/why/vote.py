@@ -75,7 +75,11 @@ def _render_other_fixes() -> rx.Component:
 
 def _render_other_fix(row: PlanRow) -> rx.Component:
     run = render_dialog_button("Run this fix", "plan", "quiet-button", plan=row.digest, shown=row.text)
-    return render_plan(row, control=rx.cond(IS_OPEN & rx.Var.create(LiveState.why.runnable).contains(row.digest), run))
+    anyway = render_dialog_button("Run it anyway", "plan", "quiet-button", plan=row.digest, shown=row.text)
+    may_run = IS_OPEN & rx.Var.create(LiveState.why.runnable).contains(row.digest)
+    is_guess = rx.Var.create(LiveState.why.guesses).contains(row.digest)
+    warning = rx.el.div(render_muted_text("The evidence does not link this fix to the incident."), anyway)
+    return render_plan(row, rx.cond(may_run & is_guess, warning), control=rx.cond(may_run & ~is_guess, run))
 
 
 def _render_stages() -> rx.Component:

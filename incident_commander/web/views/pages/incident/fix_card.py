@@ -196,6 +196,6 @@ def _find_model_steps(record: IncidentRecord) -> str:
     standing, opinion = record.standing_investigation, record.model_opinion
     if standing is None or standing.conclusion is None:
         return ""
-    is_replaced = record.label is not None and (opinion is None or opinion.is_replaced)
+    is_replaced = record.standing_label is not None and (opinion is None or opinion.is_replaced)
     is_explained_by_checks = not standing.is_decided and bool(record.diagnosis and record.diagnosis.cause)
     return "" if is_replaced or is_explained_by_checks else standing.conclusion.check_next

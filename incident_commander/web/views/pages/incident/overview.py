@@ -138,7 +138,7 @@ def _build_headline(record: IncidentRecord, cause: StoryCause) -> CauseHeadline:
     # One button stands for both answers if they are the same.
     own = [button for button in buttons if bool(button.model_investigation) == is_by_model or not button.is_separate]
     is_current = _is_newest_conclusion(record, cause)
-    confirm = tuple(own[:1]) if is_current and record.label is None else ()
+    confirm = tuple(own[:1]) if is_current and record.standing_label is None else ()
     return CauseHeadline(
         headline=headline,
         certainty=cause.certainty or "",
@@ -148,7 +148,7 @@ def _build_headline(record: IncidentRecord, cause: StoryCause) -> CauseHeadline:
         quotation=_quote_evidence(record) if is_current and not is_by_model else "",
         missing=describe_missing_data(record.diagnosis) if not cause.is_known else "",
         confirm=confirm,
-        other_causes=tuple(button for button in buttons if button not in confirm and record.label is None),
+        other_causes=tuple(button for button in buttons if button not in confirm and record.standing_label is None),
     )
 
 

@@ -3,11 +3,12 @@
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from typing import Literal
 
 from incident_commander.core.diagnosis.findings import Diagnosis, Evidence, Hypothesis
 from incident_commander.core.telemetry import MetricTrace
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.missing_data import describe_missing_data
+from incident_commander.core.texts.missing_data import describe_missing_data, is_missing_data
 from incident_commander.core.texts.titles import format_capitalised_title
 from incident_commander.web.views.incident.sparklines import draw_sparkline
 
@@ -25,6 +26,7 @@ FULL_WEIGHT = 6.0
 
 _RESTATEMENTS = ("No known fault in a dependency explains", "Not explained by any fault observed in a dependency")
 """How the evidence begins that adds no observation to a cause. Recordings of earlier versions have the second form."""
+_NO_DIFF = ": It has no diff. "
 _TIME = re.compile(r" (?:at|since) \d\d:\d\d(?::\d\d)? UTC")
 _SENTENCE = re.compile(r'(?:"[^"]*"|.)+?(?:\.(?= [A-Z\d])|$)', re.DOTALL)
 """A sentence does not end inside a quoted log line."""
@@ -81,7 +83,7 @@ def build_evidence_nodes(
         effects = [each for each in weights if abs(each.weight) >= MIN_WEIGHT]
         node = _evidence(f"evidence-{place}", evidence, effects).updated({"plot": draw_sparkline(evidence, traces)})
         nodes.append(node)
-        lines += [_line(node, each) for each in effects]
+        lines += [_line(node, evidence, each) for each in effects]
     return tuple(nodes), tuple(lines)
 
 
@@ -154,18 +156,21 @@ def _weight(evidence: Evidence, cause: Hypothesis) -> float:
 
 def _evidence(node_id: str, evidence: Evidence, effects: Sequence[_Effect]) -> EvidenceNode:
     supported = [each.cause for each in effects if each.weight > 0]
-    contradicted = [each.cause for each in effects if each.weight < 0]
+    weakened, is_missing = [each.cause for each in effects if each.weight < 0], is_missing_data(evidence)
+    contradicted, lowered = ([], weakened) if is_missing else (weakened, [])
     return EvidenceNode(
         id=node_id,
-        label=text.format_as_label(text.format_signal_name(evidence.signal)),
+        label="Missing data" if is_missing else text.format_as_label(text.format_signal_name(evidence.signal)),
         title=_briefly(evidence),
         tab="reasoning",
         anchor=effects[0].cause.anchor if effects else "step-diagnose",
         supports=_letters(supported),
         contradicts=_letters(contradicted),
+        lowers=_letters(lowered),
         effects=text.join_sentences(
             *(f"Supports: {each.title}." for each in supported),
             *(f"Contradicts: {each.title}." for each in contradicted),
+            *(f"Lowers the score of: {each.title}." for each in lowered),
         ),
     )
 
@@ -176,15 +181,18 @@ def _letters(causes: Sequence[CauseNode]) -> str:
 
 def _briefly(evidence: Evidence) -> str:
     """Return the first sentence without its time. An objection stays whole, because its reason comes last."""
-    said = _TIME.sub("", evidence.what)
+    change, no_diff, timing = evidence.what.partition(_NO_DIFF)
+    # All that is known of a change without a diff is its timing, so that keeps its time.
+    said = f"{_TIME.sub('', change)}: {timing}" if no_diff else _TIME.sub("", evidence.what)
     first = _SENTENCE.match(said)
     return first.group() if first and evidence.weight > 0 else said
 
 
-def _line(node: EvidenceNode, effect: _Effect) -> PictureLine:
+def _line(node: EvidenceNode, evidence: Evidence, effect: _Effect) -> PictureLine:
+    against: Literal["missing", "contradicts"] = "missing" if is_missing_data(evidence) else "contradicts"
     return PictureLine(
         source=node.id,
         target=effect.cause.id,
-        kind="supports" if effect.weight > 0 else "contradicts",
+        kind="supports" if effect.weight > 0 else against,
         strength=min(1.0, abs(effect.weight) / FULL_WEIGHT),
     )

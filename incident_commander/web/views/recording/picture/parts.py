@@ -37,11 +37,13 @@ class EvidenceNode(PictureNode):
 
     Attributes:
         supports, contradicts: The letters of the causes, such as `A and B`. Either may be empty.
+        lowers: The letters of the causes whose score is lower because this data is missing.
         effects: The same in sentences, with the causes' titles.
     """
 
     supports: str = ""
     contradicts: str = ""
+    lowers: str = ""
     effects: str = ""
     plot: Sparkline = Sparkline()
 
@@ -59,5 +61,5 @@ class PictureLine(Value):
 
     source: str
     target: str
-    kind: Literal["leads", "supports", "contradicts", "model"] = "leads"
+    kind: Literal["leads", "supports", "contradicts", "missing", "model"] = "leads"
     strength: float = 0

@@ -10,6 +10,9 @@ from incident_commander.web.views.incident.decision import CheckRow, QuorumView,
 from ..summary import describe_recorded_outcome
 from .parts import AlertNode, PictureNode
 
+MAX_ALERT_CHARACTERS = 120
+"""As much of a summary as fits into the narrow node. The list of alerts has all of it."""
+
 
 def build_alert_node(record: IncidentRecord) -> AlertNode:
     """Return the alert that opened the incident."""
@@ -21,7 +24,8 @@ def build_alert_node(record: IncidentRecord) -> AlertNode:
     return AlertNode(
         id="alert",
         label=text.format_as_label(alert.severity) if alert else "",
-        title=summary or record.incident.title,
+        title=text.format_as_one_line(summary, MAX_ALERT_CHARACTERS)
+        or text.format_as_one_line(record.incident.title, MAX_ALERT_CHARACTERS),
         notes=(f"{text.format_count(others, 'related alert')} followed.",) if others > 0 else (),
         tone="bad",
         tab="reasoning",

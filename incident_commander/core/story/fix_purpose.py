@@ -1,0 +1,75 @@
+"""Decides whether a fix is for the cause that a story tells."""
+
+from ..diagnosis.findings import Diagnosis
+from ..diagnosis.labels import CauseLabel, StatedFault
+from ..event import Event
+from ..fixes.approval_options import list_shown_options
+from ..fixes.ballot import Tally
+from ..fixes.plan import Plan
+from ..fixes.steps import is_same_plan
+from ..record import IncidentRecord
+from ..texts.fault_texts import format_fault_phrase
+from .fix_run import find_plan
+from .model import FixState, StoryFix
+
+_STILL_OFFERED: tuple[FixState, ...] = ("blocked", "approve", "approved", "running", "recovering")
+
+
+def is_fix_for_cause(plan: Plan, diagnosis: Diagnosis | None) -> bool:
+    """Return whether a fix of the agents is for a cause that the built-in checks have found."""
+    if diagnosis is None or (cause := diagnosis.cause) is None:
+        return False
+    return plan.cure is not None or (plan.addresses == cause.fault and cause.service == plan.actions[0].target)
+
+
+def is_guess(record: IncidentRecord, vote: Event) -> bool:
+    """Return whether the majority of a `quorum.reached` event was set aside, because its fix is for no known cause."""
+    certificate = Tally.model_validate(vote.payload).certificate
+    plan = record.plan(certificate.plan_digest) if certificate else None
+    if plan is None or plan.action is None:
+        return False
+    steps = record.of_kind("authorisation.decided", "action.requested", "incident.status_changed", "round.opened")
+    following = next((event for event in steps if event.sequence > vote.sequence), None)
+    if following is None and record.incident.stage is not None:
+        return False  # The policy may still be asked.
+    if following is not None and following.kind in ("authorisation.decided", "action.requested"):
+        return False
+    earlier = tuple(event for event in record.of_kind("diagnosis.made") if event.sequence < vote.sequence)
+    return not is_fix_for_cause(plan, IncidentRecord(record.incident, earlier).diagnosis)
+
+
+def describe_fix_for_other_cause(record: IncidentRecord, fix: StoryFix) -> str:
+    """Return a sentence if an open incident offers a fix for another cause than the one that a person stated."""
+    label = record.standing_label
+    if label is None or record.incident.ended_at is not None or fix.state not in _STILL_OFFERED:
+        return ""
+    told = find_plan(record, fix.plan)
+    plans = [told] if told else [option.plan for option in list_shown_options(record)]
+    for plan in plans:
+        faults = _list_addressed_faults(record, plan)
+        if faults and not any(_was_stated(fault, label) for fault in faults):
+            service, kind = faults[0].service, faults[0].fault
+            phrase = f"a fault in {service}" if kind == "unknown" else format_fault_phrase(kind, service)
+            return f"{'The fix' if told else 'One of the fixes'} is for another cause: {phrase}."
+    return ""
+
+
+def _list_addressed_faults(record: IncidentRecord, plan: Plan) -> list[StatedFault]:
+    """Return the ways to name what a fix is for. There are none for an action that a person made up."""
+    standing, cause = record.standing_investigation, record.diagnosis.cause if record.diagnosis else None
+    is_models_fix = standing is not None and standing.fix is not None and is_same_plan(plan, standing.fix.plan)
+    if plan.action is None or (plan.addresses is None and not is_models_fix):
+        return []
+    faults = [StatedFault(service=plan.action.target, fault=plan.addresses or "unknown")]
+    if standing is not None and is_models_fix:
+        faults += (StatedFault(service=blamed.service, fault=blamed.fault) for blamed in standing.faults)
+    elif cause is not None and cause.fault == plan.addresses:
+        faults.insert(0, StatedFault(service=cause.service, fault=cause.fault))
+    return faults
+
+
+def _was_stated(fault: StatedFault, label: CauseLabel) -> bool:
+    """Return whether a person named a fault. An unknown kind contradicts no other."""
+    kinds = {*label.kinds, *(stated.fault for stated in label.faults)}
+    is_same_kind = fault.fault in kinds or "unknown" in (fault.fault, *kinds)
+    return is_same_kind and any(fault.components & stated.components for stated in label.faults)
