@@ -64,6 +64,7 @@ from .event import Event, EventKind
 from .fixes.ballot import FIRST_ROUND, Round, SignedBallot, Tally
 from .fixes.manual import Hint, Order
 from .fixes.plan import (
+    NOT_SET_UP_RULE,
     Action,
     ApprovalAnswer,
     ApprovalRequest,
@@ -433,6 +434,12 @@ class IncidentRecord:
         """The policy's decision on the plan that the agents agreed on."""
         event = self.latest("authorisation.decided")
         return Authorisation.model_validate(event.payload["authorisation"]) if event else None
+
+    @property
+    def lacks_setup(self) -> bool:
+        """Whether the newest decision refused its plan because nothing is set up to run it."""
+        decided = self.authorisation
+        return decided is not None and decided.rule == NOT_SET_UP_RULE
 
     def undo_of(self, plan: Plan) -> Action | None:
         """Return the action that rolls back a plan.

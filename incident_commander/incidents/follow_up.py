@@ -147,6 +147,7 @@ class FollowUp:
         self._due: dict[IncidentId, datetime] = {}
         self._started: dict[IncidentId, int] = {}
         self._all_due: datetime | None = None
+        self._started_at = database.now()
         self._hurry = asyncio.Event()
         self._unsubscribe: Callable[[], None] = lambda: None
 
@@ -291,7 +292,7 @@ class FollowUp:
                 return
             newest = await _newest(unit, incident_id)
             may_repeat = newest.finished and incident.traits.followed_up
-            due = await _why_again(unit, incident, newest, now, self._longest) if may_repeat else None
+            due = await self._find_due(unit, incident, newest, now) if may_repeat else None
         if not newest.finished:
             await self._ensure(incident_id, newest.round)
         elif due is None:
@@ -304,6 +305,13 @@ class FollowUp:
             await self._begin(incident_id, newest, f"{add_full_stop(due.reason)} {change}")
         else:
             self._changed.add(incident_id)  # the next look finds when it is due again
+
+    async def _find_due(self, unit: Unit, incident: Incident, last: LatestInvestigation, now: datetime) -> Due | None:
+        due = await _why_again(unit, incident, last, now, self._longest)
+        is_waiting = incident.status == "escalated" and (due is None or due.at > now)
+        if is_waiting and self._started_at <= now and await _may_be_set_up(unit, incident, last, self._started_at):
+            return Due("The server has restarted.", now, scheduled=True)
+        return due
 
     async def _begin(
         self, incident_id: IncidentId, newest: LatestInvestigation, reason: str, code: ReasonCode = ""
@@ -472,6 +480,15 @@ async def _list_checks_after_wait(unit: Unit, incident: Incident, since: datetim
     must_wait = await explain_wait_for_other_fix(unit, record, plan, now, needs_approval=needs_approval)
     at = max(now + CHECK_OTHER_FIX_EVERY if must_wait else now, since + APART)
     return [Due("The fix no longer needs to wait for that of another incident.", at)]
+
+
+async def _may_be_set_up(unit: Unit, incident: Incident, last: LatestInvestigation, started_at: datetime) -> bool:
+    """Return whether nothing was set up to run an incident's fix, and the server has started since it was checked."""
+    if last.began_at is None or last.began_at >= started_at:
+        return False
+    decisions = await unit.ledger.newest_of(incident.id, ("authorisation.decided",), 1)
+    checked = await read_last_check(unit, incident.id) if IncidentRecord(incident, decisions).lacks_setup else None
+    return checked is not None and checked.at < started_at
 
 
 async def _opened_last(unit: Unit, incident: Incident) -> datetime:

@@ -29,7 +29,7 @@ from .ending import RESPONSE_FAILED
 from .follow_up import is_due
 from .last_check import read_late_check_time
 from .risks.stages import RiskStages, explain_settled_risk
-from .stage_context import Next, StageContext, load_record, open_context
+from .stage_context import ANSWERED, Next, StageContext, load_record, open_context
 from .stages import MAX_VOTING_ROUNDS, Stages
 from .workflows.engine import Engine
 from .workflows.instruments import measure_stage, open_investigation_span
@@ -274,7 +274,7 @@ class Lifecycle:
                 self._end_turn(incident_id, first_round)
                 answer = await self._await_answer(incident_id, round)
                 work = partial(stages.answered, answer=answer)
-                following = await self._step(incident_id, "authorise", work, round, part="/answered")
+                following = await self._step(incident_id, "authorise", work, round, part=ANSWERED)
             if following != "again":
                 return following == "go_on"
         raise AssertionError(f"the last of {MAX_VOTING_ROUNDS} rounds asked for another")

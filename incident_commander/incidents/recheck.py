@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from incident_commander.core.base import IncidentId
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.event import INSTALLATION, Event, EventKind
-from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.fixes.plan import Authorisation, Plan
 from incident_commander.core.ports import Environment, Environments
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
@@ -19,6 +19,7 @@ from .collecting.observe import has_telemetry
 from .collecting.snapshots import renew_snapshot
 from .fixing.authorisation import find_plan_refusal
 from .last_check import DecisionInputs, note_check, read_incident_conditions, read_last_check
+from .model.blocked_fixes import require_executor
 from .readings import SharedReading, obtain_agent_answer
 from .stage_context import load_record
 from .stages import Stages
@@ -112,14 +113,8 @@ class Recheck:
             return "The ordered action did not resolve the incident."
         if (chosen := last.chosen) is None or find_plan_refusal(chosen, then, record):
             return await self._in_opinions(record, case, plans)
-        decided, before = await stages.gate.decide(record.incident, chosen, environment), last.authorisation
-        if decided.decision != "deny":
-            return f"The fix may now be allowed: {text.describe_plan(chosen)}."
-        return (
-            ""
-            if before and (before.decision, before.rule) == ("deny", decided.rule)
-            else "A different policy rule now applies."
-        )
+        decided = await stages.gate.decide(record.incident, chosen, environment)
+        return _in_permission(last, chosen, require_executor(decided, chosen, environment))
 
     async def _in_predictions(
         self, last: IncidentRecord, found: Diagnosis, case: Case, reading: SharedReading | None
@@ -155,6 +150,27 @@ def _has_failed(investigation: IncidentRecord) -> bool:
     started, finished = investigation.of_kind("stage.started"), investigation.of_kind("stage.finished")
     errors = (event.payload.get("error") for event in (*finished, *investigation.of_kind("agent.ran")))
     return len(started) > len(finished) or any(errors)
+
+
+def _in_permission(last: IncidentRecord, chosen: Plan, decided: Authorisation) -> str:
+    if decided.decision != "deny":
+        return "" if _has_wasted_approval(last) else f"The fix may now be allowed: {text.describe_plan(chosen)}."
+    before = last.authorisation
+    is_same = before is not None and (before.decision, before.rule) == ("deny", decided.rule)
+    return "" if is_same else "A different policy rule now applies."
+
+
+def _has_wasted_approval(investigation: IncidentRecord) -> bool:
+    """Return whether an approved fix could not start, so that the same request would only end in the same way.
+
+    A refusal by the gate does not count, because its reason has ended if the gate now permits the fix.
+    """
+    decided = investigation.authorisation
+    has_ended = any(event.payload["stage"] == "execute" for event in investigation.of_kind("stage.finished"))
+    if decided is None or decided.decision != "needs_approval" or not has_ended:
+        return False
+    outcome = investigation.latest("action.received", "action.refused", "action.unknown")
+    return outcome is None or (outcome.kind, outcome.actor) == ("action.refused", "executor")
 
 
 def _in_conditions(before: DecisionInputs, now: DecisionInputs) -> str:

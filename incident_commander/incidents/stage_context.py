@@ -33,6 +33,19 @@ _OBJECTS = TypeAdapter(dict[str, object])
 _JSON = TypeAdapter(JsonObject)
 
 
+ANSWERED = "/answered"
+"""The part of the stage `authorise` that runs after a person's answer."""
+
+
+def _build_prefix(incident_id: IncidentId, stage: Stage, round: int, part: str) -> str:
+    return f"{incident_id}/{stage}{f'/{round}' if round > 1 else ''}{part}"
+
+
+def build_approval_key(incident_id: IncidentId, round: int) -> str:
+    """Return the key under which the stage `authorise` records that the plan of a round was approved as it is."""
+    return f"{_build_prefix(incident_id, 'authorise', round, ANSWERED)}/approval.answered/1"
+
+
 class StillFiring(Exception):
     """Raised when an alert starts firing just as the incident is being ended because no alert was firing.
 
@@ -70,7 +83,7 @@ class StageContext:
         self.stage = stage
         self.began_at = began_at
         self.round = round
-        self._prefix = f"{record.incident.id}/{stage}{f'/{round}' if round > 1 else ''}{part}"
+        self._prefix = _build_prefix(record.incident.id, stage, round, part)
         self.gaps: tuple[Gap, ...] = ()
         self.reading: SharedReading | None = None
         self.error = ""
@@ -101,12 +114,14 @@ class StageContext:
         payload: Value | dict[str, object],
         name: str | None = None,
         of: IncidentId | None = None,
+        at: datetime | None = None,
     ) -> None:
         """Add an event to be written at the next flush, timestamped with the incident's clock.
 
         Args:
             name: Distinguishes this event from others of its kind in the stage. If None, the events are numbered.
             of: An ID to use in place of this incident's ID, for events about the whole installation.
+            at: When the event happened, if that was before now.
         """
         self._counts[kind] = self._counts.get(kind, 0) + 1
         self._drafted.append(
@@ -116,7 +131,7 @@ class StageContext:
                 kind=kind,
                 actor=actor,
                 clock=self.environment.clock.kind,
-                occurred_at=await self.environment.clock.now(),
+                occurred_at=at or await self.environment.clock.now(),
                 payload=payload.model_dump(mode="json") if isinstance(payload, Value) else _as_json(payload),
             )
         )

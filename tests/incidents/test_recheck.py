@@ -26,6 +26,7 @@ from incident_commander.incidents.voting.ballots import VotersHere
 from incident_commander.oncall.silences import SilenceAsked, end_silence, set_silence
 from incident_commander.server.composition import Commander, environments
 from incident_commander.telemetry.sources import Sources
+from incident_commander.telemetry.unconfigured import build_live_environment
 from incident_commander.web.views.pages.incident.data import IncidentData
 from incident_commander.web.views.pages.incident.page import build_incident_tab
 
@@ -48,7 +49,7 @@ class Watched:
     id: IncidentId
 
     def __init__(self, patch: pytest.MonkeyPatch, shop: Shop | None) -> None:
-        self.shop, self.ahead, self.gaps = shop, timedelta(0), ()
+        self.shop, self.ahead, self.gaps, self._patch = shop, timedelta(0), (), patch
         self.metrics = AsyncMock(side_effect=lambda window: self.shop.case().observations.metrics)
         patch.setattr(follow_up, "LOOK_EVERY_SECONDS", 0.01)
         if shop is not None:
@@ -57,6 +58,13 @@ class Watched:
                 environments, "create_telemetry_sources", lambda *_: Sources(metrics=(ports,), topology=(ports,))
             )
             patch.setattr(stages.base, "collect_telemetry", self._observe)
+
+    def set_up_fixes(self) -> None:
+        """Give the next server an executor, without which nobody is asked for approval."""
+        self._patch.setattr(
+            "incident_commander.telemetry.sources.build_live_environment",
+            lambda *given, **named: replace(build_live_environment(*given, **named), executor=AsyncMock()),
+        )
 
     async def _observe(self, environment, began_at, now, alerts):
         case = self.shop.case()
@@ -245,10 +253,45 @@ def _without_ballots(cast):
     return silently
 
 
+@pytest.mark.full
+async def test_a_fix_that_nothing_can_run_is_not_investigated_again(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    watched, policy = Watched(monkeypatch, OVERLOADED), tmp_path / "policy.toml"
+    policy.write_text(POLICY.format("needs_approval"))
+    async with watched.served(sqlite_home(tmp_path), policy_file=policy):
+        await watched.open()
+        assert await watched.half_an_hour_later() == ""
+
+
+def test_a_fix_that_nothing_could_run_is_offered_as_soon_as_the_server_restarts_with_its_setting(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    watched, policy = Watched(monkeypatch, OVERLOADED), tmp_path / "policy.toml"
+    policy.write_text(POLICY.format("needs_approval"))
+
+    async def open_incident() -> IncidentRecord:
+        async with watched.served(sqlite_home(tmp_path), policy_file=policy):
+            return await watched.open()
+
+    async def find_request() -> IncidentRecord | None:
+        return record if (record := await watched.record()).request else None
+
+    async def restart() -> IncidentRecord:
+        async with watched.served(sqlite_home(tmp_path), policy_file=policy):
+            return await first(watched.serving, find_request)
+
+    blocked = asyncio.run(open_incident())
+    assert (blocked.request, build_story(blocked).fix.remedy_place) == (None, "fixes")
+    watched.set_up_fixes()
+    assert asyncio.run(restart()).rounds[-1].reason.startswith("The server has restarted.")
+
+
 def test_a_new_policy_leads_to_an_approval_request_that_stores_nothing_while_it_waits(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     watched, policy = Watched(monkeypatch, OVERLOADED), tmp_path / "policy.toml"
+    watched.set_up_fixes()
     monkeypatch.setattr(lifecycle, "_LISTEN", timedelta(milliseconds=10))
     settings = {"policy_file": policy, "concurrent_investigations": 1}
 

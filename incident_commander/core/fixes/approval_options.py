@@ -71,6 +71,16 @@ def list_shown_options(record: IncidentRecord) -> tuple[ApprovalOption, ...]:
     return tuple(each for each in options if each.proposal is None or not is_one_fix)
 
 
+def find_answered_option(record: IncidentRecord, answered: Event) -> ApprovalOption | None:
+    """Return the option that an answer was given to, as the person saw it. None if no request is recorded."""
+    requests = (event for event in reversed(record.of_kind("approval.requested")) if event.sequence < answered.sequence)
+    asked = next((event for event in requests if _is_about_proposal(event) == _is_about_proposal(answered)), None)
+    if asked is None:
+        return None
+    until_request = tuple(event for event in record.events if event.sequence <= asked.sequence)
+    return _option(IncidentRecord(record.incident, until_request), asked)
+
+
 def is_about(record: IncidentRecord, answer: ApprovalAnswer, plan: Plan) -> bool:
     """Return whether an answer was about the same action, target and setting as the plan, whatever the values.
 

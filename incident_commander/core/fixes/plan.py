@@ -210,6 +210,11 @@ class WatchedWorkload(Value):
     fault: FaultKind | None = None
     defective: str = ""
 
+    @property
+    def namespace(self) -> str:
+        """The namespace of the workload."""
+        return self.name.rpartition(" ")[2].partition("/")[0]
+
 
 HostGoal = Literal["", "process_is_gone", "disk_has_room"]
 
@@ -368,6 +373,8 @@ class Receipt(Value):
 
 TRUST_RULE = "trust"
 """The rule name that is reported when the trust level determines the decision."""
+NOT_SET_UP_RULE = "not-set-up"
+"""The rule name that is reported when a plan is permitted, but nothing is set up to run it."""
 
 
 class Authorisation(Value):

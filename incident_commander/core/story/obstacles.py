@@ -169,7 +169,8 @@ def _list_answers(record: IncidentRecord) -> Iterator[_Obstacle]:
     approval = find_unused_approval(record)
     if approval is not None and (stop := find_stop(record, approval)):
         approved = f"{text.format_as_one_line(approval.by, 60)} approved it, but it could not start."
-        yield _Obstacle(stop, approval.plan, text.join_sentences(approved, read_event_reason(stop)))
+        place: RemedyPlace = "fixes" if record.lacks_setup else "why"
+        yield _Obstacle(stop, approval.plan, text.join_sentences(approved, read_event_reason(stop)), place)
 
 
 def _find_requested_plan(record: IncidentRecord, answer: Event) -> Digest | None:

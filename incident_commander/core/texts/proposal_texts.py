@@ -27,6 +27,7 @@ FIX_BLOCKED = "The configuration does not allow this fix yet."
 """Begins `ModelFix.withheld` if only settings keep the fix from running. It is followed by those settings."""
 DRY_RUN = "This is only a dry run, so approving it changes nothing."
 """In the reason of an approval request, this sentence is followed by the settings that would make the fix run."""
+NO_LONGER_REVERSIBLE = "The request said that the fix can be undone, but it cannot."
 REVISED = "The model has investigated again since, and no longer proposes this fix."
 
 

@@ -79,8 +79,9 @@ class _PacedContext(StageContext):
         payload: Value | dict[str, object],
         name: str | None = None,
         of: IncidentId | None = None,
+        at: datetime | None = None,
     ) -> None:
-        await super().note(kind, actor, payload, name, of)
+        await super().note(kind, actor, payload, name, of, at)
         if kind == "ballot.cast":
             await self.flush()
             await self.pause(_AFTER_BALLOT)

@@ -22,8 +22,11 @@ def is_ruled_out(policy: Policy, incident: Incident, name: ActionName) -> bool:
 
 def is_irreversible(policy: Policy, action: Action) -> bool:
     """Return whether an action has no undo, or runs through something that cannot undo it, such as a webhook."""
-    if not load_catalogue().is_reversible(action):
-        return True
+    return not load_catalogue().is_reversible(action) or is_irreversible_here(policy, action)
+
+
+def is_irreversible_here(policy: Policy, action: Action) -> bool:
+    """Return whether whatever is set up to run an action cannot undo it."""
     try:
         return isinstance(policy, PersonForIrreversible) and policy.is_irreversible_here(action)
     except ActionFailed:

@@ -135,7 +135,7 @@ async def _roll_back_steps(
         if undo is None:
             said = "This action cannot be rolled back."
         elif context.environment.executor is None:
-            said = "The action cannot be rolled back, because no cluster or AWS account is connected."
+            said = "The action cannot be rolled back, because nothing is set up to run fixes."
         else:
             request = {"action": undo, "idempotency_key": key, "reason": because}
             await _note_request(context, "rollback.requested", plan, position, request)

@@ -6,6 +6,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Literal
 
 from incident_commander.core.base import Digest, IncidentId
+from incident_commander.core.event import NewEvent
 from incident_commander.core.fixes.approval_options import (
     ApprovalOption,
     find_agents_option,
@@ -29,7 +30,7 @@ from incident_commander.oncall.routes.routing import Routing
 
 from ..people.assignment import record_acknowledgement
 from ..proposals.answers import ProposalAnswers
-from ..stage_context import load_record
+from ..stage_context import build_approval_key, load_record, read_incident_record
 from .pending_approval import PendingApproval, add_first_warning, build_pending_approval, compute_warning_key
 
 APPROVAL_LIFE = timedelta(minutes=15)
@@ -39,19 +40,19 @@ REMEMBERED_ANSWERS = 200
 """The number of recent answers to search for earlier denials."""
 
 
-def bind_answer_to_plan(answer: ApprovalAnswer, plan: Plan, now: datetime, catalogue: Catalogue) -> ApprovalAnswer:
+def bind_answer_to_plan(answer: ApprovalAnswer, plan: Plan, at: datetime, catalogue: Catalogue) -> ApprovalAnswer:
     """Bind a person's answer to a plan by adding the plan's digest. An approval also gets an expiry time.
 
     If the person changed the action's arguments, the answer applies to the plan with the changed arguments.
     """
     name = plan.action.name if plan.action else None
     if answer.answer != "approved":
-        return answer.model_copy(update={"answered_at": now, "plan": plan.digest, "action": name})
+        return answer.model_copy(update={"answered_at": at, "plan": plan.digest, "action": name})
     wanted = apply_plan_edits(plan, answer, catalogue)
     if any(get_action_kind(action).needs_own_approval for action in plan.actions):
         answer = answer.updated({"scope": "plan"})
     return answer.model_copy(
-        update={"answered_at": now, "plan": wanted.digest, "action": name, "expires_at": now + APPROVAL_LIFE}
+        update={"answered_at": at, "plan": wanted.digest, "action": name, "expires_at": at + APPROVAL_LIFE}
     )
 
 
@@ -202,12 +203,33 @@ class Approvals:
         is_edited = apply_plan_edits(option.plan, given, self._catalogue) != option.plan
         if option.proposal is None:
             await self._deliver(incident_id, given)
+            if answer == "approved" and not is_edited:
+                await self._record_approval(incident_id, option, given)
         elif is_edited:
             raise NotAwaiting("the arguments of a model's proposal cannot be changed; order the action instead")
         else:
             await self._answer_proposal(record, option.proposal, given)
         if answer == "approved" and responder is not None:
             await self._acknowledge(record.incident, responder)
+
+    async def _record_approval(self, incident_id: IncidentId, option: ApprovalOption, given: ApprovalAnswer) -> None:
+        """Show a delivered approval at once, even if its workflow is not running. That stores the same event."""
+        async with self._database.write() as unit:
+            record = await read_incident_record(unit, incident_id)
+            if find_agents_option(record) != option or record.of_kind("approval.requested")[-1].clock != "wall":
+                return  # Only the workflow can tell the time of a simulated clock.
+            bound = bind_answer_to_plan(given, option.plan, given.answered_at, self._catalogue)
+            await unit.ledger.append_once(
+                NewEvent(
+                    key=build_approval_key(incident_id, record.rounds[-1].round),
+                    incident_id=incident_id,
+                    kind="approval.answered",
+                    actor=bound.by,
+                    clock="wall",
+                    occurred_at=bound.answered_at,
+                    payload=bound.model_dump(mode="json"),
+                )
+            )
 
     async def _answer_proposal(self, record: IncidentRecord, proposal: Proposal, given: ApprovalAnswer) -> None:
         """Store the answer to a model's proposal, and end the agents' option if the answer settles that too."""

@@ -5,6 +5,7 @@ from incident_commander.core.fixes.approval_options import is_about
 from incident_commander.core.fixes.attempts import list_attempts
 from incident_commander.core.fixes.manual import Order
 from incident_commander.core.fixes.plan import (
+    NOT_SET_UP_RULE,
     TRUST_RULE,
     Action,
     ApprovalAnswer,
@@ -104,7 +105,7 @@ def explain_policy_refusal(decided: Authorisation, plan: Plan) -> str:
     if decided.decision != "deny":
         return ""
     is_unmentioned = plan.cure is not None and decided.rule in ("default", "no-policy")
-    if is_unmentioned or (decided.rule == TRUST_RULE and decided.trust == "advise"):
+    if is_unmentioned or decided.rule == NOT_SET_UP_RULE or (decided.rule == TRUST_RULE and decided.trust == "advise"):
         return f"Recommended action: {text.describe_plan(plan)}. {decided.reason}"
     if decided.rule == TRUST_RULE and decided.trust == "observe":
         return f"The agents would have run this action: {text.describe_plan(plan)}. {decided.reason}"

@@ -6,14 +6,14 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from incident_commander.core.diagnosis.findings import Defect
-from incident_commander.core.fixes.plan import Action, Authorisation, Plan, is_same_fix
+from incident_commander.core.fixes.plan import NOT_SET_UP_RULE, Action, Authorisation, Plan, is_same_fix
 from incident_commander.core.fixes.policy import Circumstances, PastAction
 from incident_commander.core.fixes.possible_fixes import PossibleFix, PossibleFixes
 from incident_commander.core.incident import Incident
 from incident_commander.core.ports import Environment
 from incident_commander.core.store import Database
 from incident_commander.core.telemetry import Observations
-from incident_commander.core.texts.proposal_texts import DRY_RUN, FIX_NOT_ALLOWED
+from incident_commander.core.texts.proposal_texts import DRY_RUN, FIX_BLOCKED, FIX_NOT_ALLOWED
 from incident_commander.core.texts.wording import add_full_stop, join_sentences, join_with_and
 from incident_commander.fixes.actions.kind import get_action_kind
 from incident_commander.fixes.agents.case import Case
@@ -79,6 +79,27 @@ async def explain_dry_run(plan: Plan, environment: Environment) -> str:
         return ""
     settings = await environment.explain_not_live(plan.action)
     return join_sentences(DRY_RUN, settings, _advise_restart(settings)) if "`live`" in settings else ""
+
+
+def refuse_without_executor(plan: Plan, environment: Environment) -> Authorisation | None:
+    """Return a refusal that names the missing setting if nothing is set up to run a plan, and None otherwise."""
+    missing = (action for action in plan.actions if environment.executor is None or not environment.offers(action))
+    if (action := next(missing, None)) is None:
+        return None
+    workloads = (check.workload for check in plan.checks if check.service == action.target)
+    if get_action_kind(action).is_allowed_by_target:
+        setting = _advise_hosts(action)
+    elif workload := next(filter(None, workloads), None):
+        setting = _advise_cluster(action, workload.namespace)
+    else:
+        setting = _advise_resource(action)
+    reason = join_sentences(FIX_BLOCKED, setting, _advise_restart(setting))
+    return Authorisation(decision="deny", rule=NOT_SET_UP_RULE, reason=reason)
+
+
+def require_executor(decided: Authorisation, plan: Plan, environment: Environment) -> Authorisation:
+    """Refuse a permitted plan that nothing could run. A denial keeps its own reason, such as the trust level."""
+    return decided if decided.decision == "deny" else refuse_without_executor(plan, environment) or decided
 
 
 async def add_missing_settings(decided: Authorisation, plan: Plan, environment: Environment) -> Authorisation:
@@ -162,6 +183,18 @@ def _advise_rule(action: Action) -> str:
     return f"Add a rule to IC_POLICY_FILE that allows {action.name} on {action.listed_target} at this time."
 
 
+def _advise_hosts(action: Action) -> str:
+    return f"Set up actions in IC_HOSTS_FILE, and add {action.name} to `live` there."
+
+
+def _advise_cluster(action: Action, namespace: str) -> str:
+    return f"Add {namespace} to `act_in`, and {action.name} to `actions` and `live`, in IC_KUBERNETES_FILE."
+
+
+def _advise_resource(action: Action) -> str:
+    return f"List the resource of {action.target} in IC_RESOURCES_FILE, and add {action.name} to `live` there."
+
+
 def _advise_restart(settings: str) -> str:
     files = list(dict.fromkeys(_SERVER_FILE.findall(settings.replace("the resources file", "IC_RESOURCES_FILE"))))
     return f"Restart the server after you change {join_with_and(files)}." if files else ""
@@ -170,15 +203,13 @@ def _advise_restart(settings: str) -> str:
 def _explain_missing_executor(action: Action, spec: ActionSpec, telemetry: Observations) -> str:
     """Name the setting with which the target's platform would run an action. It is empty if there is none."""
     if get_action_kind(action).is_allowed_by_target:
-        return f"Set up actions in IC_HOSTS_FILE, and add {action.name} to `live` there."
+        return _advise_hosts(action)
     if running := find_running_workload(telemetry.clusters, action.target):
-        namespace = running.workload.namespace
-        setting = f"Add {namespace} to `act_in`, and {action.name} to `actions` and `live`, in IC_KUBERNETES_FILE."
-        return setting if spec.patches else ""
+        return _advise_cluster(action, running.workload.namespace) if spec.patches else ""
     resources = (resource for account in telemetry.accounts for resource in account.resources)
     is_on_aws = any(resource.service == action.target for resource in resources)
     # A webhook can run any general action, so elsewhere only the undo of a recorded release is worth naming.
     is_fitting = is_on_aws or get_action_kind(action).undoes_release
     if is_fitting and (spec.cure_only or (spec.on and is_supported(action, frozenset(), telemetry))):
-        return f"List the resource of {action.target} in IC_RESOURCES_FILE, and add {action.name} to `live` there."
+        return _advise_resource(action)
     return ""

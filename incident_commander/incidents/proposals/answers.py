@@ -4,11 +4,12 @@ from dataclasses import dataclass
 
 from incident_commander.core.fixes.approval_options import find_agents_option, find_model_option
 from incident_commander.core.fixes.manual import Order
-from incident_commander.core.fixes.plan import ApprovalAnswer, Proposal
+from incident_commander.core.fixes.plan import ApprovalAnswer, Authorisation, Proposal
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
 from incident_commander.core.store.manual_changes import NotPossible, record_manual_change
 from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.proposal_texts import NO_LONGER_REVERSIBLE
 
 from ..fixing.authorisation import explain_denial_or_expiry
 from ..people.orders import ORDER_LIFE, explain_order_refusal, require_idle_record
@@ -69,7 +70,19 @@ class ProposalAnswers:
         decided = await self.permission.decide(record, proposal.plan)
         if refused := decided.reason if decided.decision == "deny" else explain_order_refusal(decided, order):
             raise NotPossible(f"the action cannot run now: {refused.removesuffix('.')}")
+        if decided.irreversible and not proposal.irreversible and proposal.plan.undo is not None:
+            await self._request_again(record, proposal, decided)
+            raise NotPossible(f"{NO_LONGER_REVERSIBLE} Read the new request before you approve it.")
         return order
+
+    async def _request_again(self, record: IncidentRecord, proposal: Proposal, decided: Authorisation) -> None:
+        """Replace an open request with one that says that its fix cannot be undone."""
+        async with self.database.write() as unit:
+            option = find_model_option(await read_incident_record(unit, record.incident.id))
+            if option is not None and option.proposal == proposal:
+                corrected = proposal.updated({"approvers": decided.approvers, "irreversible": True})
+                request = option.request.updated({"proposal": corrected}).model_dump(mode="json")
+                await record_manual_change(unit, record.incident.id, "approval.requested", "policy", request)
 
 
 def _agents_set_status(record: IncidentRecord) -> bool:

@@ -1,10 +1,13 @@
 """Runs a fix, verifies it, and rolls it back if it fails."""
 
+from incident_commander.core.fixes.ballot import Certificate
 from incident_commander.core.fixes.manual import Order
+from incident_commander.core.fixes.plan import Plan
 
 from ..fixing.actions import roll_back_action, run_plan_action
 from ..fixing.approvals import find_earlier_approval
 from ..fixing.new_alerts import NewAlertWatch
+from ..fixing.outdated_approvals import explain_outdated_approval
 from ..fixing.verification import (
     explain_failed_checks,
     explain_still_open,
@@ -12,6 +15,7 @@ from ..fixing.verification import (
     wait_for_alerts_to_clear,
     watch_checks,
 )
+from ..model.blocked_fixes import refuse_without_executor
 from ..stage_context import Next, StageContext
 from .base import BaseStages, escalate_incident, get_decided_plan
 
@@ -22,11 +26,19 @@ class ActionStages(BaseStages):
     async def execute(self, context: StageContext) -> Next:
         """Register the checks, then run the action once, through the gate."""
         plan, certificate = get_decided_plan(context)
-        if plan.action is None or context.environment.executor is None:
-            return await escalate_incident(
-                context, "The action cannot run, because no cluster or AWS account is connected."
-            )
         key = f"{context.incident.id}/{certificate.round}/{plan.digest[:16]}"
+        # The server may have restarted with other settings since the decision. A fix that has started is completed.
+        has_started = any(
+            event.payload["idempotency_key"] == key for event in context.record.of_kind("action.requested")
+        )
+        if has_started and context.environment.executor is None:
+            reason = "It is unknown whether the action was applied, because nothing is set up to run fixes any more."
+            return await escalate_incident(context, reason)
+        if not has_started and (refusal := refuse_without_executor(plan, context.environment)):
+            await context.note("authorisation.decided", "policy", {"plan": plan.digest, "authorisation": refusal})
+            return await escalate_incident(context, refusal.reason)
+        if not has_started and (reason := await _explain_invalid_approval(context, plan, certificate)):
+            return await escalate_incident(context, f"No action was taken. {reason}")
         unprovable = await register_checks(context, plan)
         if unprovable:
             return await escalate_incident(context, f"No action was taken. {unprovable}")
@@ -76,3 +88,16 @@ class ActionStages(BaseStages):
         else:
             await context.set_status("escalated", explain_still_open(await context.alerts()))
         return "go_on"
+
+
+async def _explain_invalid_approval(context: StageContext, plan: Plan, proof: Certificate | Order) -> str:
+    """Return why the approval on which a plan would run no longer counts, or an empty string if it does."""
+    record, environment = context.record, context.environment
+    if isinstance(proof, Order):
+        answers = (answer for answer in reversed(record.approvals) if answer.plan == plan.digest)
+        approval = next(answers, None) if proof.is_approved_proposal else None
+    elif record.authorisation and record.authorisation.decision == "allow":
+        approval = None
+    else:
+        approval = find_earlier_approval(record, plan, await environment.clock.now())
+    return await explain_outdated_approval(record, approval, plan, environment)

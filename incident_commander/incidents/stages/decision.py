@@ -9,7 +9,6 @@ from incident_commander.core.fixes.ballot import Round, Tally
 from incident_commander.core.fixes.manual import Order
 from incident_commander.core.fixes.plan import ApprovalAnswer, ApprovalRequest, Authorisation, Plan
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.proposal_texts import find_dry_run_notice
 from incident_commander.fixes.consensus.deliberation import BALLOT_LIFE, decide_step_after_round, open_poll
 from incident_commander.fixes.consensus.tally import tally_ballots
 from incident_commander.fixes.policy.authority import explain_missing_approval
@@ -27,7 +26,8 @@ from ..fixing.authorisation import (
     find_plan_refusal,
 )
 from ..fixing.other_fixes import explain_wait_for_other_fix
-from ..model.blocked_fixes import add_missing_settings, explain_blocked_cure, explain_dry_run
+from ..fixing.outdated_approvals import explain_outdated_approval
+from ..model.blocked_fixes import add_missing_settings, explain_blocked_cure, explain_dry_run, require_executor
 from ..people.orders import explain_order_refusal
 from ..stage_context import Next, StageContext
 from ..voting.ballots import VoteQuestion
@@ -116,12 +116,14 @@ class DecisionStages(BaseStages):
             )
         now = await context.environment.clock.now()
         decided = await self.gate.decide(context.incident, plan, context.environment)
+        decided = require_executor(decided, plan, context.environment)
         decided = await add_missing_settings(decided, plan, context.environment)
         if refused := explain_policy_refusal(decided, plan):
             await _note_decision(context, plan, decided)
             return await escalate_incident(context, refused)
-        is_outdated = await _has_become_live(context, plan)
-        approval = None if is_outdated else find_earlier_approval(context.record, plan, now)
+        approval = find_earlier_approval(context.record, plan, now)
+        if await explain_outdated_approval(context.record, approval, plan, context.environment):
+            approval = None
         needs_approval = bool(explain_missing_approval(decided, approval, plan, now))
         await _note_decision(context, plan, decided, None if needs_approval else approval)
         if reason := await self._explain_wait(context, plan, needs_approval=needs_approval):
@@ -178,8 +180,11 @@ class DecisionStages(BaseStages):
     async def answered(self, context: StageContext, answer: ApprovalAnswer) -> Next:
         """Record a person's answer and act on it. Vote again if the arguments changed or the votes expired."""
         (plan, certificate), now = get_certified_plan(context), await context.environment.clock.now()
-        answer = bind_answer_to_plan(answer, plan, now, self.catalogue)
-        await context.note("approval.answered", answer.by, answer)
+        given_at = answer.answered_at if context.environment.clock.kind == "wall" else now
+        answer = bind_answer_to_plan(answer, plan, given_at, self.catalogue)
+        # An approval of the unchanged plan may be recorded already, and must not hide another answer that came first.
+        is_plain_approval = answer.answer == "approved" and answer.plan == plan.digest
+        await context.note("approval.answered", answer.by, answer, None if is_plain_approval else "other", at=given_at)
         if answer.answer != "approved":
             if answer.answer == "expired" and await self._is_over(context):
                 return "stop"
@@ -198,8 +203,11 @@ class DecisionStages(BaseStages):
             nothing = next(each.digest for each in context.record.plans if each.action is None)
             reason = f"{answer.by} changed the arguments of the action: {text.describe_plan(plan)}."
             return await _open_round(context, "edited", reason, (wanted.digest, nothing))
-        if await _has_become_live(context, plan):
-            return await _open_round(context, "stale", "Only a dry run was approved, but the fix would now run.", None)
+        await context.flush()
+        if reason := await explain_outdated_approval(
+            context.record, context.record.approval, plan, context.environment
+        ):
+            return await _open_round(context, "stale", reason, None)
         age = now - certificate.issued_at
         if age >= BALLOT_LIFE:
             reason = (
@@ -235,8 +243,3 @@ async def _open_round(
     opened = Round(round=context.round + 1, why=why, candidates=candidates, reason=reason)
     await context.note("round.opened", "response", opened)
     return "again"
-
-
-async def _has_become_live(context: StageContext, plan: Plan) -> bool:
-    """Return whether the last approval request promised a dry run, although the plan would now really run."""
-    return bool(find_dry_run_notice(context.record.request)) and not await explain_dry_run(plan, context.environment)

@@ -133,6 +133,7 @@ async def test_a_pending_approval_is_checked_once_for_late_records_and_stays(
 
     watched, policy = Watched(monkeypatch, SimpleNamespace(case=case)), tmp_path / "policy.toml"
     policy.write_text(POLICY.format("needs_approval"))
+    watched.set_up_fixes()
     monkeypatch.setattr(lifecycle, "_LISTEN", timedelta(milliseconds=10))
 
     async def is_asked():

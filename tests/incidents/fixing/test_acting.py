@@ -192,9 +192,7 @@ async def test_without_hands_any_more_unmet_checks_are_never_called_met(tmp_path
         world.handless = True
         record = await world.run("verify")
         assert record.incident.status == "escalated"
-        assert "The action cannot be rolled back, because no cluster or AWS account is connected." in await reason(
-            world
-        )
+        assert "The action cannot be rolled back, because nothing is set up to run fixes." in await reason(world)
 
 
 async def test_what_nothing_takes_back_is_left_and_said_to_be(tmp_path: Path) -> None:
