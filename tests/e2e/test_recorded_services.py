@@ -94,6 +94,6 @@ def test_every_badge_says_loopback_and_no_call_shows_a_scripted_answer(
 @pytest.mark.full
 def test_a_stand_ins_draft_is_left_out_of_the_messages(viewer: Viewer, recorded: Recording) -> None:
     page = viewer.open(f"/transparency?recording={NAME}&tab=communication")
-    expect(page.locator("#messages")).to_contain_text("The fix worked.")
+    expect(page.locator("#messages")).to_contain_text("This fix worked")
     expect(page.locator("#messages")).not_to_contain_text("Drafted by")
     assert viewer.errors == []
