@@ -14,7 +14,8 @@ INCIDENT = f"/ops/incidents/recording-{QUICK}"
 def open_part(page: Page, part: str) -> None:
     """Go from an incident's Overview to a part of "Why?"."""
     if not page.locator(".why-view").count():
-        page.get_by_role("link", name="Why?").first.click()
+        # The dashboard, which may still be on the screen, has a link of this name to another incident.
+        page.locator("#cause").get_by_role("link", name="Why?").click()
     page.locator(f"#why-{part} summary").first.click()
 
 
