@@ -139,7 +139,7 @@ async def test_without_telemetry_there_is_no_vote_and_the_pages_say_why(
     for said in (record.status_reason, decision.why.without_vote):
         assert "No metrics are connected" in said
     assert now.fix.reason == "No metrics were connected, so the cause could not be investigated."
-    assert now.fix.remedy.href == "/ops/setup#metrics"
+    assert build_story(record).fix.remedy_place == "metrics"
     assert (now.plots, page(watched, record, "why").hypotheses) == ((), ())
 
 

@@ -38,10 +38,8 @@ def find_remedy(data: IncidentData, story: Story) -> Remedy:
     if place == "why":
         is_unexplained = story.fix.plan is None and story.cause.certainty in (None, "suspected")
         return _INVESTIGATE if is_unexplained and not data.is_blind else _PLACES[place]
-    if data.record.incident.traits.simulated or story.is_over:
+    if live is None or story.is_over:
         return Remedy()  # No setting can change a demo, or an incident that has ended.
-    if live is None:
-        return _PLACES[place]
     if place == "metrics" and has_telemetry(live) and lacked_telemetry(data.record):
         return _CONNECTED_NOW
     if place == "fixes" and live.executor is None:
