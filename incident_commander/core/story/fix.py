@@ -156,7 +156,7 @@ def _describe_earlier_fixes(record: IncidentRecord) -> Iterator[str]:
     attempts = list_attempts(record)
     for attempt, following in zip(attempts, (*attempts[1:], None), strict=False):
         if following is not None and following.earlier_steps:
-            continue  # The last step stands for the whole fix.
+            continue  # A fix is described once, with its last step.
         fix = text.describe_actions(attempt.steps)
         if attempt.unmet:
             yield f"An earlier fix did not work: {fix}."

@@ -22,6 +22,12 @@ def is_fix_for_cause(plan: Plan, diagnosis: Diagnosis | None) -> bool:
     return plan.cure is not None or (plan.addresses == cause.fault and cause.service == plan.actions[0].target)
 
 
+def was_vote_for_cause(record: IncidentRecord, vote: Event, plan: Plan) -> bool:
+    """Return whether the plan of a vote was for a cause that the built-in checks had found by then."""
+    earlier = tuple(event for event in record.of_kind("diagnosis.made") if event.sequence < vote.sequence)
+    return is_fix_for_cause(plan, IncidentRecord(record.incident, earlier).diagnosis)
+
+
 def is_guess(record: IncidentRecord, vote: Event) -> bool:
     """Return whether the majority of a `quorum.reached` event was set aside, because its fix is for no known cause."""
     certificate = Tally.model_validate(vote.payload).certificate
@@ -34,8 +40,7 @@ def is_guess(record: IncidentRecord, vote: Event) -> bool:
         return False  # The policy may still be asked.
     if following is not None and following.kind in ("authorisation.decided", "action.requested"):
         return False
-    earlier = tuple(event for event in record.of_kind("diagnosis.made") if event.sequence < vote.sequence)
-    return not is_fix_for_cause(plan, IncidentRecord(record.incident, earlier).diagnosis)
+    return not was_vote_for_cause(record, vote, plan)
 
 
 def describe_fix_for_other_cause(record: IncidentRecord, fix: StoryFix) -> str:
@@ -43,14 +48,14 @@ def describe_fix_for_other_cause(record: IncidentRecord, fix: StoryFix) -> str:
     label = record.standing_label
     if label is None or record.incident.ended_at is not None or fix.state not in _STILL_OFFERED:
         return ""
-    told = find_plan(record, fix.plan)
-    plans = [told] if told else [option.plan for option in list_shown_options(record)]
+    only_plan = find_plan(record, fix.plan)
+    plans = [only_plan] if only_plan else [option.plan for option in list_shown_options(record)]
     for plan in plans:
         faults = _list_addressed_faults(record, plan)
         if faults and not any(_was_stated(fault, label) for fault in faults):
             service, kind = faults[0].service, faults[0].fault
             phrase = f"a fault in {service}" if kind == "unknown" else format_fault_phrase(kind, service)
-            return f"{'The fix' if told else 'One of the fixes'} is for another cause: {phrase}."
+            return f"{'The fix' if only_plan else 'One of the fixes'} is for another cause: {phrase}."
     return ""
 
 

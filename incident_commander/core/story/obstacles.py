@@ -16,7 +16,7 @@ from ..texts.model_texts import WITHHELD
 from ..texts.proposal_texts import FIX_BLOCKED, FIX_NOT_ALLOWED
 from ..texts.stored_reasons import lacks_source, read_event_reason
 from .approval import find_stop, find_unused_approval
-from .fix_purpose import is_fix_for_cause
+from .fix_purpose import was_vote_for_cause
 from .fix_run import FixRun, find_plan
 from .model import RemedyPlace, StoryCause, StoryFix
 
@@ -103,32 +103,37 @@ def _build_without_fix(reason: str, place: RemedyPlace | None) -> StoryFix:
 
 def _list_agents_obstacles(record: IncidentRecord) -> Iterator[_Obstacle]:
     """Yield what stopped the fix of the agents' newest vote, or a fix that they were not allowed to propose."""
-    escalations = [event for event in record.of_kind("incident.status_changed") if event.payload["to"] == "escalated"]
+    escalations = _list_escalations(record)
     if escalations and read_event_reason(escalations[-1]).startswith(FIX_NOT_ALLOWED):
         yield _Obstacle(escalations[-1], None, read_event_reason(escalations[-1]), "fixes")
         return
     vote, plan = record.latest("quorum.reached", "quorum.failed"), record.voted_plan
     if vote is None or plan is None or plan.action is None or record.has_changed_since(vote):
         return
+    if obstacle := _find_obstacle_after_vote(record, vote, plan):
+        yield obstacle
+
+
+def _find_obstacle_after_vote(record: IncidentRecord, vote: Event, plan: Plan) -> _Obstacle | None:
+    """Return the policy's denial of a plan that won a vote, or the escalation that came instead of a request."""
     since_vote = IncidentRecord(record.incident, tuple(e for e in record.events if e.sequence > vote.sequence))
     decision = next(iter(since_vote.of_kind("authorisation.decided")), None)
     if decision is not None and decision.payload.get("plan") == plan.digest:
         authorisation = Authorisation.model_validate(decision.payload["authorisation"])
         if authorisation.decision == "deny":
-            yield _explain_denial(decision, plan, authorisation)
-            return
-    stop = next((event for event in escalations if event.sequence > vote.sequence), None)
+            return _explain_denial(decision, plan, authorisation)
+    stop = next(iter(_list_escalations(since_vote)), None)
     if stop is None or since_vote.latest("approval.requested"):
-        return
-    is_silenced = read_coded_reason(stop.kind, stop.payload).code == "silenced"
-    if decision is not None or is_silenced or _is_for_cause(record, vote, plan):
-        yield _Obstacle(stop, plan, read_event_reason(stop), "silences" if is_silenced else "why")
+        return None
+    if read_coded_reason(stop.kind, stop.payload).code == "silenced":
+        return _Obstacle(stop, plan, read_event_reason(stop), "silences")
+    if decision is None and not was_vote_for_cause(record, vote, plan):
+        return None  # The majority was only a guess, so its plan is not the incident's fix.
+    return _Obstacle(stop, plan, read_event_reason(stop))
 
 
-def _is_for_cause(record: IncidentRecord, vote: Event, plan: Plan) -> bool:
-    """Return whether the agents voted for a fix of a known cause. Any other majority is only a guess."""
-    earlier = tuple(event for event in record.of_kind("diagnosis.made") if event.sequence < vote.sequence)
-    return is_fix_for_cause(plan, IncidentRecord(record.incident, earlier).diagnosis)
+def _list_escalations(record: IncidentRecord) -> list[Event]:
+    return [event for event in record.of_kind("incident.status_changed") if event.payload["to"] == "escalated"]
 
 
 def _explain_denial(event: Event, plan: Plan, authorisation: Authorisation) -> _Obstacle:
