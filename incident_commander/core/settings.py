@@ -35,6 +35,8 @@ from pydantic_settings import (
 from .diagnosis.memory import MemoryMode
 from .extensions.choice import PluginChoice
 from .files.env_file import read_env_file
+from .files.file_copy import FileCopy, FileSource
+from .files.sections import SECTIONS, SectionName
 from .fixes.plan import ActionName
 from .switched_off import SwitchedOff
 from .texts.urls import Network, Origin, PublicUrl, format_url_origin
@@ -568,6 +570,12 @@ class Settings(BaseSettings):
         "incidents (`public`), or nothing (`none`). If it is not set and other machines can reach the server, visitors "
         "see incidents without log lines, diffs and a model's text.",
     )
+    browser_editing: Literal["all", "basic", "off"] | None = Field(
+        default=None,
+        description="What admins may configure in the browser and through the API: `all`, `basic` for everything "
+        "except connected systems and allowed fixes, or `off`. If unset, it is `all` on a new installation, and "
+        "`basic` on one that began before version 0.6.",
+    )
     teams: dict[str, list[str]] = Field(
         default={},
         description="An object that maps each team to a list of its services, for roles such as `approver:@TEAM`.",
@@ -673,6 +681,8 @@ class Settings(BaseSettings):
 
     _saved: frozenset[str] = PrivateAttr(default=frozenset())
     _off: Mapping[str, SwitchedOff] = PrivateAttr(default={})
+    _files: Mapping[SectionName, FileCopy | None] = PrivateAttr(default={})
+    _made_keys: Mapping[str, SecretStr] = PrivateAttr(default={})
 
     @classmethod
     def settings_customise_sources(
@@ -718,6 +728,32 @@ class Settings(BaseSettings):
         combined = self.model_copy(update=values)
         combined._saved = self._saved | frozenset(values)
         return combined
+
+    def with_files(self, copies: Mapping[SectionName, FileCopy | None]) -> Self:
+        """Return a copy in which some sections have these texts, whatever is on the disk. None removes a section."""
+        changed = self.model_copy()
+        changed._files = {**self._files, **copies}
+        return changed
+
+    def find_file(self, section: SectionName) -> FileSource | None:
+        """Return the file or the saved text of a section, or None if the section is not configured.
+
+        The senders and the repositories can be given in other forms, so only their copies are returned.
+        """
+        if section in self._files:
+            return self._files[section]
+        given = getattr(self, SECTIONS[section].setting)
+        return given if isinstance(given, Path) else None
+
+    def with_made_keys(self, keys: Mapping[str, SecretStr]) -> Self:
+        """Return a copy with the private keys that the server has made."""
+        changed = self.model_copy()
+        changed._made_keys = keys
+        return changed
+
+    def find_made_key(self, name: str) -> SecretStr | None:
+        """Return a private key that the server has made, or None if there is none with this name."""
+        return self._made_keys.get(name)
 
     def is_saved(self, name: str) -> bool:
         """Return whether a setting has a saved value."""

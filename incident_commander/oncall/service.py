@@ -205,6 +205,10 @@ class Notifications:
         """Queue a critical notice in the caller's transaction, for the admins' own channels too."""
         await self._notice(unit, subject, body, "critical", list_first_channels(list_admin_recipients(self.routing)))
 
+    async def inform_admins(self, unit: Unit, subject: str, body: str) -> None:
+        """Queue a message that wakes nobody, in the caller's transaction, for the admins' own channels too."""
+        await self._notice(unit, subject, body, "low", list_first_channels(list_admin_recipients(self.routing)))
+
     async def _notice(self, unit: Unit, subject: str, body: str, severity: Severity, also: Iterable[str] = ()) -> None:
         """Queue a message for the route of an alert without a service, or for all routes if that one is muted."""
         now, routing = self._database.now(), self.routing

@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from incident_commander.telemetry.sources import Sources
 
     from .commands import DiagnoseOptions, DoctorOptions, PlatformReport
+    from .connecting import Connector
 
 
 class Platform(CollectedPlatform, RecordedPlatform, DiagnosedPlatform, InvestigatedPlatform, FixablePlatform):
@@ -50,6 +51,10 @@ class Platform(CollectedPlatform, RecordedPlatform, DiagnosedPlatform, Investiga
         self, settings: Settings, catalogue: Catalogue, database: Database, clock: Clock
     ) -> JournalExecutor | None:
         """Create the executor of the platform's actions, or return None if the settings allow no action."""
+
+    def load_connector(self) -> Connector | None:
+        """Return what connects the platform's systems in the browser, or None if only a file can."""
+        return None
 
     def add_action_ports(self, environment: Environment, settings: Settings) -> Environment:
         """Add the ports that planning and verifying the platform's actions need, apart from the executor."""

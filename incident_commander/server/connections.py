@@ -71,7 +71,7 @@ def create_live_environment(
     Args:
         without_file: The policy to use if IC_POLICY_FILE is not set.
     """
-    policy = load_policy(settings.policy_file) if settings.policy_file else without_file
+    policy = load_policy(file) if (file := settings.find_file("policy")) else without_file
     live = replace(sources.live(policy, WallClock(lambda: database.now())), plugins=settings.plugin_choice())
     executor = executor_of(settings, catalogue, database, live.clock)
     if executor is None:

@@ -1,7 +1,8 @@
 """Authenticates requests that carry the shared operator token and an operator's name."""
 
 import hmac
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
 
 from ..base import Digest
 from ..privacy.log_access import LogAccess
@@ -36,6 +37,7 @@ class Operator:
         proof: The hash of the token or of the session's secret.
         has_account: Whether the person signed in with a personal account rather than with a token.
         log_access: Whose log lines and diffs the person may see. What visitors may read never widens a role's.
+        signed_in_at: When the person last proved who they are. It is None for a personal token and behind a proxy.
     """
 
     name: str
@@ -43,6 +45,7 @@ class Operator:
     rights: Rights = _ALL
     has_account: bool = False
     log_access: LogAccess = None
+    signed_in_at: datetime | None = field(default=None, compare=False)
 
     @property
     def is_signed_in(self) -> bool:
@@ -80,7 +83,7 @@ class Authenticator:
             remedy = _FIND_IT if isinstance(self._token, KeptToken) else "use the token in IC_OPERATOR_TOKEN"
             raise Unauthenticated("token", "this is not the operator token", remedy)
         self._attempts.succeeded(client)
-        return Operator(_name(name), shown)
+        return Operator(_name(name), shown, signed_in_at=datetime.now(UTC))
 
     def holds(self, operator: Operator) -> bool:
         """Return whether the token that the operator signed in with is still valid.

@@ -170,13 +170,13 @@ class Identity:
                 return None
             account = await unit.accounts.get(found.name)
         if found.operator_token:
-            operator = Operator(found.name, found.operator_token)
+            operator = Operator(found.name, found.operator_token, signed_in_at=found.created_at)
             return operator if self.operator_token.holds(operator) else None
         if account is None or account.revoked:
             return None
         person = self._person(account, found.digest)
         if kind != "token":
-            return person
+            return replace(person, signed_in_at=found.created_at)
         if "read" not in found.scopes and self.nobody.log_access is not None:
             person = replace(person, log_access=self.nobody.log_access)
         return replace(person, rights=person.rights.only(found.scopes) | self.nobody.rights, has_account=False)

@@ -11,6 +11,7 @@ from typing import Any, TypeVar, get_args
 from pydantic import BaseModel, ValidationError
 from pydantic_core import ErrorDetails
 
+from .file_copy import FileCopy, FileSource
 from .text import decode_and_clean_text
 from .toml_text import find_toml_line, suggest_similar_word
 
@@ -47,6 +48,21 @@ def load_toml(path: Path, model: type[Model], error: Callable[[str], Exception] 
     return TomlFile.read(path, error).validate_as(model)
 
 
+def read_file_text(path: Path, error: Callable[[str], Exception], setting: str = "") -> str:
+    """Return the text of a configuration file. Raises `error` if it is missing, too large or not plain text."""
+    remedy = f"; correct or unset {setting}" if setting else ""
+    try:
+        with path.open("rb") as file:
+            raw = file.read(MAX_TOML_BYTES + 1)
+    except OSError as failure:
+        raise error(f"{path} cannot be read: {failure.strerror}{remedy}") from failure
+    if len(raw) > MAX_TOML_BYTES:
+        raise error(f"{path} has more than {MAX_TOML_BYTES:,} bytes{remedy}")
+    if raw.startswith((b"{\\rtf", b"PK\x03\x04")):
+        raise error(f"{path} is not TOML: it is a formatted document, so save it as plain text")
+    return decode_and_clean_text(raw)
+
+
 def parse_toml(text: str) -> dict[str, Any]:
     """Parse a TOML string. Raises TomlError if its syntax is invalid."""
     try:
@@ -69,7 +85,7 @@ class TomlFile:
         docs: The documentation page that describes the file's format.
     """
 
-    path: Path
+    path: FileSource
     text: str
     content: dict[str, Any]
     error: Callable[[str], Exception]
@@ -77,24 +93,14 @@ class TomlFile:
 
     @classmethod
     def read(
-        cls, path: Path, error: Callable[[str], Exception] = TomlError, *, setting: str = "", docs: str = ""
+        cls, path: FileSource, error: Callable[[str], Exception] = TomlError, *, setting: str = "", docs: str = ""
     ) -> "TomlFile":
         """Read and parse a TOML file. Raises `error` if the file is missing, is too large or is not valid TOML.
 
         Args:
             setting: The environment variable that specified the path.
         """
-        remedy = f"; correct or unset {setting}" if setting else ""
-        try:
-            with path.open("rb") as file:
-                raw = file.read(MAX_TOML_BYTES + 1)
-        except OSError as failure:
-            raise error(f"{path} cannot be read: {failure.strerror}{remedy}") from failure
-        if len(raw) > MAX_TOML_BYTES:
-            raise error(f"{path} has more than {MAX_TOML_BYTES:,} bytes{remedy}")
-        if raw.startswith((b"{\\rtf", b"PK\x03\x04")):
-            raise error(f"{path} is not TOML: it is a formatted document, so save it as plain text")
-        text = decode_and_clean_text(raw)
+        text = path.text if isinstance(path, FileCopy) else read_file_text(path, error, setting)
         try:
             return cls(path, text, parse_toml(text), error, docs)
         except TomlError as failure:
@@ -113,8 +119,9 @@ class TomlFile:
 
     def mistake(self, location: Location, problem: str, line: int | None = None) -> Exception:
         """Return the exception for a wrong value, such as `policy.toml:7: rules.1.decision: it is missing`."""
+        is_saved = isinstance(self.path, FileCopy) and self.path.is_saved
         parts = (
-            f"{self.path}:{line or find_toml_line(self.text, location) or 1}",
+            str(self.path) if is_saved else f"{self.path}:{line or find_toml_line(self.text, location) or 1}",
             ".".join(map(str, location)),
             problem,
         )

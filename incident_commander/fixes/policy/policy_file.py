@@ -1,7 +1,6 @@
 """Reads a policy file, and reports any unknown key or value with its line number."""
 
-from pathlib import Path
-
+from incident_commander.core.files.file_copy import FileSource
 from incident_commander.core.files.toml import TomlFile
 
 from .policy import FilePolicy
@@ -11,7 +10,7 @@ class PolicyError(ValueError):
     """A policy file is invalid. The message gives the file, the line and the key, and says what to do."""
 
 
-def load_policy(path: Path) -> FilePolicy:
+def load_policy(path: FileSource) -> FilePolicy:
     """Read and validate a policy file.
 
     Raises:

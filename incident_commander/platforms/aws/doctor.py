@@ -1,11 +1,11 @@
 """Checks the resources file and the credentials of its accounts, for `doctor` and the Setup page."""
 
 from collections.abc import Mapping
-from pathlib import Path
 
 from pydantic import SecretStr
 
 from incident_commander.core.aws.sdk import Aws, AwsCallLimits, AwsError
+from incident_commander.core.files.file_copy import FileSource
 from incident_commander.core.health import HealthRow
 from incident_commander.core.texts.wording import format_count
 from incident_commander.fixes.catalogue import load_catalogue
@@ -13,7 +13,7 @@ from incident_commander.fixes.catalogue import load_catalogue
 from .actions import AwsClients, ResourcesError, WrongAccount, list_action_permissions, load_resources
 
 
-def check_resources_file(path: Path | None, secrets: Mapping[str, SecretStr]) -> HealthRow:
+def check_resources_file(path: FileSource | None, secrets: Mapping[str, SecretStr]) -> HealthRow:
     """Check whether the resources file can be loaded, and report which actions are live rather than dry runs."""
     if path is None:
         return HealthRow(name="actions", state="off", detail="no actions on AWS resources; set IC_RESOURCES_FILE")
@@ -30,7 +30,7 @@ def check_resources_file(path: Path | None, secrets: Mapping[str, SecretStr]) ->
     return HealthRow.valid("actions", detail)
 
 
-async def check_aws_accounts(path: Path | None) -> tuple[HealthRow, ...]:
+async def check_aws_accounts(path: FileSource | None) -> tuple[HealthRow, ...]:
     """Check the credentials of each AWS account in the resources file, and list the permissions that it needs."""
     if path is None:
         return ()

@@ -97,7 +97,7 @@ class AwsPlatform(Platform):
     is_listed_first = True
 
     def add_sources(self, sources: Sources, settings: Settings) -> Sources:
-        if settings.resources_file is None and not settings.aws_regions:
+        if settings.find_file("resources") is None and not settings.aws_regions:
             return sources
         from .sources import add_configured_accounts
 
@@ -111,14 +111,14 @@ class AwsPlatform(Platform):
     def create_executor(
         self, settings: Settings, catalogue: Catalogue, database: Database, clock: Clock
     ) -> JournalExecutor | None:
-        if settings.resources_file is None:
+        if settings.find_file("resources") is None:
             return None
         from .actions import create_aws_executor
 
         return create_aws_executor(_load_resources(settings), catalogue, database, clock, settings.runbook_secrets)
 
     def add_action_ports(self, environment: Environment, settings: Settings) -> Environment:
-        if settings.resources_file is None:
+        if settings.find_file("resources") is None:
             return environment
         from .actions.runbook_lists import read_listed_runbooks
 
@@ -129,7 +129,7 @@ class AwsPlatform(Platform):
     def load_service_names(self, settings: Settings) -> Mapping[str, ServiceName]:
         if off := settings.switched_off("resources_file"):  # Routes and silences depend on the names.
             return cast("Mapping[str, ServiceName]", off.last_good or {})
-        return _load_resources(settings).services if settings.resources_file else {}
+        return _load_resources(settings).services if settings.find_file("resources") is not None else {}
 
     def validate_file(self, setting: str, settings: Settings) -> None:
         if setting == "resources_file":
@@ -142,11 +142,11 @@ class AwsPlatform(Platform):
     async def check_for_doctor(self, settings: Settings) -> Sequence[HealthRow]:
         from .doctor import check_aws_accounts, check_resources_file
 
-        path = settings.resources_file
+        path = settings.find_file("resources")
         return check_resources_file(path, settings.runbook_secrets), *await check_aws_accounts(path)
 
     async def check_for_setup(self, settings: Settings) -> Sequence[HealthRow]:
-        if settings.resources_file is None:
+        if settings.find_file("resources") is None:
             return ()
         file_row, *account_rows = await self.check_for_doctor(settings)
         return *account_rows, file_row
@@ -182,7 +182,7 @@ class AwsPlatform(Platform):
 def _load_resources(settings: Settings) -> ResourcesFile:
     from .actions import ResourcesFile, load_resources
 
-    return ResourcesFile() if settings.resources_file is None else load_resources(settings.resources_file)
+    return load_resources(file) if (file := settings.find_file("resources")) else ResourcesFile()
 
 
 PLATFORM = AwsPlatform()

@@ -29,7 +29,7 @@ async def choose_aws_sources(settings: Settings, handlers: Handlers | None = Non
     Raises:
         AwsError: No region is set.
     """
-    is_configured = settings.resources_file is not None or settings.aws_regions
+    is_configured = settings.find_file("resources") is not None or settings.aws_regions
     if is_configured and (places := _create_sources(settings, handlers)):
         return places
     aws = Aws(settings.ai_region or None)
@@ -66,7 +66,7 @@ def _create_sources(
     Args:
         stated: The services in the topology file.
     """
-    named = ResourcesFile() if settings.resources_file is None else load_resources(settings.resources_file)
+    named = load_resources(file) if (file := settings.find_file("resources")) else ResourcesFile()
     return create_aws_sources(
         AwsAt(
             accounts=tuple(account for account in named.accounts.values() if account.read),

@@ -122,7 +122,7 @@ class HostsPlatform(Platform):
 
 
 def _load_fleet(settings: Settings) -> Fleet | None:
-    if settings.hosts_file is None:
+    if settings.find_file("hosts") is None:
         return None
     from .client.fleet import load_fleet
 
@@ -132,7 +132,7 @@ def _load_fleet(settings: Settings) -> Fleet | None:
 def _load_ec2_selections(settings: Settings) -> Sequence[Ec2Selection]:
     from .client.hosts_file import load_hosts_file
 
-    return () if settings.hosts_file is None else load_hosts_file(settings.hosts_file).ec2
+    return load_hosts_file(file).ec2 if (file := settings.find_file("hosts")) else ()
 
 
 PLATFORM = HostsPlatform()

@@ -2,11 +2,11 @@
 
 import asyncio
 import re
-from pathlib import Path
 
 import typer
 import yaml  # type: ignore[import-untyped]
 
+from incident_commander.core.files.file_copy import FileSource
 from incident_commander.core.health import HealthRow
 from incident_commander.core.settings import Settings
 from incident_commander.core.texts.messages import format_shortened_list
@@ -19,7 +19,7 @@ from .client.errors import KubeError
 _MAX_NAMES = 12
 
 
-async def check_cluster_actions(path: Path) -> tuple[HealthRow, ...]:
+async def check_cluster_actions(path: FileSource) -> tuple[HealthRow, ...]:
     """Check that each cluster's role permits the actions that are enabled for the cluster. The check is read-only."""
     try:
         clusters = load_clusters(path)
@@ -50,7 +50,7 @@ def print_roles(settings: Settings, cluster: str, service_account: str) -> None:
 
     Without a clusters file, print roles that can read everything.
     """
-    file = settings.kubernetes_file
+    file = settings.find_file("clusters")
     clusters = {"": ClusterSettings(in_cluster=True)} if file is None else load_clusters(file)
     name = next(iter(clusters)) if len(clusters) == 1 and not cluster else cluster
     if name not in clusters:

@@ -100,11 +100,11 @@ class KubernetesPlatform(Platform):
             _load_clusters(settings)
 
     async def check_for_doctor(self, settings: Settings) -> Sequence[HealthRow]:
-        if settings.kubernetes_file is None:
+        if (file := settings.find_file("clusters")) is None:
             return ()
         from .doctor import check_cluster_actions
 
-        return await check_cluster_actions(settings.kubernetes_file)
+        return await check_cluster_actions(file)
 
     check_for_setup = check_for_doctor
 
@@ -133,11 +133,11 @@ class KubernetesPlatform(Platform):
 
 
 def _load_clusters(settings: Settings) -> dict[str, ClusterSettings]:
-    if settings.kubernetes_file is None:
+    if (file := settings.find_file("clusters")) is None:
         return {}
     from .client.clusters_file import load_clusters
 
-    return load_clusters(settings.kubernetes_file)
+    return load_clusters(file)
 
 
 PLATFORM = KubernetesPlatform()

@@ -7,6 +7,7 @@ from typing import Annotated, NoReturn
 
 import typer
 
+from incident_commander.core.configuration.origins import describe_setting_origin
 from incident_commander.core.files.private_files import open_atomic_file
 from incident_commander.core.files.text import decode_and_clean_text
 from incident_commander.core.health import SETUP_PATH
@@ -19,7 +20,6 @@ from incident_commander.web.setup.changes import SettingsEditor
 from incident_commander.web.setup.checks import SourceDiscovery, discover_services
 from incident_commander.web.setup.corrections import TopologyClaim, list_unconfirmed_claims
 from incident_commander.web.setup.model_entry import ModelForm
-from incident_commander.web.setup.origins import describe_setting_origin
 from incident_commander.web.setup.saved import load_saved
 from incident_commander.web.setup.snippets import NOTIFICATION_EXAMPLES, build_alertmanager_snippet
 from incident_commander.web.setup.starter_files import StarterFile, build_starter_files, build_starter_policy

@@ -5,13 +5,13 @@ from dataclasses import dataclass
 
 import typer
 
+from incident_commander.core.configuration.origins import describe_setting_origin
 from incident_commander.core.entries import NotSaved
 from incident_commander.core.settings import Settings
 from incident_commander.llm.endpoints.endpoint import describe_missing_package
 from incident_commander.web.setup import model_terms as terms
 from incident_commander.web.setup.changes import SettingsEditor
 from incident_commander.web.setup.model_entry import ModelForm
-from incident_commander.web.setup.origins import describe_setting_origin
 from incident_commander.web.setup.saved import Provider
 
 from ..operating.saved_settings import apply_saved_model, read_saved_settings

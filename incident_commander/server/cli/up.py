@@ -15,10 +15,10 @@ from pathlib import Path
 import typer
 
 from incident_commander.core.access import KeptToken, find_token_source
+from incident_commander.core.configuration.origins import find_program_command
 from incident_commander.core.settings import PROJECT, Settings, read_settings
 from incident_commander.core.store import DatabaseUnusable, check_database, upgrade_schema
 from incident_commander.core.terminal.exits import exit_with_message
-from incident_commander.web.setup.origins import find_program_command
 from incident_commander.web.ui.hosting.build import ensure_pages_built
 from incident_commander.web.ui.hosting.cache import BuildFailed, get_cache_folder
 

@@ -4,6 +4,7 @@ from dataclasses import dataclass
 from datetime import timedelta
 from functools import partial
 
+from incident_commander.core.configuration.editor import SectionEditor
 from incident_commander.core.health import HealthRow
 from incident_commander.demo.replay.stored_votes import StoredVotes
 from incident_commander.demo.runs.demo import Demos
@@ -35,6 +36,7 @@ from incident_commander.web.views.operations import Operations
 
 from ..connections import build_usage_limits, create_slack_client, create_usage_reports
 from ..health import build_health_rows
+from ..operating.parts import find_section_problem
 from .environments import AllEnvironments
 from .foundation import Foundation
 from .models import ConnectedModels
@@ -84,6 +86,7 @@ def build_operations(
         return (*await base.leadership.rows(), *await risks.health())
 
     overrides = Overrides(database, routing)
+    sections = SectionEditor(database, settings, find_section_problem, notifications.inform_admins)
     operations = Operations(
         database=database,
         company=environments.company,
@@ -113,7 +116,15 @@ def build_operations(
         risks=risks,
         ledger_verifier=LedgerVerifier(database, base.verifiers),
         setup=Setup(
-            changes, connections, environments.connect, response.intake, manual, notifications, base.catalogue, model
+            changes,
+            connections,
+            environments.connect,
+            response.intake,
+            manual,
+            notifications,
+            base.catalogue,
+            model,
+            sections,
         ),
         health=partial(build_health_rows, settings, database, *parts, response.exports, broken_parts, base.parts.rows),
         public_keys=base.voters.public_keys,

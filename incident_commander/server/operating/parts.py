@@ -20,6 +20,7 @@ from incident_commander.core.extensions.entry_points import (
     load_built_in_entry_points,
 )
 from incident_commander.core.extensions.platforms import list_platforms
+from incident_commander.core.files.sections import SECTIONS, SectionName
 from incident_commander.core.settings import BadSettings, Settings, get_setting_default
 from incident_commander.fixes.policy.policy_file import load_policy
 from incident_commander.incidents.impact.cost_file import load_costs
@@ -43,6 +44,7 @@ ESSENTIAL = (
         "operator_token",
         "api_token",
         "anonymous",
+        "browser_editing",
         "teams",
         "group_roles",
         "session_hours",
@@ -85,6 +87,8 @@ class OptionalPart:
 
     def is_given(self, settings: Settings) -> bool:
         """Return whether any of the part's settings differs from its default. A part without settings always is."""
+        if any(settings.find_file(name) for name, section in SECTIONS.items() if section.setting in self.settings):
+            return True
         return not self.settings or any(getattr(settings, name) != get_setting_default(name) for name in self.settings)
 
     def require_usable(self, settings: Settings) -> None:
@@ -317,7 +321,7 @@ PARTS = (
         "policy",
         ("policy_file",),
         _NO_ACTIONS,
-        lambda settings: settings.policy_file and load_policy(settings.policy_file),
+        lambda settings: (file := settings.find_file("policy")) and load_policy(file),
         guards_actions=True,
     ),
     OptionalPart("approval timeout", ("approval_wait_hours",), _NO_ACTIONS, guards_actions=True),
@@ -464,3 +468,8 @@ PARTS = (
     *(OptionalPart(f"IC_{name.upper()}", (name,), "Its default value applies.") for name in _HARMLESS),
 )
 """The parts that do not prevent a start, in the order in which they are checked."""
+
+
+def find_section_problem(settings: Settings, name: SectionName) -> str:
+    """Return why a section cannot be loaded, or an empty string if it can."""
+    return next(part for part in PARTS if SECTIONS[name].setting in part.settings).find_problem(settings)

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from pydantic import BaseModel
 
+from incident_commander.core.configuration.origins import describe_setting_origin
 from incident_commander.core.entries import NotSaved
 from incident_commander.core.event import INSTALLATION
 from incident_commander.core.settings import Settings
@@ -22,7 +23,6 @@ from .checks import SourceDiscovery, discover_services
 from .corrections import TopologyClaim, convert_to_statements, list_saved_claims
 from .entries import validate_channel_entry, validate_prometheus_entry
 from .model_entry import ModelForm, list_connection_choices, validate_model_entry
-from .origins import describe_setting_origin
 from .saved import SavedChannel, SavedModel, SavedValues, load_saved
 
 if TYPE_CHECKING:

@@ -4,9 +4,9 @@ import asyncio
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import timedelta
-from pathlib import Path
 
 from incident_commander.core.base import ServiceName
+from incident_commander.core.files.file_copy import FileSource
 from incident_commander.core.health import SETUP_PATH, HealthRow
 from incident_commander.core.telemetry import Gap
 from incident_commander.core.texts.messages import format_as_sentence, format_shortened_list
@@ -109,7 +109,7 @@ def build_source_health_rows(states: Sequence[SourceState]) -> tuple[HealthRow, 
     return tuple(map(row, states))
 
 
-def check_policy_file(path: Path | None) -> HealthRow:
+def check_policy_file(path: FileSource | None) -> HealthRow:
     """Check whether the policy file can be loaded."""
     if path is None:
         return NO_POLICY

@@ -32,6 +32,7 @@ class LiveConnections:
         configured: The telemetry sources that are configured by environment variables. `environment` queries them.
 
     Attributes:
+        settings: The settings in effect, with the saved sections and the last valid version of each file.
         environment: The environment of real incidents. It is replaced when Prometheus or a correction is saved.
         listeners: Callbacks that receive each new environment.
         followers: Callbacks that receive the saved settings after each reload.
@@ -41,7 +42,7 @@ class LiveConnections:
         self, database: Database, settings: Settings, configured: Sources, environment: Environment, routing: Routing
     ) -> None:
         self._database = database
-        self._settings = settings
+        self._settings = self.settings = settings
         self._configured = self.sources = configured
         self._routing = routing
         self.environment = environment

@@ -4,6 +4,7 @@ import re
 import secrets
 from dataclasses import dataclass, field, replace
 
+from incident_commander.core.configuration.origins import describe_setting_origin
 from incident_commander.core.entries import MAX_URL_LENGTH, NotSaved
 from incident_commander.core.settings import REGION_PATTERN, BadSettings, Settings
 from incident_commander.llm.endpoints.endpoint import (
@@ -16,7 +17,6 @@ from incident_commander.llm.models import load_models
 
 from .entries import MAX_SECRET_LENGTH
 from .model_terms import DEFAULT_ANTHROPIC_MODEL
-from .origins import describe_setting_origin
 from .saved import Provider, SavedModel
 
 MAX_MODEL_NAME_LENGTH = 200

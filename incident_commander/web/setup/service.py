@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from incident_commander.alerts import Intake
 from incident_commander.core.base import IncidentId, ServiceName
+from incident_commander.core.configuration.editor import SectionEditor
 from incident_commander.core.extensions.platforms import list_platforms
 from incident_commander.core.fixes.plan import ActionName
 from incident_commander.core.health import HealthRow
@@ -51,6 +52,7 @@ class Setup:
     Attributes:
         connect: Creates new telemetry sources with empty caches.
         model: The language model that is in use, if any.
+        sections: Saves the connected systems and the policy.
     """
 
     changes: SettingsEditor
@@ -61,6 +63,7 @@ class Setup:
     notifications: Notifications
     catalogue: Catalogue
     model: LiveModel
+    sections: SectionEditor
     latest: LatestCoverage = field(default_factory=LatestCoverage)
     _checks: TtlCache[PrometheusSource, SourceState] = field(
         default_factory=lambda: TtlCache(CHECK_SECONDS, max_entries=1)

@@ -117,7 +117,7 @@ def _server(file: TomlFile, name: str, entry: _Entry, variables: Mapping[str, st
         tools=tuple(dict.fromkeys(entry.tools)),
         read_only=entry.read_only,
         timeout_seconds=entry.timeout_seconds,
-        folder=file.path.absolute().parent,
+        folder=file.path.parent.absolute(),
         command=(entry.command, *(filled(each, "args") for each in entry.args)) if entry.command else (),
         env={key: filled(value, "env", key) for key, value in entry.env.items()},
         url=url,

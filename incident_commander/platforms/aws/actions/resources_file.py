@@ -8,7 +8,6 @@ import re
 from dataclasses import replace
 from fnmatch import fnmatchcase
 from glob import escape
-from pathlib import Path
 from typing import Self
 
 from pydantic import model_validator
@@ -20,6 +19,7 @@ from incident_commander.core.aws.sdk import AwsAccount
 from incident_commander.core.aws.sdk.listed import ExtraRead, ListedResource
 from incident_commander.core.base import ServiceName, Value
 from incident_commander.core.diagnosis.findings import DefectFix
+from incident_commander.core.files.file_copy import FileSource
 from incident_commander.core.files.toml import TomlFile
 from incident_commander.core.fixes.plan import Action, ActionName
 from incident_commander.fixes.actions.kind import get_action_kind, get_named_kind
@@ -228,7 +228,7 @@ def _get_runbook_name(resource: AnyResource) -> str:
     return resource.name if isinstance(resource, RunbookWebhook | Automation) else ""
 
 
-def load_resources(path: Path) -> ResourcesFile:
+def load_resources(path: FileSource) -> ResourcesFile:
     """Read and validate a resources file.
 
     Raises:

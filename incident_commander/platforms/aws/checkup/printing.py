@@ -70,7 +70,7 @@ async def _check_accounts(settings: Settings, *, is_wanted: bool) -> tuple[list[
         is_wanted: Whether to read the default region if no account is configured. A role that is meant only for the AI
             services is not expected to read anything.
     """
-    if not is_wanted and settings.resources_file is None and not settings.aws_regions:
+    if not is_wanted and settings.find_file("resources") is None and not settings.aws_regions:
         return [], _NOT_CONFIGURED
     try:
         sources = await choose_aws_sources(settings)

@@ -16,10 +16,10 @@ from .ssh import SshTransport
 
 
 def load_fleet(settings: Settings) -> Fleet | None:
-    """Return the hosts of IC_HOSTS_FILE, or None if it is unset. Raises HostsError if the file is invalid."""
-    if settings.hosts_file is None:
+    """Return the configured hosts, or None if there are none. Raises HostsError if the file is invalid."""
+    if (file := settings.find_file("hosts")) is None:
         return None
-    return FileFleet(load_hosts_file(settings.hosts_file))
+    return FileFleet(load_hosts_file(file))
 
 
 class FileFleet:

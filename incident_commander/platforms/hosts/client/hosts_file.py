@@ -8,6 +8,7 @@ from pydantic import AfterValidator, Field, ValidationInfo, model_validator
 
 from incident_commander.core.aws.sdk.account import AwsAccount
 from incident_commander.core.base import Value
+from incident_commander.core.files.file_copy import FileSource
 from incident_commander.core.files.toml import TomlFile
 from incident_commander.core.fixes.action_names import HostActionName
 from incident_commander.platforms.errors import PlatformFileError
@@ -90,7 +91,7 @@ class HostsFile(Value):
     ec2: tuple[Ec2Selection, ...] = ()
 
 
-def load_hosts_file(path: Path) -> HostsFile:
+def load_hosts_file(path: FileSource) -> HostsFile:
     """Read and validate a hosts file and the keys that it refers to. Raises HostsError if they cannot be used."""
     file = TomlFile.read(path, HostsError, setting="IC_HOSTS_FILE", docs="docs/how-to/hosts.md")
     _require_quoted_names(file)

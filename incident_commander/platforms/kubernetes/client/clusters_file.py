@@ -9,6 +9,7 @@ from pydantic import Field, StringConstraints, ValidationInfo, field_validator, 
 
 from incident_commander.core.aws.sdk import AwsAccount
 from incident_commander.core.base import ServiceName, Value
+from incident_commander.core.files.file_copy import FileSource
 from incident_commander.core.files.toml import TomlFile
 from incident_commander.core.fixes.action_classes import find_action_class
 from incident_commander.core.fixes.action_names import ClusterActionName
@@ -104,7 +105,7 @@ class _File(Value):
     clusters: dict[ClusterName, ClusterSettings] = Field(min_length=1)
 
 
-def load_clusters(path: Path) -> dict[str, ClusterSettings]:
+def load_clusters(path: FileSource) -> dict[str, ClusterSettings]:
     """Read and validate a clusters file.
 
     Raises:

@@ -11,6 +11,7 @@ from sqlalchemy.exc import SQLAlchemyError
 from incident_commander.core.access.bind import is_loopback
 from incident_commander.core.access.open_reading import check_visitor_access, is_open_by_default
 from incident_commander.core.base import ServiceName, Value
+from incident_commander.core.configuration.origins import describe_setting_origin, find_program_command
 from incident_commander.core.health import HealthRow
 from incident_commander.core.store import DatabaseClosed
 from incident_commander.core.texts import wording as text
@@ -22,7 +23,6 @@ from incident_commander.web.setup.corrections import hash_unconfirmed_claims, li
 from incident_commander.web.setup.entries import validate_correction_entry
 from incident_commander.web.setup.model_entry import ModelForm
 from incident_commander.web.setup.model_terms import describe_model_text_choice
-from incident_commander.web.setup.origins import describe_setting_origin, find_program_command
 from incident_commander.web.setup.service import Setup
 from incident_commander.web.views.operations import Operations
 from incident_commander.web.views.pages.address import MAX_PARAMETER_LENGTH, build_incident_href

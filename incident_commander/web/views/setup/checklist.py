@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from typing import Literal
 
 from incident_commander.core.base import Value
+from incident_commander.core.configuration.origins import describe_setting_origin
 from incident_commander.core.health import HealthRow
 from incident_commander.core.incident import TEST_SOURCE
 from incident_commander.core.settings import Settings
@@ -13,7 +14,6 @@ from incident_commander.oncall.health import NAME as NOTIFICATIONS
 from incident_commander.web.setup.checks import NO_POLICY, build_gap_health_row, build_source_health_rows
 from incident_commander.web.setup.corrections import list_unconfirmed_claims
 from incident_commander.web.setup.coverage import HOW_TO_ADD_SERVICES, UNREADABLE
-from incident_commander.web.setup.origins import describe_setting_origin
 
 from ..on_call.overview import parse_channel_service
 from ..operations import Operations
