@@ -10,6 +10,7 @@ from fastapi import FastAPI
 
 from incident_commander.core.base import JsonObject, RunId
 from incident_commander.core.ports import Environment
+from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database
 from incident_commander.core.telemetry import Signal
 from incident_commander.demo.runs.scoring import HindsightScorer, RunHindsight
@@ -87,15 +88,19 @@ def build_environments(
     """Create the environments. The arguments are described in the docstring of `build`."""
     settings, database = base.settings, base.database
     reported = RecordedChanges(database)
-    sources = create_telemetry_sources(settings, reported, reported.deploys_before)
-    for account in sources.aws:
-        account.keep_readings_in(database)
-    live, executor = create_live_environment(settings, sources, base.catalogue, database, DenyAll())
+
+    def build(settings: Settings) -> tuple[Sources, Environment, JournalExecutor | RoutingExecutor | None]:
+        sources = create_telemetry_sources(settings, reported, reported.deploys_before)
+        for account in sources.aws:
+            account.keep_readings_in(database)
+        return sources, *create_live_environment(settings, sources, base.catalogue, database, DenyAll())
+
+    sources, live, executor = build(settings)
     routing = create_routing(settings, NOTHING_SAVED)  # `running` adds what is saved, once the database is open
-    connections = LiveConnections(database, settings, sources, live, routing)
+    connections = LiveConnections(database, settings, sources, live, routing, lambda changed: build(changed)[:2])
 
     def connect() -> Sources:
-        return create_telemetry_sources(settings, reported, reported.deploys_before, connections.saved)
+        return create_telemetry_sources(connections.settings, reported, reported.deploys_before, connections.saved)
 
     own_endpoint = OwnEndpoint()
     policy = PersonForIrreversible(load_policy(POLICY_FILE), base.catalogue)

@@ -5,6 +5,7 @@ import time
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 
+from incident_commander.core.configuration.stored import read_sections, read_sections_revision
 from incident_commander.core.health import HealthRow
 from incident_commander.core.ports import Environment
 from incident_commander.core.settings import Settings
@@ -39,8 +40,15 @@ class LiveConnections:
     """
 
     def __init__(
-        self, database: Database, settings: Settings, configured: Sources, environment: Environment, routing: Routing
+        self,
+        database: Database,
+        settings: Settings,
+        configured: Sources,
+        environment: Environment,
+        routing: Routing,
+        rebuild: Callable[[Settings], tuple[Sources, Environment]] | None = None,
     ) -> None:
+        self._rebuild, self._revision = rebuild, 0
         self._database = database
         self._settings = self.settings = settings
         self._configured = self.sources = configured
@@ -66,6 +74,7 @@ class LiveConnections:
             before, self.saved = self.saved, saved
             if (saved.prometheus, saved.services) != (before.prometheus, before.services):
                 self._combine()
+            await self._load_sections()
             for follower in self.followers:
                 await follower(saved)
             while self._retired and self._retired[0][0] < time.monotonic():
@@ -112,6 +121,17 @@ class LiveConnections:
         while self._retired:
             await self._retired.pop()[1].close()
         await self._configured.close()
+
+    async def _load_sections(self) -> None:
+        async with self._database.read(urgent=True) as unit:
+            if self._rebuild is None or await read_sections_revision(unit) == self._revision:
+                return
+            sections = await read_sections(self._database, unit)
+        settings, replaced = sections.apply_to(self._settings), self._configured.every
+        self._configured, self.environment = await asyncio.to_thread(self._rebuild, settings)
+        self._retired += [(time.monotonic() + RETIRED_SECONDS, source) for source in replaced]
+        self.settings, self._revision = settings, sections.revision
+        self._combine()
 
     def _notify(self, saved: Sequence[SavedChannel]) -> None:
         self._unusable.pop("notifications", None)
