@@ -1,5 +1,5 @@
 // Signs people in and out. Passwords go straight to the API, which answers with a cookie that scripts cannot read.
-import { createElement as h, useEffect, useState } from "react";
+import { createElement as h, useEffect, useRef, useState } from "react";
 import { useHref } from "react-router";
 import { backendUrl } from "./backend.js";
 import { CHOSEN } from "./continuing.js";
@@ -33,8 +33,8 @@ const field = (label, attributes) =>
 const button = (label, className, onClick) =>
   h("button", { type: onClick ? "button" : "submit", className, onClick }, label);
 
-export function SignIn({ ways, onSignedIn }) {
-  const [attempt, problem] = useAttempts("sign-in-refusal");
+export function SignIn({ ways, onSignedIn, again }) {
+  const [attempt, problem] = useAttempts(again ? undefined : "sign-in-refusal");
   const [preferToken, setPreferToken] = useState(false);
   const [oidc, passwords] = [ways.includes("oidc"), ways.includes("password")];
   const byToken = preferToken || !passwords;
@@ -47,14 +47,14 @@ export function SignIn({ ways, onSignedIn }) {
   });
   const signOn = attempt(async (form) => {
     sessionStorage.setItem(BEFORE_SIGN_ON, JSON.stringify({ page: location.href, remember: "remember" in form }));
-    location.assign((await send("/oidc", {})).url);
+    location.assign((await send(again ? "/oidc?again=true" : "/oidc", {})).url);
   });
 
   return h(
     "form",
     { className: "control-form sign-in", method: "post", onSubmit: submit },
     oidc && button("Continue with single sign-on", "primary", signOn),
-    field("Name", { name: "name", maxLength: 64, autoComplete: "username", autoCapitalize: "none" }),
+    field("Name", { name: "name", maxLength: 64, defaultValue: again, autoComplete: "username", autoCapitalize: "none" }),
     field(byToken ? "Operator token" : "Password", { name: byToken ? "token" : "password", ...secret }),
     h(
       "label",
@@ -67,6 +67,40 @@ export function SignIn({ ways, onSignedIn }) {
     passwords
       ? button(byToken ? "Use a password" : "Use the operator token", "link-button", () => setPreferToken(!byToken))
       : h("p", { className: "muted" }, "The token is in the terminal in which the server was first started, after “Operator token:”."),
+  );
+}
+
+// Asks a person who is signed in to prove it again, and then repeats the change that was refused.
+export function SignInAgain({ requests, operator, signedInAt, ways, onSignedIn }) {
+  const [refused, setRefused] = useState(null);
+  const [dialog, lastSubmitted, requestsBefore] = [useRef(null), useRef(null), useRef(requests)];
+
+  useEffect(() => {
+    const note = ({ target, submitter }) => (lastSubmitted.current = { form: target, submitter });
+    const forget = () => (lastSubmitted.current = null); // so that an earlier form is never repeated by mistake
+    const listeners = Object.entries({ submit: note, click: forget, change: forget });
+    listeners.forEach(([type, listener]) => document.addEventListener(type, listener, true));
+    return () => listeners.forEach(([type, listener]) => document.removeEventListener(type, listener, true));
+  }, []);
+  useEffect(() => {
+    if (requests > requestsBefore.current) setRefused({ ...lastSubmitted.current, signedInAt });
+    requestsBefore.current = requests;
+  }, [requests]);
+  useEffect(() => void dialog.current?.showModal(), [refused]);
+  useEffect(() => {
+    if (!refused || !signedInAt || signedInAt === refused.signedInAt) return;
+    dialog.current.close();
+    if (refused.form?.isConnected) refused.form.requestSubmit(refused.submitter?.isConnected ? refused.submitter : null);
+  }, [signedInAt]);
+
+  if (!refused) return null;
+  const title = "Sign in again to confirm";
+  return h(
+    "dialog",
+    { ref: dialog, "aria-label": title, onClose: () => setRefused(null) },
+    h("div", { className: "panel-head" }, h("h2", null, title), button("Cancel", "quiet-button", () => dialog.current.close())),
+    h("p", null, "This change gives Incident Commander more access. The other admins are notified of it."),
+    h(SignIn, { ways, onSignedIn, again: operator }),
   );
 }
 

@@ -1,5 +1,6 @@
 """Defines the Reflex app, which serves the pages and the API on one port and runs the background services."""
 
+import asyncio
 import contextlib
 import gc
 import logging
@@ -11,7 +12,7 @@ from .core.access.open_intake import warn_of_open_intake
 from .core.access.open_reading import warn_of_open_reading
 from .server.composition import build_commander, open_worker
 from .server.operating.logs import configure_logs
-from .server.operating.startup import read_server_settings, switch_off_broken_parts
+from .server.operating.startup import exit_if_settings_were_missed, read_server_settings, switch_off_broken_parts
 from .server.process import allow_many_connections
 from .web.api import create_alert_shortcut, prepare_routes
 from .web.ui.app import create_live_sockets, create_reflex_app
@@ -43,6 +44,7 @@ app = create_reflex_app(commander.api, settings, create_alert_shortcut(commander
 @contextlib.asynccontextmanager
 async def response() -> AsyncIterator[Operations]:
     """Open the database and run the incident response services until the block ends."""
+    await asyncio.to_thread(exit_if_settings_were_missed, settings)
     async with open_worker(commander, wait=False):
         yield commander.operations
 

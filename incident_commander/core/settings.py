@@ -55,6 +55,9 @@ RECORDINGS = PROJECT / "assets" / "scenarios"
 """The folder of the recorded incidents that ship with Incident Commander."""
 _CORRECT_IT = "correct or unset it, in the environment or in .env"
 
+AppliedSettings = Mapping[str, JsonValue]
+"""The values that `config apply` has saved, by the name of their setting."""
+
 
 class BadSettings(Exception):
     """Raised when a setting has an invalid value. The message identifies the setting and says how to fix it."""
@@ -681,6 +684,7 @@ class Settings(BaseSettings):
 
     _saved: frozenset[str] = PrivateAttr(default=frozenset())
     _off: Mapping[str, SwitchedOff] = PrivateAttr(default={})
+    _applied: AppliedSettings | None = PrivateAttr(default=None)
     _files: Mapping[SectionName, FileCopy | None] = PrivateAttr(default={})
     _made_keys: Mapping[str, SecretStr] = PrivateAttr(default={})
 
@@ -754,6 +758,11 @@ class Settings(BaseSettings):
     def find_made_key(self, name: str) -> SecretStr | None:
         """Return a private key that the server has made, or None if there is none with this name."""
         return self._made_keys.get(name)
+
+    @property
+    def applied(self) -> AppliedSettings | None:
+        """What `config apply` had saved when these settings were read, or None if that was not read."""
+        return self._applied
 
     def is_saved(self, name: str) -> bool:
         """Return whether a setting has a saved value."""
@@ -832,28 +841,37 @@ class Settings(BaseSettings):
         return f"sqlite:///{(self.data_dir / 'workflows.db').resolve()}"
 
 
-def read_settings() -> Settings:
-    """Read the settings of this process.
+def read_settings(applied: AppliedSettings | None = None) -> Settings:
+    """Read the settings of this process. `applied` has values for the settings that no variable sets.
 
     Raises:
         BadSettings: a setting is invalid.
     """
-    settings, invalid = read_valid_settings()
+    settings, invalid = read_valid_settings(applied)
     if invalid:
         raise BadSettings("; ".join(invalid.values()))
     return settings
 
 
-def read_valid_settings() -> tuple[Settings, dict[str, str]]:
+def read_valid_settings(applied: AppliedSettings | None = None) -> tuple[Settings, dict[str, str]]:
     """Read the settings, with the default in place of each invalid value. Also return what is wrong with those.
 
     Raises:
         BadSettings: `.env` cannot be read.
     """
+    settings, invalid = _read_with_arguments({})
+    if applied:
+        unset = {name: value for name, value in applied.items() if name not in settings.model_fields_set}
+        settings, invalid = _read_with_arguments(unset)
+    settings._applied = applied
+    return settings, invalid
+
+
+def _read_with_arguments(arguments: Mapping[str, Any]) -> tuple[Settings, dict[str, str]]:
     invalid: dict[str, str] = {}
     while True:
         try:
-            return Settings(**{name: get_setting_default(name) for name in invalid}), invalid
+            return Settings(**{**arguments, **{name: get_setting_default(name) for name in invalid}}), invalid
         except (SettingsError, ValidationError) as error:
             found = _describe_unread(error) if isinstance(error, SettingsError) else _describe_invalid(error)
             if found.keys() <= invalid.keys():

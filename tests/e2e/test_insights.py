@@ -7,10 +7,10 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from playwright.sync_api import expect
 
+from incident_commander.core.configuration.secret_key import build_database
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import upgrade_schema
 from incident_commander.server.operating.data_folder import prepare_data_folder
-from incident_commander.server.operating.keys import build_database
 from tests.e2e.conftest import Server, Viewer
 from tests.e2e.operators import press, sign_in
 from tests.incidents.insights.month import DISK, TASK, Happening, store

@@ -15,13 +15,13 @@ from pathlib import Path
 import httpx
 
 from incident_commander.core.base import IncidentId, get_utc_now
+from incident_commander.core.configuration.secret_key import build_database
 from incident_commander.core.diagnosis.telemetry_summary import TelemetrySummary
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database
 from incident_commander.fixes.agents.case import Case
 from incident_commander.incidents.summaries.storage import load_collected
 from incident_commander.incidents.summaries.summariser import Summariser
-from incident_commander.server.operating.keys import build_database
 
 from ..chaos import servers
 from ..figures import BenchmarkFigure, build_figure, sample_lag

@@ -15,9 +15,9 @@ from pathlib import Path
 
 import httpx
 
+from incident_commander.core.configuration.secret_key import build_database
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Unit, upgrade_schema
-from incident_commander.server.operating.keys import build_database
 
 from ..chaos import servers
 from ..process_group import ProcessGroup, find_free_port

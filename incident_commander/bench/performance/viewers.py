@@ -13,11 +13,11 @@ import httpx
 
 from incident_commander.core.alert import SEVERITIES
 from incident_commander.core.base import IncidentId, JsonObject, ServiceName
+from incident_commander.core.configuration.secret_key import build_database
 from incident_commander.core.event import EventKind, NewEvent, Update
 from incident_commander.core.incident import Incident
 from incident_commander.core.settings import Settings
 from incident_commander.incidents.impact.results import LedgerResults
-from incident_commander.server.operating.keys import build_database
 from incident_commander.server.process import allow_many_connections
 
 from ..figures import BenchmarkFigure, build_figure

@@ -74,13 +74,14 @@ class OidcProvider:
             client_kwargs={"scope": settings.oidc_scopes, "code_challenge_method": "S256", "timeout": TIMEOUT_SECONDS},
         )
 
-    async def begin(self) -> tuple[str, str]:
+    async def begin(self, *, asks_again: bool = False) -> tuple[str, str]:
         """Return the provider's sign-in URL, and the secrets that the browser must store until `finish` is called.
 
         Raises Unauthenticated if the sign-in cannot be started.
         """
+        prompt = {"prompt": "login"} if asks_again else {}
         with _as_refusal():
-            begun = await self._client.create_authorization_url(build_account_url(self._settings))
+            begun = await self._client.create_authorization_url(build_account_url(self._settings), **prompt)
         return begun["url"], ".".join((begun["state"], begun["nonce"], begun["code_verifier"]))
 
     async def finish(self, code: str, state: str, secrets: str) -> SignOn:

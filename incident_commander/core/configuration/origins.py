@@ -6,14 +6,26 @@ import shutil
 import sys
 from pathlib import Path
 
-from incident_commander.core.settings import get_setting_variable
+from ..files.env_file import read_env_file
+from ..settings import Settings, get_setting_variable
 
 
-def describe_setting_origin(setting: str) -> str:
+def describe_setting_origin(setting: str, settings: Settings | None = None) -> str:
     """Describe where a setting is defined, such as `IC_PORT in .env` or `IC_PORT in the environment`."""
     variable = get_setting_variable(setting)
-    exported = any(name.upper() == variable and value for name, value in os.environ.items())
-    return f"{variable} in {'the environment' if exported else '.env'}"
+    names = variable.split(" or ")
+    if any(name.upper() in names and value for name, value in os.environ.items()):
+        return f"{variable} in the environment"
+    if settings is not None and setting in (settings.applied or ()) and not _is_in_env_file(names):
+        return f"settings.{setting} in the applied configuration file"
+    return f"{variable} in .env"
+
+
+def _is_in_env_file(names: list[str]) -> bool:
+    try:
+        return any(name.upper() in names and value for name, value in read_env_file(Path(".env")).items())
+    except OSError:
+        return False
 
 
 def find_program_command() -> str:

@@ -7,17 +7,24 @@ from ..entries import NotSaved
 from ..files.sections import SECTIONS, SectionName
 from ..settings import Settings
 from ..store import Unit
-from ..store.keys import PresenceMarker, ValueKey
+from ..store.new_installation import NEW_INSTALLATION
+from ..texts.wording import format_clause_as_sentence
 from .origins import describe_setting_origin
 
 MAX_SIGN_IN_AGE = timedelta(minutes=15)
 """How long a sign-in counts as fresh. That is enough to finish Setup, and a forgotten session is older."""
-UPGRADED = ValueKey("upgraded from file-only access", PresenceMarker)
-"""Marks an installation that began with a version in which only files could connect systems and allow fixes."""
 
 
 class SignInNotFresh(NotSaved):
     """The change needs an admin who has just signed in."""
+
+
+def explain_all_editing_off(settings: Settings) -> str:
+    """Return a clause that says that nothing may be configured here, or an empty string if something may be."""
+    if settings.browser_editing != "off":
+        return ""
+    origin = describe_setting_origin("browser_editing", settings)
+    return f'{origin} is off, so the configuration can be changed only on the server, with "config apply"'
 
 
 async def explain_editing_off(settings: Settings, unit: Unit, *, grants_access: bool) -> str:
@@ -26,11 +33,10 @@ async def explain_editing_off(settings: Settings, unit: Unit, *, grants_access: 
     Args:
         grants_access: Whether the change is about connected systems or allowed fixes.
     """
-    if settings.browser_editing == "off":
-        origin = describe_setting_origin("browser_editing")
-        return f"The configuration cannot be changed in the browser, because {origin} is off."
+    if reason := explain_all_editing_off(settings):
+        return format_clause_as_sentence(reason)
     is_limited = settings.browser_editing == "basic" or (
-        settings.browser_editing is None and await unit.values.has(UPGRADED)
+        settings.browser_editing is None and not await unit.values.has(NEW_INSTALLATION)
     )
     if grants_access and is_limited:
         return (

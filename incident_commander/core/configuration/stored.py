@@ -14,6 +14,7 @@ from ..settings import Settings
 from ..store import Database, Unit
 from ..store.encrypted import EncryptedKey, EncryptedValues
 from ..store.keys import ValueKey
+from ..store.upkeep.omitted import KEYS_FOR_ACTIONS_NAME
 
 SectionDocument = dict[str, Any]
 """The content of a section, with the keys of its file."""
@@ -24,9 +25,9 @@ class _Revision(BaseModel):
 
 
 _REVISION = ValueKey("saved/sections revision", _Revision)
-_TEXTS = EncryptedKey("saved/sections", dict[SectionName, str])
-_KEYS = EncryptedKey("saved/keys", dict[str, str])
-KEYS_FOR_ACTIONS = EncryptedKey("saved/keys for actions", dict[str, str])
+SECTION_TEXTS = EncryptedKey("saved/sections", dict[SectionName, str])
+KEYS_FOR_READING = EncryptedKey("saved/keys", dict[str, str])
+KEYS_FOR_ACTIONS = EncryptedKey(KEYS_FOR_ACTIONS_NAME, dict[str, str])
 """The keys with which the server can change other systems. Backups leave them out."""
 
 
@@ -73,8 +74,8 @@ async def read_sections_revision(unit: Unit) -> int:
 async def read_sections(database: Database, unit: Unit) -> SavedSections:
     """Return the saved sections. Raises Unreadable if they cannot be decrypted."""
     values = EncryptedValues(database, unit)
-    texts = await values.get(_TEXTS)
-    keys = await values.get(_KEYS)
+    texts = await values.get(SECTION_TEXTS)
+    keys = await values.get(KEYS_FOR_READING)
     keys_for_actions = await values.get(KEYS_FOR_ACTIONS)
     return SavedSections(await read_sections_revision(unit), texts or {}, keys or {}, keys_for_actions or {})
 
@@ -82,7 +83,7 @@ async def read_sections(database: Database, unit: Unit) -> SavedSections:
 async def write_sections(database: Database, unit: Unit, saved: SavedSections) -> None:
     """Replace the saved sections and raise their revision, which makes every worker load them."""
     values = EncryptedValues(database, unit)
-    await values.put(_TEXTS, dict(saved.texts) or None)
-    await values.put(_KEYS, dict(saved.keys) or None)
+    await values.put(SECTION_TEXTS, dict(saved.texts) or None)
+    await values.put(KEYS_FOR_READING, dict(saved.keys) or None)
     await values.put(KEYS_FOR_ACTIONS, dict(saved.keys_for_actions) or None)
     await unit.values.put(_REVISION, _Revision(number=await read_sections_revision(unit) + 1))

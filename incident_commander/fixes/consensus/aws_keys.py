@@ -12,6 +12,7 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 from cryptography.hazmat.primitives.serialization import load_der_public_key
 
 from incident_commander.core.aws.sdk import Aws, AwsError, NotFound, Pascal, Rejected
+from incident_commander.core.aws.sdk.secrets import read_secret
 from incident_commander.core.fixes.ballot import Ballot, SignedBallot, Voter
 
 from .ballots import build_signed_ballot, encode_ballot_for_signing, encode_public_key, has_valid_ballot_signature
@@ -68,11 +69,6 @@ class SecretKeys:
                     raise
             # If another process created it first, use that key.
             return await read_secret(self._aws, name)
-
-
-async def read_secret(aws: Aws, name: str) -> str:
-    """Return the value of a secret in Secrets Manager. Raises AwsError."""
-    return (await aws.read(_Secret, "secretsmanager", "GetSecretValue", {"SecretId": name})).secret_string
 
 
 class KmsKeys:
@@ -132,10 +128,6 @@ class _KmsSigner:
         if not has_valid_ballot_signature(signed):
             raise UnusableKey(f"the KMS key {self.alias} has changed since startup; restart the server")
         return signed
-
-
-class _Secret(Pascal):
-    secret_string: str
 
 
 class _PublicKey(Pascal):

@@ -13,6 +13,7 @@ from incident_commander.core.access.identity import Identity
 from incident_commander.core.access.rights import Forbidden, Right, Rights, find_lowest_role
 from incident_commander.core.access.rules import AccessRule
 from incident_commander.core.base import Digest, IncidentId
+from incident_commander.core.configuration.permission import explain_all_editing_off
 from incident_commander.core.fixes.manual import find_silenced_service
 from incident_commander.core.incident import Incident
 from incident_commander.core.oncall.matchers import Matchers
@@ -77,6 +78,8 @@ class Permission:
             raise Unauthenticated("token", "this needs the operator token or an account", "sign in, or send a token")
         if not allowed:
             raise Forbidden(f"this needs {needed}")
+        if rule.configures and (reason := explain_all_editing_off(self.identity.settings)):
+            raise Forbidden(reason)
         if rule.limited and (wait := self._runs.take(f"@{who.name}" if who.name else client)):
             raise TooManyRuns(f"you have started too many simulated runs; try again in {wait} s")
 

@@ -5,8 +5,8 @@ import asyncio
 import typer
 
 from incident_commander.core.aws.sdk import AwsError
+from incident_commander.core.configuration.installed import read_installed_settings
 from incident_commander.core.ports import SourceUnavailable
-from incident_commander.core.settings import read_settings
 from incident_commander.core.terminal.layout import format_gap_lines, format_terminal_section
 from incident_commander.core.terminal.printing import print_text, refuse_input
 
@@ -20,7 +20,7 @@ def diagnose_accounts() -> PlatformReport:
     """Return the defects and firing alarms of the accounts. Exit with 2 if no account can be read."""
 
     async def check() -> AccountReport:
-        return await check_accounts(await choose_aws_sources(read_settings()))
+        return await check_accounts(await choose_aws_sources(read_installed_settings()))
 
     try:
         report = asyncio.run(check())

@@ -7,7 +7,7 @@ from typing import Annotated
 
 import typer
 
-from incident_commander.core.settings import read_settings
+from incident_commander.core.configuration.installed import read_installed_settings
 from incident_commander.core.terminal.exits import exit_with_message
 
 from .client.hosts_file import load_hosts_file
@@ -63,7 +63,7 @@ def install(
 
 
 def _installer(output_format: Format, probe_url: str) -> str:
-    path = read_settings().hosts_file
+    path = read_installed_settings().find_file("hosts")
     if path is None:
         exit_with_message(
             "the installation needs the keys or the tags in your hosts file; set IC_HOSTS_FILE (docs/how-to/hosts.md)"

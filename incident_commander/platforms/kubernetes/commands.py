@@ -4,7 +4,7 @@ from importlib.util import find_spec
 
 from pydantic import ValidationError
 
-from incident_commander.core.settings import read_settings
+from incident_commander.core.configuration.installed import read_installed_settings
 from incident_commander.core.terminal.printing import refuse_input
 
 from ..commands import DiagnoseOptions, PlatformReport
@@ -31,7 +31,7 @@ def _select_cluster(options: DiagnoseOptions) -> tuple[str, ClusterSettings]:
             refuse_input("--kubeconfig needs the Kubernetes client. Install incident-commander[kubernetes].")
         context = options.context or None
         return context or kubeconfig.name, ClusterSettings(kubeconfig=kubeconfig, context=context)
-    if (file := read_settings().kubernetes_file) is None:
+    if (file := read_installed_settings().find_file("clusters")) is None:
         refuse_input("--cluster needs a clusters file. Set IC_KUBERNETES_FILE, or use --kubeconfig.")
     clusters = load_clusters(file)
     if options.cluster not in clusters:

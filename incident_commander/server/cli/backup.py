@@ -9,6 +9,7 @@ from typing import Annotated
 import typer
 from sqlalchemy.exc import SQLAlchemyError
 
+from incident_commander.core.configuration.installed import read_installed_settings
 from incident_commander.core.release import RELEASE, Release
 from incident_commander.core.settings import Settings, read_settings
 from incident_commander.core.store import (
@@ -28,7 +29,7 @@ from .ledger import show_report
 
 def backup(file: Annotated[Path, typer.Argument(help="The zip file to create.")]) -> None:
     """Write the database, the key files and the archive to one file. Workers may keep running."""
-    settings = read_settings()
+    settings = read_installed_settings()
     run_on_database("no backup was made", Database.require_own_key, accept_newer_data=True)
     with _exit_on_backup_error("no backup was made"):
         made = write_backup(settings, file)

@@ -5,10 +5,11 @@ from json import dumps
 
 import typer
 
+from incident_commander.core.configuration.installed import read_installed_settings
 from incident_commander.core.extensions.platforms import list_platforms
 from incident_commander.core.health import HealthRow
 from incident_commander.core.release import RELEASE
-from incident_commander.core.settings import Settings, read_settings
+from incident_commander.core.settings import Settings
 from incident_commander.platforms.commands import DoctorOptions
 from incident_commander.platforms.platform import Platform
 
@@ -75,7 +76,7 @@ def doctor(
         as_json=json,
         has_role_options=bool(cluster or service_account),
     )
-    settings = read_settings()
+    settings = read_installed_settings()
     if iam:
         from .checks.iam import print_policy
 

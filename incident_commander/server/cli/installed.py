@@ -11,11 +11,10 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 from typing import TypeVar
 
 from incident_commander.core.access import BadReason, validate_reason
+from incident_commander.core.configuration.secret_key import build_database
 from incident_commander.core.settings import Settings, read_settings
 from incident_commander.core.store import Database, DatabaseUnusable, LedgerKeyUnusable, SchemaMissing
 from incident_commander.core.terminal.exits import exit_on_error, exit_with_message
-
-from ..operating.keys import build_database
 
 T = TypeVar("T")
 

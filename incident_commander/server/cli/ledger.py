@@ -5,6 +5,7 @@ from typing import Annotated
 
 import typer
 
+from incident_commander.core.configuration.installed import read_installed_settings
 from incident_commander.core.settings import read_settings
 from incident_commander.core.store import Database, LedgerBroken, LedgerReport, describe_database_url
 from incident_commander.core.terminal.exits import exit_on_error, exit_with_message
@@ -72,7 +73,7 @@ async def _verify(database: Database, with_archive: bool) -> LedgerReport:
         report = await unit.ledger.verify()
         recorded = await unit.ledger.archives() if with_archive and report.valid else ()
     if recorded and (
-        problems := list(retention.find_archive_problems(recorded, read_settings().resolved_archive_dir()))
+        problems := list(retention.find_archive_problems(recorded, read_installed_settings().resolved_archive_dir()))
     ):
         return LedgerReport(valid=False, events=report.events, reason="; ".join(problems))
     return report
@@ -83,7 +84,7 @@ async def _verify_mirror(report: LedgerReport, database: Database) -> LedgerRepo
 
     from ..operating.mirror import LedgerMirror, MirrorDiffers
 
-    settings = read_settings()
+    settings = read_installed_settings()
     if not settings.ledger_mirror_table:
         raise typer.BadParameter("set IC_LEDGER_MIRROR_TABLE", param_hint="--mirror")
     aws = Aws()

@@ -9,7 +9,7 @@ from incident_commander.core.access.accounts import Accounts, BadAccount
 from incident_commander.core.access.identity import build_accounts
 from incident_commander.core.access.overview import build_account_url, describe_accounts, warn_of_limited_roles
 from incident_commander.core.access.rights import BadRole
-from incident_commander.core.settings import read_settings
+from incident_commander.core.configuration.installed import read_installed_settings
 from incident_commander.core.terminal.exits import exit_on_error
 from incident_commander.oncall.duty.subscriptions import write_revocation_reminder
 from incident_commander.oncall.personal.losses import AccountChange, ChannelLoss, predict_channel_loss
@@ -42,11 +42,12 @@ def invite(name: Name, roles: Roles, by: By = "", yes: Yes = False) -> None:
     loss = _confirmed_loss(name, "invite", yes=yes)
     typer.echo(
         build_account_url(
-            read_settings(), _run(lambda accounts: accounts.invite(name, ",".join(roles), resolve_person_name(by)))
+            read_installed_settings(),
+            _run(lambda accounts: accounts.invite(name, ",".join(roles), resolve_person_name(by))),
         )
     )
     _warn(loss.after)
-    _warn(warn_of_limited_roles(read_settings(), roles))
+    _warn(warn_of_limited_roles(read_installed_settings(), roles))
 
 
 @app.command("roles")
@@ -54,7 +55,7 @@ def set_roles(name: Name, roles: Roles, by: By = "") -> None:
     """Replace a person's roles."""
     account = _run(lambda accounts: accounts.set_roles(name, ",".join(roles), resolve_person_name(by)))
     typer.echo(f"{account.name} is {', '.join(account.roles)}")
-    _warn(warn_of_limited_roles(read_settings(), roles))
+    _warn(warn_of_limited_roles(read_installed_settings(), roles))
 
 
 @app.command()
@@ -78,7 +79,7 @@ def _confirmed_loss(name: str, change: AccountChange, *, yes: bool) -> ChannelLo
 
 
 def _routes() -> RoutingFile | None:
-    settings = read_settings()
+    settings = read_installed_settings()
     try:
         return load_routing(settings.notify_file) if settings.notify_file else read_saved_settings(settings).routes
     except RoutingError as error:  # a mistake in the routes must not prevent a revocation
@@ -94,5 +95,5 @@ def _warn(warning: str) -> None:
 def _run(work: Callable[[Accounts], Awaitable[T]]) -> T:
     with exit_on_error(BadAccount, BadRole):
         return run_on_database(
-            "the accounts cannot be read", lambda database: work(build_accounts(read_settings(), database))
+            "the accounts cannot be read", lambda database: work(build_accounts(read_installed_settings(), database))
         )

@@ -4,10 +4,9 @@ import secrets
 
 import typer
 
+from incident_commander.core.configuration.secret_key import LEDGER_FILE, pack_keys
 from incident_commander.core.settings import read_settings
 from incident_commander.core.terminal.exits import exit_on_error
-
-from ..operating.keys import LEDGER_FILE, pack_keys
 
 
 def secret_key() -> None:

@@ -10,7 +10,8 @@ import typer
 from pydantic import SecretStr
 from pydantic.fields import FieldInfo
 
-from incident_commander.core.settings import RECORDINGS, Settings, get_setting_variable, read_settings
+from incident_commander.core.configuration.installed import read_installed_settings
+from incident_commander.core.settings import RECORDINGS, Settings, get_setting_variable
 
 from ..operating.preflight import describe_ignored_settings
 from ..operating.saved_settings import read_saved_settings
@@ -82,7 +83,7 @@ def settings(
     if markdown:
         typer.echo(format_settings_reference(), nl=False)
         return
-    current = read_settings()
+    current = read_installed_settings()
     saved = _describe_saved_settings(current)
     for row in _rows(current):
         value = row.is_now or saved.get(row.variable) or row.default or "(empty)"

@@ -8,7 +8,8 @@ from typing import Annotated
 import typer
 
 from incident_commander.core.aws.permission import build_iam_policy
-from incident_commander.core.settings import Settings, read_settings
+from incident_commander.core.configuration.installed import read_installed_settings
+from incident_commander.core.settings import Settings
 from incident_commander.core.terminal.exits import exit_with_message
 from incident_commander.llm.setup.parts import KnowledgeArticle, SetupStep
 
@@ -39,7 +40,7 @@ def aws(
     unknown = [name for name in only or () if name not in PARTS]
     if unknown:
         exit_with_message(f"there is no part {unknown[0]!r}; --only takes {', '.join(PARTS)}")
-    settings = apply_saved_model(read_settings())
+    settings = apply_saved_model(read_installed_settings())
     found = asyncio.run(_set_up(settings, only or [], agent_role, alarm_topic, apply=apply, show=not json))
     if json:
         typer.echo(codec.dumps({"steps": [step.model_dump(mode="json") for step in found]}))

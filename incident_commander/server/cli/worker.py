@@ -17,7 +17,7 @@ from ..composition import Commander, build_commander, open_worker
 from ..operating.jobs import run_background_jobs
 from ..operating.logs import configure_logs
 from ..operating.preflight import describe_ignored_settings
-from ..operating.startup import prepare_start, read_server_settings, wait_for_port
+from ..operating.startup import exit_if_settings_were_missed, prepare_start, read_server_settings, wait_for_port
 from ..process import KEEP_ALIVE_SECONDS, allow_many_connections
 
 DRAIN_SECONDS = 10
@@ -59,6 +59,7 @@ def worker(
 
 async def _serve(commander: Commander, server: uvicorn.Server) -> None:
     async def respond() -> None:
+        await asyncio.to_thread(exit_if_settings_were_missed, commander.settings)
         async with open_worker(commander):
             await asyncio.Future[None]()
 

@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 from functools import cache, partial
 
+from incident_commander.core.configuration.secret_key import build_database, derive_voter_keys
 from incident_commander.core.extensions.loading import load_all
 from incident_commander.core.fixes.ballot import Certificate, QuorumRule
 from incident_commander.core.fixes.plan import Plan
@@ -21,7 +22,6 @@ from incident_commander.incidents.voting.ballots import Voters, VotersHere
 from incident_commander.incidents.voting.voter_processes import VoterProcesses, create_voter_command_builder
 from incident_commander.incidents.workers import Workers
 
-from ..operating.keys import build_database, derive_voter_keys
 from ..operating.leadership import Leadership
 from ..operating.part_monitor import PartMonitor
 

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 
 from incident_commander.core.aws.sdk import Aws, Camel, NoCredentials, NotFound
-from incident_commander.fixes.consensus.aws_keys import read_secret
+from incident_commander.core.aws.sdk.secrets import read_secret
 
 from . import DeployFailed, frontend
 from .availability import require_database_version

@@ -16,12 +16,13 @@ from pydantic import TypeAdapter
 
 from incident_commander.core.alert import Alert
 from incident_commander.core.base import Fingerprint, IncidentId, ServiceName
+from incident_commander.core.configuration.installed import read_installed_settings
 from incident_commander.core.diagnosis.findings import Diagnosis, Impact, Verdict
 from incident_commander.core.fixes.possible_fixes import ChosenValues, PossibleFixes
 from incident_commander.core.incident import Incident
 from incident_commander.core.llm.investigation import ConversationStep, ModelInvestigation, SuggestedCause
 from incident_commander.core.llm.requests import Asked, Guarded, MeteredAnswer
-from incident_commander.core.settings import Settings, read_settings
+from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database, upgrade_schema
 from incident_commander.core.telemetry import AlertSignal, Observations
 from incident_commander.fixes.agents.case import Case
@@ -62,7 +63,7 @@ def open_model_trial(
     """
     # MCP servers would describe the present, not the incident.
     unused = {"mcp_servers_file": None}
-    settings = None if replay and not record else apply_saved_model(read_settings()).model_copy(update=unused)
+    settings = None if replay and not record else apply_saved_model(read_installed_settings()).model_copy(update=unused)
     if settings is not None and settings.ai == "off":
         raise NoModel(
             "No language model is configured. Connect one with `incident-commander init`, set IC_AI as "

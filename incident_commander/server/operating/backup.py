@@ -10,6 +10,7 @@ from zipfile import ZIP_DEFLATED, BadZipFile, ZipFile
 from pydantic import ValidationError
 
 from incident_commander.core.base import UtcDatetime
+from incident_commander.core.configuration.secret_key import LEDGER_FILE, derive_ledger_key
 from incident_commander.core.files.private_files import open_atomic_file
 from incident_commander.core.release import RELEASE, Release
 from incident_commander.core.settings import Settings
@@ -18,7 +19,6 @@ from incident_commander.core.store.ledger_key import LedgerKey
 from incident_commander.core.store.upkeep.dump import Dumped, dump_database, is_unused, load_database_dump
 
 from .data_folder import prepare_data_folder
-from .keys import LEDGER_FILE, derive_ledger_key
 
 _MANIFEST, _ROWS = "manifest.json", "database.ndjson"
 _RELEASE = "release.json"

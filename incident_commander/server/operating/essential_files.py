@@ -4,9 +4,9 @@ from pathlib import Path
 
 from incident_commander.core.access import find_token_source
 from incident_commander.core.access.token import FILE as TOKEN_FILE
+from incident_commander.core.configuration.secret_key import find_key_files, require_key_file
 from incident_commander.core.settings import BadSettings, Settings, read_valid_settings
 
-from .keys import find_key_files, require_key_file
 from .parts import OptionalPart
 
 _NO_RESTART = "Correct it before the server is restarted."

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from cryptography.fernet import InvalidToken
 from pydantic import JsonValue
 
+from incident_commander.core.configuration.secret_key import LEDGER_FILE, derive_ledger_key
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database
 from incident_commander.core.store.encrypted import Ciphertext, EncryptedValues
@@ -13,7 +14,6 @@ from incident_commander.core.store.keys import KeyFamily
 from incident_commander.core.store.ledger_key import LedgerKey
 from incident_commander.core.store.upkeep.before_start import read_value_document
 
-from .keys import LEDGER_FILE, derive_ledger_key
 from .parts import OptionalPart
 
 _SNAPSHOTS = KeyFamily("last good/{}", Ciphertext)

@@ -9,12 +9,12 @@ from pathlib import Path
 from incident_commander.core.access import find_token_source, require_safe_bind
 from incident_commander.core.access.identity import load_group_roles
 from incident_commander.core.access.senders import SenderAuthenticator
+from incident_commander.core.configuration.secret_key import LEDGER_FILE, derive_ledger_key
 from incident_commander.core.files.env_file import find_invalid_env_lines, read_env_file
 from incident_commander.core.settings import BadSettings, Settings
 from incident_commander.core.store.url import find_sqlite_file
 
 from .data_folder import require_writable
-from .keys import LEDGER_FILE, derive_ledger_key
 from .parts import PARTS
 
 

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from sqlalchemy.exc import SQLAlchemyError
 
+from incident_commander.core.configuration.secret_key import LEDGER_FILE, build_database
 from incident_commander.core.settings import BadSettings, Settings
 from incident_commander.core.store import (
     Database,
@@ -15,8 +16,6 @@ from incident_commander.core.store import (
     SchemaMissing,
     UnsupportedDatabase,
 )
-
-from .keys import LEDGER_FILE, build_database
 
 if TYPE_CHECKING:
     from incident_commander.web.setup.saved import SavedWithRoutes

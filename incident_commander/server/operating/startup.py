@@ -1,6 +1,7 @@
 """Decides with which settings a server starts. After the first start, a broken part is switched off instead."""
 
 import logging
+import os
 import time
 from collections.abc import Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
@@ -8,8 +9,10 @@ from typing import TypeVar
 
 from pydantic import JsonValue
 
-from incident_commander.core.settings import BadSettings, Settings, read_settings, read_valid_settings
-from incident_commander.core.store import DatabaseUnusable, NewerData, check_data_version
+from incident_commander.core.configuration.installed import load_saved_variables
+from incident_commander.core.configuration.secret_key import KeyUnavailable, derive_ledger_key
+from incident_commander.core.settings import AppliedSettings, BadSettings, Settings, read_settings, read_valid_settings
+from incident_commander.core.store import DatabaseUnusable, NewerData, UnsupportedDatabase, check_data_version
 from incident_commander.core.store.upkeep.before_start import has_incidents, read_value_document
 from incident_commander.core.store.upkeep.outage import is_outage
 from incident_commander.core.switched_off import SwitchedOff
@@ -17,7 +20,6 @@ from incident_commander.oncall.routes.documents import build_routes_document
 from incident_commander.oncall.routes.stored import SAVED_ROUTES
 
 from ..process import KILL_SECONDS, has_installation_id
-from .keys import KeyUnavailable, derive_ledger_key
 from .last_good import NothingStored, read_snapshot
 from .leadership import STATUS
 from .parts import ESSENTIAL, PARTS, ROUTES, URLS, OptionalPart
@@ -36,11 +38,30 @@ _log = logging.getLogger(__name__)
 def read_server_settings() -> tuple[Settings, dict[str, str]]:
     """Return the settings, with defaults in place of invalid values, and what is wrong with each of those.
 
+    They include what `config apply` has saved, unless the database cannot be read.
+
     Raises:
         BadSettings: An essential setting is invalid.
     """
-    settings, invalid = read_valid_settings()
-    return (settings, invalid) if invalid.keys().isdisjoint(ESSENTIAL) else (read_settings(), {})
+    settings, invalid = _read_with_essentials(None)
+    try:
+        applied = load_saved_variables(settings)
+    except (DatabaseUnusable, UnsupportedDatabase, KeyUnavailable):
+        return settings, invalid  # `exit_if_settings_were_missed` checks again when the database can be read.
+    return _read_with_essentials(applied)
+
+
+def exit_if_settings_were_missed(settings: Settings) -> None:
+    """End the process if it started without the saved settings, because they may restrict who can see incidents."""
+    if settings.applied is None and load_saved_variables(settings):
+        _log.critical("the saved settings could not be read at the start, so the server exits; start it again")
+        logging.shutdown()
+        os._exit(1)  # An exception would only be retried, and this process cannot change its settings.
+
+
+def _read_with_essentials(applied: AppliedSettings | None) -> tuple[Settings, dict[str, str]]:
+    settings, invalid = read_valid_settings(applied)
+    return (settings, invalid) if invalid.keys().isdisjoint(ESSENTIAL) else (read_settings(applied), {})
 
 
 def prepare_start(settings: Settings, invalid: Mapping[str, str]) -> Settings:

@@ -19,6 +19,7 @@ from incident_commander.core.access import Operator, TooManyAttempts, Unauthenti
 from incident_commander.core.access.overview import ACCOUNT_PATH
 from incident_commander.core.access.rights import RIGHTS, Forbidden
 from incident_commander.core.base import get_utc_now
+from incident_commander.core.configuration.permission import SignInNotFresh
 from incident_commander.core.health import SETUP_PATH
 from incident_commander.core.release import RELEASE
 from incident_commander.core.store import DatabaseClosed, UnknownIncident
@@ -52,6 +53,7 @@ CALLER: ContextVar[Operator] = ContextVar("caller")
 """The operator who sent the event that is being handled."""
 
 SIGN_IN = "Sign in to do this."
+SIGN_IN_AGAIN = "Nothing was changed yet. This gives Incident Commander more access, so sign in again first."
 _REFUSALS = (
     ValueError, NotAwaiting, NotAdvised, NotQuarantined, NotRemembered, NotPossible, CannotRegroup, UnknownIncident,
     Unauthenticated, TooManyAttempts, NotRunning, OtherTeam, Forbidden,
@@ -75,6 +77,8 @@ class OperatorState(rx.State):
         about: The title of the incident that `notice` and `problem` refer to. It is empty unless they refer to exactly
             one incident.
         done: The number of actions that have succeeded. When it increases, the browser closes the open dialog.
+        signed_in_at: When the viewer signed in, in ISO 8601. It is empty if that is unknown.
+        sign_in_requests: The number of changes that needed a fresh sign-in. When it increases, a dialog opens.
     """
 
     operator: str = ""
@@ -89,6 +93,8 @@ class OperatorState(rx.State):
     problem: str = ""
     about: str = ""
     done: int = 0
+    signed_in_at: str = ""
+    sign_in_requests: int = 0
 
     @rx.event()
     async def resume(self) -> None:
@@ -99,6 +105,10 @@ class OperatorState(rx.State):
         who, path = CALLER.get(), self.router.url.path
         if self.told_by.startswith(TOAST) or (who.name and who.name != self.operator):
             self.told_by = self.notice = self.problem = ""
+        signed_in_at = who.signed_in_at.isoformat() if who.signed_in_at else ""
+        if self.problem == SIGN_IN_AGAIN and signed_in_at != self.signed_in_at:
+            self.problem = ""
+        self.signed_in_at = signed_in_at
         self.operator, self.rights = who.name, [right for right in RIGHTS if who.rights.has_somewhere(right)]
         self.closed = build_allowed_address(path, {}) is None and path.rstrip("/") != ACCOUNT_PATH
         self.closed |= path.rstrip("/") == SETUP_PATH and not who.rights.has("read")
@@ -168,6 +178,7 @@ async def run_control(state: OperatorState, control: str, work: Work) -> None:
             return
         state.busy = control
     notice = problem = ""
+    needs_sign_in = False
     try:
         with use_reader_zone(UTC):
             notice = await work(get_running_services().operations, by)
@@ -175,6 +186,8 @@ async def run_control(state: OperatorState, control: str, work: Work) -> None:
         first = invalid.errors()[0]
         field = "".join(f"{part}: " for part in first["loc"][:1]).replace("_", " ")
         problem = capitalise_first_letter(field + first["msg"].removeprefix("Value error, "))
+    except SignInNotFresh:
+        problem, needs_sign_in = SIGN_IN_AGAIN, True
     except _REFUSALS as refusal:
         problem = capitalise_first_letter(str(refusal))
     except Exception as error:  # show any error to the viewer, and enable the control again
@@ -188,6 +201,8 @@ async def run_control(state: OperatorState, control: str, work: Work) -> None:
             localise_text_times(notice, get_utc_now()),
             localise_text_times(problem, get_utc_now()),
         )
+        if needs_sign_in:
+            state.sign_in_requests += 1
         state.done += control.startswith(TOAST) and not problem
 
 

@@ -11,6 +11,7 @@ from uuid import uuid4
 import pytest
 
 from incident_commander.core.aws.sdk import NoAnswer, Rejected
+from incident_commander.core.configuration.secret_key import build_database
 from incident_commander.core.impact import Range
 from incident_commander.core.settings import Settings
 from incident_commander.server.operating import exports, mirror, retention
@@ -20,7 +21,6 @@ from incident_commander.server.operating.cloudwatch.definitions import (
     build_own_metric_sources,
 )
 from incident_commander.server.operating.cloudwatch.metrics import publish_metrics
-from incident_commander.server.operating.keys import build_database
 from incident_commander.server.operating.mirror import LedgerMirror, MirrorDiffers
 
 from ...core.store.databases import NOON, incident, new_event, opened, sqlite_home

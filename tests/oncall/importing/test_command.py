@@ -3,9 +3,9 @@
 import pytest
 from typer.testing import CliRunner
 
+from incident_commander.core.configuration.secret_key import build_database
 from incident_commander.core.settings import read_settings
 from incident_commander.server.cli.operations.notify import app
-from incident_commander.server.operating.keys import build_database
 from tests.core.store.databases import migrate_from_template
 
 from .mock_api import KEY, Reply, serving

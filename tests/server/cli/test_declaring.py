@@ -4,9 +4,9 @@ import asyncio
 
 import pytest
 
+from incident_commander.core.configuration.secret_key import LEDGER_FILE
 from incident_commander.core.settings import Settings
 from incident_commander.oncall.routes.stored import RoutesVersion, encrypt_route_versions, write_routes
-from incident_commander.server.operating.keys import LEDGER_FILE
 from incident_commander.server.operating.saved_settings import open_existing_database
 
 from .test_mistakes import run

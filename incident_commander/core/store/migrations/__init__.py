@@ -9,8 +9,9 @@ from sqlalchemy import Connection, inspect
 from sqlalchemy.exc import DatabaseError
 
 from .. import tables
-from ..data_version import read_data_version, refuse_newer_version
+from ..data_version import DATA_VERSION, read_data_version, refuse_newer_version
 from ..dialect import build_unusable_database_error, create_migration_engine
+from ..new_installation import mark_new_installation
 from ..search.index import is_part_of_index
 from ..upkeep.upgrade_backup import back_up_before_upgrade
 from ..url import find_sqlite_file, make_folder
@@ -85,9 +86,12 @@ def run_migrations(environment: EnvironmentContext, url: str) -> None:
             if "destination_rev" in environment.context_opts:  # commands such as `alembic current` change nothing
                 back_up_before_upgrade(url)
             with connection.begin():
-                refuse_newer_version(read_data_version(connection))
+                version = read_data_version(connection)
+                refuse_newer_version(version)
                 _configure(environment, connection)
                 environment.run_migrations()
+                if version is None and read_data_version(connection) == DATA_VERSION:
+                    mark_new_installation(connection)
     finally:
         engine.dispose()
 

@@ -4,16 +4,18 @@ import json
 from collections.abc import Iterable
 from itertools import groupby, islice
 from operator import itemgetter
-from typing import IO
+from typing import IO, Any
 
-from sqlalchemy import Connection, MetaData, Table, func, inspect, select, text
+from sqlalchemy import Connection, MetaData, Select, Table, func, inspect, select, text
 
 from incident_commander.core.base import Value
 
 from ..dialect import create_migration_engine, open_database_snapshot
 from ..migrations import create_schema_in_transaction
 from ..search.index import is_part_of_index
+from ..tables import ValueRow
 from ..url import find_sqlite_file, make_folder
+from .omitted import KEYS_FOR_ACTIONS_NAME
 from .rows import deserialise_row, serialise_row
 
 _ROWS_AT_ONCE = 500
@@ -27,13 +29,13 @@ class Dumped(Value):
 
 
 def dump_database(url: str, out: IO[bytes]) -> Dumped:
-    """Write one line for each row, all from one snapshot. This does not block writers."""
+    """Write a line for each row except the keys for actions, all from one snapshot. This does not block writers."""
     with open_database_snapshot(url) as connection:
         revision = connection.execute(text("SELECT version_num FROM alembic_version")).scalar_one()
         rows: dict[str, int] = {}
         for name, table in _tables(connection).items():
             rows[name] = 0
-            for row in connection.execute(select(table).execution_options(yield_per=_ROWS_AT_ONCE)).mappings():
+            for row in connection.execute(_select_rows(table).execution_options(yield_per=_ROWS_AT_ONCE)).mappings():
                 out.write(serialise_row(table, row))
                 rows[name] += 1
     return Dumped(revision=revision, rows=rows)
@@ -64,6 +66,12 @@ def is_unused(url: str) -> bool:
     with open_database_snapshot(url) as connection:
         found = inspect(connection)
         return not (found.has_table("ledger_events") or found.has_table("workflow_status") or found.has_schema("dbos"))
+
+
+def _select_rows(table: Table) -> Select[Any]:
+    if table.name == ValueRow.__tablename__:
+        return select(table).where(table.c.name != KEYS_FOR_ACTIONS_NAME)
+    return select(table)
 
 
 def _tables(connection: Connection) -> dict[str, Table]:

@@ -7,6 +7,7 @@ from typing import Annotated
 
 import typer
 
+from incident_commander.core.configuration.installed import read_installed_settings
 from incident_commander.core.settings import read_settings
 from incident_commander.core.spreadsheet import BadSheet
 from incident_commander.core.store import Database
@@ -80,7 +81,9 @@ def _backtest(
     request = BacktestRequest(days=days, exports=exports, skip=tuple(skip or ()), practice=practice, seed=seed)
     with exit_on_error(*_REFUSALS):
         _print(
-            run_or_resume_backtest(read_settings(), request, read_backtest_file(outcomes) if outcomes else None, fresh),
+            run_or_resume_backtest(
+                read_installed_settings(), request, read_backtest_file(outcomes) if outcomes else None, fresh
+            ),
             as_json,
         )
 

@@ -103,7 +103,9 @@ async def _open_subject(settings: Settings, exported: Sequence[Alert] | None) ->
             return await read_connected(sources.every, window, patience, progress) if exported is None else exported
 
         notes = {
-            "Without a policy file, every action counts as allowed once a person approves.": not settings.policy_file,
+            "Without a policy, every action counts as allowed once a person approves.": not settings.find_file(
+                "policy"
+            ),
             "No language model was asked.": settings.ai != "off",
         }
         yield BacktestSubject(

@@ -37,7 +37,7 @@ def run_doctor_checks(settings: Settings, *, deliver: bool = False) -> tuple[Hea
     rows = (
         *check_machine(settings),
         *saved.problems(),
-        check_policy_file(settings.policy_file),
+        check_policy_file(settings.find_file("policy")),
         check_cost_file(settings, saved),
         *_check_platforms(settings, listed_first=True),
         check_visitor_access(settings),

@@ -10,6 +10,7 @@ import typer
 from pydantic import Field
 
 from incident_commander.core.base import Value
+from incident_commander.core.configuration.installed import read_installed_settings
 from incident_commander.core.files.toml import load_toml
 from incident_commander.core.settings import read_settings
 from incident_commander.core.terminal.exits import exit_with_message
@@ -81,7 +82,7 @@ def record_scenarios(
 
 
 def _runs(services: Services, record: Path | None, replay: Path | None) -> DemoRuns:
-    settings = apply_saved_model(read_settings()) if "model" in services else read_settings()
+    settings = apply_saved_model(read_installed_settings()) if "model" in services else read_settings()
     require_model(settings, services, record, replay)
     earlier_seeds = {(chosen.scenario, chosen.seed): chosen.after for chosen in load_chosen_recordings()}
     if record is not None:

@@ -12,6 +12,7 @@ import typer
 from pydantic import ValidationError
 
 from incident_commander.core.access.identity import NAME_HEADER
+from incident_commander.core.configuration.installed import read_installed_settings
 from incident_commander.core.diagnosis.memory import MemoryMode
 from incident_commander.core.fixes.ballot import Voter
 from incident_commander.core.fixes.voter_faults import VoterFault
@@ -105,7 +106,7 @@ def record(
     figures, made_to_fail = _parse_assumptions(assumes or []), parse_fault_options(faults)
     if not out.parent.is_dir():
         exit_with_message(f"{out} cannot be written: there is no folder {out.parent}; create it first")
-    settings = apply_saved_model(read_settings()) if "model" in services else read_settings()
+    settings = apply_saved_model(read_installed_settings()) if "model" in services else read_settings()
     model = create_recorded_model(settings, services, record_to, replay_from)
     log_to_stderr()
     tell: Tell = _print_progress if progress else lambda _: None

@@ -14,7 +14,7 @@ import typer
 from incident_commander.alerts import MAX_BODY_BYTES
 from incident_commander.alerts.webhooks.examples import check_sender_examples
 from incident_commander.alerts.webhooks.sender_file import Sender, load_senders
-from incident_commander.core.settings import read_settings
+from incident_commander.core.configuration.installed import read_installed_settings
 from incident_commander.core.texts.wording import format_count, format_duration
 from incident_commander.web.api.alerts.preview import READERS, Preview, preview_alerts
 
@@ -47,7 +47,7 @@ def try_(
     path = asked if asked in READERS else next((path for path in READERS if path.endswith(asked)), "")
     if endpoint and not path:
         raise typer.BadParameter(f"{endpoint!r} is not one of {', '.join(READERS)}", param_hint="--endpoint")
-    senders = load_senders([*(sender or ()), *read_settings().alert_senders])
+    senders = load_senders([*(sender or ()), *read_installed_settings().alert_senders])
     headers = {name.strip().lower(): text.strip() for name, _, text in (each.partition(":") for each in header or ())}
     read = preview_alerts(_body(file), headers, senders, path)
     if as_json:

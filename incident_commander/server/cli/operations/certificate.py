@@ -9,7 +9,8 @@ from typing import Annotated
 import typer
 
 from incident_commander.core.base import IncidentId
-from incident_commander.core.settings import Settings, read_settings
+from incident_commander.core.configuration.installed import read_installed_settings
+from incident_commander.core.settings import Settings
 from incident_commander.core.store import SchemaMissing
 from incident_commander.core.terminal.exits import exit_on_error, exit_with_message
 from incident_commander.fixes.consensus.certificate_file import CertificateFile, UnreadableCertificate, read_certificate
@@ -32,7 +33,7 @@ def verify(
 ) -> None:
     """Verify a certificate without a server or database. If it is invalid, print the reason and exit with 1."""
     with exit_on_error(UnusableKey, UnreadableCertificate):
-        known = read_public_keys(keys) if keys else load_voter_public_keys(read_settings())
+        known = read_public_keys(keys) if keys else load_voter_public_keys(read_installed_settings())
         held = read_certificate(file)
     findings = examine_certificate(held.certificate, held.plan, known)
     holds = all(finding.holds for finding in findings)
@@ -55,7 +56,7 @@ def export(
     ] = None,
 ) -> None:
     """Export an incident's certificate and plan to a file."""
-    settings = read_settings()
+    settings = read_installed_settings()
     with exit_on_error(SchemaMissing):
         held = asyncio.run(_read(settings, IncidentId(incident), round))
     if held is None:
@@ -74,7 +75,7 @@ def keys(
 ) -> None:
     """Export the voters' public keys, so that you can verify certificates on other machines."""
     with exit_on_error(UnusableKey):
-        known = format_public_keys_json(load_voter_public_keys(read_settings()))
+        known = format_public_keys_json(load_voter_public_keys(read_installed_settings()))
     if out is None:
         sys.stdout.write(known)
     else:

@@ -11,8 +11,9 @@ from pydantic import BaseModel, ValidationError
 from incident_commander.alerts import Intake
 from incident_commander.core.alert import Severity
 from incident_commander.core.base import IncidentId, RunId
+from incident_commander.core.configuration.installed import read_installed_settings
 from incident_commander.core.ports import Environment
-from incident_commander.core.settings import Settings, read_settings
+from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database, UnknownIncident
 from incident_commander.core.store.manual_changes import NotPossible
 from incident_commander.core.terminal.exits import exit_on_error, exit_with_message
@@ -50,7 +51,7 @@ def declare_command(
     """Declare an incident. It pages by the routes, and stays open until a person resolves it."""
     log_to_stderr()
     fields = {"title": title, "service": service, "severity": severity, "description": description}
-    asked, settings = _validate_fields(Declaration, fields, _NOT_DECLARED), read_settings()
+    asked, settings = _validate_fields(Declaration, fields, _NOT_DECLARED), read_installed_settings()
     with exit_on_error(NotPossible, what=_NOT_DECLARED):
         declared = run_on_database(_NOT_DECLARED, partial(_declare, settings, resolve_person_name(by), asked))
     link = build_incident_url(f"{settings.resolved_public_url()}/ops", declared.incident_id)
@@ -68,7 +69,7 @@ def add_responder_command(
     key = parse_incident_reference(incident if incident.isprintable() else ascii(incident))
     with exit_on_error(NotPossible, UnknownIncident, UnknownPerson, what=_NOT_ADDED):
         added = run_on_database(
-            _NOT_ADDED, partial(_add_responder, read_settings(), key, resolve_person_name(by), asked)
+            _NOT_ADDED, partial(_add_responder, read_installed_settings(), key, resolve_person_name(by), asked)
         )
     typer.echo(make_line_printable(added.notice))
 

@@ -7,8 +7,8 @@ from typing import Annotated, NoReturn, get_args
 import typer
 
 from incident_commander.core.base import IncidentId, ServiceName
+from incident_commander.core.configuration.installed import read_installed_settings
 from incident_commander.core.diagnosis.findings import FaultKind
-from incident_commander.core.settings import read_settings
 from incident_commander.core.store import Database, UnknownIncident
 from incident_commander.core.terminal.exits import exit_with_message
 from incident_commander.core.texts.wording import format_count
@@ -100,7 +100,7 @@ async def _read(
     async with database.read() as unit:
         said = await read_stated_cause(unit, key)
         lookups = await load_lookups(unit, key)
-    settings, reported = read_settings(), RecordedChanges(database)
+    settings, reported = read_installed_settings(), RecordedChanges(database)
     connect = partial(
         create_telemetry_sources, settings, reported, reported.deploys_before, await load_saved(database, settings)
     )

@@ -9,9 +9,9 @@ from typing import Annotated, TypeVar, get_args
 import typer
 
 from incident_commander.core.base import IncidentId, ServiceName
+from incident_commander.core.configuration.installed import read_installed_settings
 from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.diagnosis.memory import Cause
-from incident_commander.core.settings import read_settings
 from incident_commander.core.terminal.exits import exit_on_error, exit_with_message
 from incident_commander.incidents.learning.memory import Learned, LocalMemory, NotRemembered
 from incident_commander.web.views.memory import build_memory_views
@@ -86,7 +86,7 @@ def parse_service_option(written: str) -> ServiceName:
 
 
 def _with_memory(work: Callable[[LocalMemory], Awaitable[T]]) -> T:
-    settings = read_settings()
+    settings = read_installed_settings()
     if not has_database(settings):
         exit_with_message(f"there is no database in {settings.data_dir.resolve()}; set IC_DATA_DIR, or run `up`")
     with exit_on_error(NotRemembered):

@@ -11,7 +11,8 @@ import typer
 
 from incident_commander.alerts import parse_alertmanager
 from incident_commander.core.alert import Alert
-from incident_commander.core.settings import Settings, read_settings
+from incident_commander.core.configuration.installed import read_installed_settings
+from incident_commander.core.settings import Settings
 from incident_commander.core.texts import wording as text
 from incident_commander.oncall.decisions.history import Condition
 from incident_commander.oncall.decisions.paging_plan import DuePage
@@ -47,7 +48,7 @@ def trial(
     by: Annotated[str, typer.Option("--by", help="Who the page is from. [default: the current user]")] = "",
 ) -> None:
     """Send a real page with critical priority, and report its result on each channel. Exits with 1 on failure."""
-    settings = read_settings()
+    settings = read_installed_settings()
     routing = create_routing(settings, read_saved_settings(settings))
     if name.lower() in map(str.lower, _needing_stored_state(routing)):
         asyncio.run(load_notification_state(settings, routing))
@@ -104,7 +105,7 @@ def explain_command(
     ] = "",
 ) -> None:
     """Print who would be paged for an unacknowledged alert, when, and by which route. Nothing is sent."""
-    settings, began_at = read_settings(), _time(at)
+    settings, began_at = read_installed_settings(), _time(at)
     routing = create_routing(settings, read_saved_settings(settings))
     alert = _alert(labels, settings, began_at)
     stored = asyncio.run(load_notification_state(settings, routing))

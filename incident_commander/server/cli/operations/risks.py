@@ -6,9 +6,10 @@ from datetime import UTC, datetime
 
 import typer
 
+from incident_commander.core.configuration.installed import read_installed_settings
 from incident_commander.core.diagnosis.risk import HISTORY, Capacity, CapacityPort, Risk
 from incident_commander.core.ports import SourceUnavailable
-from incident_commander.core.settings import Settings, read_settings
+from incident_commander.core.settings import Settings
 from incident_commander.core.telemetry import Window
 from incident_commander.core.terminal.layout import format_gap_lines, make_line_printable, wrap_paragraph
 from incident_commander.diagnosis.risks import build_defect_risk
@@ -29,7 +30,7 @@ def risks(as_json: AsJson = False) -> None:
     A source that charges for queries is skipped until an admin has switched it on. Exits with 2 if a source cannot be
     read.
     """
-    settings = read_settings()
+    settings = read_installed_settings()
     found, is_complete, scanned = asyncio.run(_scan(settings, read_saved_settings(settings)))
     if as_json:
         typer.echo(json.dumps({"risks": [each.model_dump(mode="json") for each in found]}, indent=2))

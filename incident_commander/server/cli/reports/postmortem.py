@@ -5,7 +5,7 @@ from typing import Annotated
 import typer
 
 from incident_commander.core.base import IncidentId
-from incident_commander.core.settings import read_settings
+from incident_commander.core.configuration.installed import read_installed_settings
 from incident_commander.core.store import UnknownIncident
 from incident_commander.core.store.manual_changes import NotPossible
 from incident_commander.core.terminal.exits import exit_on_error
@@ -27,7 +27,7 @@ def postmortem(
     versions: Annotated[bool, typer.Option("--versions", help="List the versions instead of writing one.")] = False,
 ) -> None:
     """Write the postmortem of an incident."""
-    status = load_status_file(read_settings().status_file) if public else None
+    status = load_status_file(read_installed_settings().status_file) if public else None
     key = IncidentId(incident.strip() if incident.isprintable() else ascii(incident))
     with exit_on_error(UnknownIncident, NotPossible):
         record, figure = run_on_database("no postmortem was written", lambda database: load_with_figure(database, key))

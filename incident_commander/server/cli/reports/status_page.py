@@ -6,7 +6,8 @@ from typing import Annotated
 
 import typer
 
-from incident_commander.core.settings import BadSettings, read_settings
+from incident_commander.core.configuration.installed import read_installed_settings
+from incident_commander.core.settings import BadSettings
 from incident_commander.core.store import Database
 from incident_commander.web.views.reports.status.file import load_status_file
 from incident_commander.web.views.reports.status.history import StatusPageContent, read_status
@@ -20,7 +21,7 @@ def status_page(
     folder: Annotated[Path, typer.Argument(help="The folder to write to. It is created if needed.")],
 ) -> None:
     """Write the public status page as static files, so that you can host it separately from your own systems."""
-    file = load_status_file(read_settings().status_file)
+    file = load_status_file(read_installed_settings().status_file)
     if file is None:
         raise BadSettings("IC_STATUS_FILE is not set, so nothing is public; docs/how-to/reports.md has an example")
     if (folder / INDEX).exists() and not (folder / SUMMARY).exists():

@@ -165,8 +165,9 @@ def build_sessions_router(identity: Identity) -> APIRouter:
         return _with_session(request, secret, since + life - datetime.now(UTC))
 
     @router.post("/api/session/oidc", summary="Begin a single sign-on")
-    async def to_provider(request: Request, response: Response) -> AtProvider:
-        url, secrets = await _require_provider(provider).begin()
+    async def to_provider(request: Request, response: Response, again: bool = False) -> AtProvider:
+        """With `again`, the provider is asked to check the person's credentials even if they are signed in there."""
+        url, secrets = await _require_provider(provider).begin(asks_again=again)
         _set_cookie(request, response, f"{get_session_cookie_name(request)}_oidc", secrets, AT_THE_PROVIDER)
         return AtProvider(url=url)
 

@@ -171,6 +171,18 @@ class SignInForm(_Session):
     on_signed_in: rx.EventHandler[no_args_event_spec]  # type: ignore[type-arg, valid-type]
 
 
+class SignInAgain(_Session):
+    """A dialog that opens when `requests` increases. After a new sign-in, it presses the refused button again."""
+
+    tag = "SignInAgain"
+
+    requests: rx.Var[int]
+    operator: rx.Var[str]
+    signed_in_at: rx.Var[str]
+    ways: rx.Var[list[str]]
+    on_signed_in: rx.EventHandler[no_args_event_spec]  # type: ignore[type-arg, valid-type]
+
+
 class StaySignedIn(_Session):
     """The button that makes the current session last for IC_SESSION_HOURS."""
 

@@ -9,7 +9,7 @@ from incident_commander.core.access.overview import ACCOUNT_PATH
 from incident_commander.core.access.rights import Right, find_lowest_role
 
 from ..operator import REFUSED, OperatorState
-from .browser import SignInForm, SignOut
+from .browser import SignInAgain, SignInForm, SignOut
 from .dialogs import render_dialog, render_dialog_button
 from .icons import render_icon
 from .panels import render_muted_text
@@ -29,8 +29,15 @@ def render_sign_in_status() -> rx.Component:
 
 
 def render_sign_in_dialog() -> rx.Component:
-    """Render the dialog for signing in and out."""
-    return render_dialog(
+    """Render the dialogs for signing in and out, and for confirming a change with a fresh sign-in."""
+    again = SignInAgain.create(
+        requests=OperatorState.sign_in_requests,
+        operator=OperatorState.operator,
+        signed_in_at=OperatorState.signed_in_at,
+        ways=OperatorState.ways,
+        on_signed_in=OperatorState.reconnect,
+    )
+    access = render_dialog(
         "operator",
         "Your access",
         rx.cond(
@@ -45,6 +52,7 @@ def render_sign_in_dialog() -> rx.Component:
         ),
         id="operator",
     )
+    return rx.fragment(access, again)
 
 
 def render_operator_controls(*controls: rx.Component, to: str, right: Right = "respond") -> rx.Component:
