@@ -16,6 +16,7 @@ from .alerts.routes import build_alerts_router
 from .alerts.shortcut import AlertShortcut
 from .alerts.sns import build_sns_router
 from .alerts.wrong_paths import NearMisses
+from .connect import build_connect_router
 from .controls import build_controls_router
 from .demo import build_demo_router
 from .guards.accounts import build_accounts_router
@@ -118,6 +119,7 @@ def build_api(services: ApiServices) -> FastAPI:
         build_insights_router(services),
         build_health_router(services, permission.identity),
         build_monitoring_router(services),
+        build_connect_router(services),
     ):
         app.include_router(router)
     if services.notifications is not None:

@@ -11,6 +11,7 @@ from incident_commander.web.setup.starter_files import ask_first_policy
 from ..components.commands import render_command
 from ..components.operator import render_text_field
 from ..components.panels import render_expandable
+from .connect import render_system_connections
 from .parts import render_setup_step, render_step_result, render_step_test_form
 from .state import SetupState
 
@@ -23,6 +24,7 @@ def render_infrastructure_step() -> rx.Component:
         "infrastructure",
         "The agents read deployments, events and logs from your cluster, AWS account or hosts, and run the fixes "
         "that you allow.",
+        render_system_connections(),
         rx.el.div(
             render_expandable(
                 "Kubernetes",

@@ -13,6 +13,8 @@ from ..components.operator import SIGNED_IN
 from ..components.panels import render_expandable, render_warning
 from ..settings.frame import render_settings_frame
 from . import connections, files, model, services
+from .connect import render_system_dialogs
+from .connect_state import ConnectState
 from .parts import IS_ADMIN, STEPS, render_step_icon
 from .state import SetupState
 
@@ -40,6 +42,7 @@ def render_setup_page() -> rx.Component:
         steps,
         connections.render_delete_secret_dialogs(),
         model.render_disconnect_dialog(),
+        render_system_dialogs(),
         services.render_correct_service_dialog(),
         rx.cond(
             SetupState.ready,
@@ -48,7 +51,7 @@ def render_setup_page() -> rx.Component:
         class_name="console setup",
     )
     # `temporal` drops the event while the server is away, so that none pile up.
-    looking = Every.create(seconds=LOOK_SECONDS, on_tick=SetupState.look.temporal)  # type: ignore[attr-defined]
+    looking = Every.create(seconds=LOOK_SECONDS, on_tick=[SetupState.look.temporal, ConnectState.look.temporal])  # type: ignore[attr-defined]
     links = (rx.el.li(rx.el.a(render_step_icon(name), title, href=f"#{name}")) for name, title in STEPS.items())
     return render_settings_frame(SETUP_PATH, content, looking, sections=rx.el.ol(*links, aria_label="Steps"))
 

@@ -1,0 +1,71 @@
+"""The kinds of systems that can be connected on the Setup page, each with its connected systems."""
+
+import asyncio
+from collections.abc import Mapping
+from typing import Literal
+
+from incident_commander.core.base import Value
+from incident_commander.core.health import HealthRow
+from incident_commander.core.settings import Settings
+from incident_commander.core.texts.messages import format_as_sentence
+from incident_commander.platforms.connecting import ConnectedSystem, Connector
+from incident_commander.web.setup.service import Setup
+from incident_commander.web.setup.systems import SystemTest, load_connectors, read_system_tests
+
+
+class SystemRow(Value):
+    """A connected system. `problems` are the checks that did not pass in its last test."""
+
+    platform: str
+    name: str
+    detail: str
+    result: Literal["untested", "answered", "failed"] = "untested"
+    problems: tuple[HealthRow, ...] = ()
+
+
+class SystemKind(Value):
+    """A kind of system.
+
+    Attributes:
+        locked: Why its systems cannot be changed in the browser. It is empty if they can.
+        problem: Why its systems cannot be listed. It is usually empty.
+    """
+
+    platform: str
+    title: str
+    locked: str = ""
+    problem: str = ""
+    systems: tuple[SystemRow, ...] = ()
+    can_replace_keys: bool = False
+
+
+async def list_system_kinds(setup: Setup) -> tuple[SystemKind, ...]:
+    """Return each kind with its systems, without using the network. Only admins may see the result."""
+    async with setup.sections.database.read() as unit:
+        tests = await read_system_tests(unit)
+    kinds = []
+    for platform, connector in (await asyncio.to_thread(load_connectors)).items():
+        of_platform = tests.platforms.get(platform, {})
+        kind = await asyncio.to_thread(_describe_kind, platform, connector, setup.connections.settings, of_platform)
+        kinds.append(kind.updated({"locked": await setup.sections.explain_locked(*connector.sections)}))
+    return tuple(kinds)
+
+
+def _describe_kind(
+    platform: str, connector: Connector, settings: Settings, tests: Mapping[str, SystemTest]
+) -> SystemKind:
+    kind = SystemKind(platform=platform, title=connector.title)
+    try:
+        systems = connector.list_systems(settings)
+    except (ValueError, OSError) as error:
+        return kind.updated({"problem": format_as_sentence(str(error))})
+    rows = tuple(_describe_system(platform, system, tests.get(system.name)) for system in systems)
+    return kind.updated({"systems": rows, "can_replace_keys": connector.can_replace_keys and bool(rows)})
+
+
+def _describe_system(platform: str, system: ConnectedSystem, test: SystemTest | None) -> SystemRow:
+    row = SystemRow(platform=platform, name=system.name, detail=system.detail)
+    if test is None:
+        return row
+    problems = tuple(check for check in test.rows if check.state in ("down", "degraded"))
+    return row.updated({"result": "answered" if test.has_answered else "failed", "problems": problems})
