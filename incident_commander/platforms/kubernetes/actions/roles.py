@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 
 from incident_commander.core.base import JsonObject
+from incident_commander.core.texts.wording import join_with_and
 from incident_commander.fixes.catalogue import Catalogue
 
 from ..client.client import Kube
@@ -60,6 +61,25 @@ async def find_denied_patches(name: str, cluster: ClusterSettings, catalogue: Ca
     finally:
         kube.close()
     return denied
+
+
+async def explain_denied_action(
+    name: str, cluster: ClusterSettings, catalogue: Catalogue, action: str, namespace: str
+) -> str:
+    """Return why RBAC does not allow an action in a namespace, with the remedy, or an empty string if it does.
+
+    The answer does not depend on `act_in`, `actions` or `live`, and nothing in the cluster changes.
+
+    Raises:
+        KubeError: The server's response does not show whether the permission is granted.
+    """
+    asked = cluster.updated({"actions": (action,), "act_in": (namespace,)})
+    if not (denied := await find_denied_patches(name, asked, catalogue)):
+        return ""
+    return (
+        f"RBAC in the cluster {name} does not allow patching {join_with_and(denied)}. Apply the cluster's manifest "
+        f"from Setup again, or the roles that `incident-commander doctor --kubernetes --cluster {name}` prints."
+    )
 
 
 def _build_roles_and_bindings(

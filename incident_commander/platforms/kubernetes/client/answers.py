@@ -16,6 +16,14 @@ class ApiStatus(Part):
     message: str
 
 
+class AccessDecision(Part):
+    allowed: bool
+
+
+class AccessReview(Part):
+    status: AccessDecision
+
+
 class GroupVersion(Part):
     group_version: str
 

@@ -12,10 +12,10 @@ from pydantic import BaseModel, JsonValue, ValidationError
 
 from incident_commander.core.kubernetes import Object
 
-from .answers import ApiResourceList, ApiStatus, Groups, ObjectPage
+from .answers import AccessReview, ApiResourceList, ApiStatus, Groups, ObjectPage
 from .clusters_file import ClusterSettings
 from .errors import KubeError
-from .rights import NOT_NAMESPACED, format_rbac_rule, get_api_version
+from .rights import ACCESS_REVIEW_PATH, NOT_NAMESPACED, format_rbac_rule, get_api_version
 
 if TYPE_CHECKING:
     from .transport import KubernetesTransport
@@ -85,6 +85,20 @@ class Kube:
                 if (name := f"{each.name}.{group}") in resources and name not in served:
                     served[name], self._versions[name] = each.namespaced, version
         return served
+
+    async def is_allowed(self, verb: str, resource: str, namespace: str = "") -> bool:
+        """Return whether the credentials have a right, as `kubectl auth can-i` does, without using the right.
+
+        Args:
+            resource: The resource with its API group, such as `deployments.apps`.
+            namespace: The namespace, or an empty string for all namespaces.
+        """
+        plural, _, group = resource.partition(".")
+        right: JsonValue = {"verb": verb, "resource": plural, "group": group, "namespace": namespace}
+        question: JsonValue = {"spec": {"resourceAttributes": right}}
+        grant = "allow access reviews for authenticated users"
+        body = await self._answer(ACCESS_REVIEW_PATH, "create an access review", "", grant, patch=question)
+        return self.parse_body(AccessReview, body).status.allowed
 
     async def request(
         self,

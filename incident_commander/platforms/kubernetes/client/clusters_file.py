@@ -5,7 +5,7 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Annotated, Literal, Self
 
-from pydantic import Field, StringConstraints, ValidationInfo, field_validator, model_validator
+from pydantic import Field, SecretStr, StringConstraints, ValidationInfo, field_validator, model_validator
 
 from incident_commander.core.aws.sdk import AwsAccount
 from incident_commander.core.base import ServiceName, Value
@@ -18,10 +18,15 @@ from incident_commander.core.kubernetes.kinds import KNOWN_KINDS
 from incident_commander.core.kubernetes.state import ChangeLimits
 from incident_commander.platforms.errors import PlatformFileError
 
+from .address import normalise_server_address
 from .rights import OPERATORS
+from .tls import decode_certificates, decode_private_key
 
 Namespace = Annotated[str, StringConstraints(pattern=r"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$")]
 ClusterName = Annotated[str, StringConstraints(pattern=r"^[\w.-]+$")]
+
+SERVER_KEYS = ("tls_server_name", "certificate_authority_data", "token", "client_certificate_data", "client_key_data")
+"""The keys that say how to log in to the address in `server`."""
 
 
 class ClustersError(PlatformFileError):
@@ -31,6 +36,12 @@ class ClustersError(PlatformFileError):
 class ClusterSettings(Value):
     """The settings of one cluster in the clusters file. See docs/reference/file-formats.md for the keys."""
 
+    server: str | None = None
+    tls_server_name: Annotated[str, StringConstraints(pattern=r"^[A-Za-z0-9][A-Za-z0-9.:-]{0,252}$")] | None = None
+    certificate_authority_data: str | None = None
+    token: SecretStr | None = None
+    client_certificate_data: str | None = None
+    client_key_data: SecretStr | None = None
     in_cluster: bool = False
     kubeconfig: Path | None = None
     context: str | None = None
@@ -48,6 +59,32 @@ class ClusterSettings(Value):
     max_cpu_millicores: int = Field(default=ChangeLimits().max_cpu_millicores, ge=1)
     wait_seconds: float = Field(default=600, gt=0)
 
+    @field_validator("server")
+    @classmethod
+    def _safe_to_contact(cls, address: str | None) -> str | None:
+        return None if address is None else normalise_server_address(address)
+
+    @field_validator("certificate_authority_data", "client_certificate_data")
+    @classmethod
+    def _with_certificates(cls, data: str | None) -> str | None:
+        if data is not None:
+            decode_certificates(data)
+        return data
+
+    @field_validator("client_key_data")
+    @classmethod
+    def _with_private_key(cls, data: SecretStr | None) -> SecretStr | None:
+        if data is not None:
+            decode_private_key(data.get_secret_value())
+        return data
+
+    @field_validator("token")
+    @classmethod
+    def _fit_for_a_header(cls, token: SecretStr | None) -> SecretStr | None:
+        if token is not None and not re.fullmatch(r"[!-~]+", token.get_secret_value().strip()):
+            raise ValueError("a token is one word of ASCII characters; copy it again, without line breaks")
+        return token and SecretStr(token.get_secret_value().strip())
+
     @field_validator("kubeconfig")
     @classmethod
     def _from_the_files_folder(cls, path: Path | None, info: ValidationInfo) -> Path | None:
@@ -62,9 +99,19 @@ class ClusterSettings(Value):
         return resources
 
     @model_validator(mode="after")
+    def _with_one_login(self) -> Self:
+        if sum(map(bool, (self.server, self.in_cluster, self.kubeconfig, self.eks))) != 1:
+            raise ValueError("set exactly one of server, in_cluster, kubeconfig and eks")
+        if not self.server and (unused := [key for key in SERVER_KEYS if getattr(self, key)]):
+            raise ValueError(f"{unused[0]} requires server; set server, or remove {unused[0]}")
+        if bool(self.client_certificate_data) != bool(self.client_key_data):
+            raise ValueError("client_certificate_data and client_key_data must be set together")
+        if self.server and not (self.token or self.client_key_data):
+            raise ValueError("server requires credentials; set token, or client_certificate_data and client_key_data")
+        return self
+
+    @model_validator(mode="after")
     def _consistent(self) -> Self:
-        if sum(map(bool, (self.in_cluster, self.kubeconfig, self.eks))) != 1:
-            raise ValueError("set exactly one of in_cluster, kubeconfig and eks")
         if bool(self.eks) != bool(self.account):
             raise ValueError('eks and account = { id = "...", region = "..." } must be set together')
         if self.context and not self.kubeconfig:

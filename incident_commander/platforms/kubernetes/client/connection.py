@@ -1,5 +1,6 @@
 """Extends the official Kubernetes client's configuration with settings that the client does not support."""
 
+import ssl
 from collections.abc import Sequence
 
 from kubernetes.client import Configuration
@@ -16,6 +17,7 @@ class ClusterConnection(Configuration):  # type: ignore[misc]
         ignored: A message for each kubeconfig field that is ignored.
         if_rejected: The advice to show if the server rejects the credentials.
         lasts_seconds: The lifetime of the credentials.
+        tls_context: The certificates, if they are not in files.
     """
 
     headers: Sequence[tuple[str, str]] = ()
@@ -23,3 +25,4 @@ class ClusterConnection(Configuration):  # type: ignore[misc]
     ignored: Sequence[str] = ()
     if_rejected = "renew the token or certificate"
     lasts_seconds = RENEW_SECONDS
+    tls_context: ssl.SSLContext | None = None

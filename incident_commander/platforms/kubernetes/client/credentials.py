@@ -1,7 +1,10 @@
-"""Finds a cluster's address and credentials: from the pod's service account, a kubeconfig, or EKS."""
+"""Finds a cluster's address and credentials: from the clusters file, the pod's account, a kubeconfig, or EKS."""
 
 import asyncio
 import base64
+import socket
+import ssl
+from urllib.parse import urlsplit
 
 from kubernetes.config.config_exception import ConfigException
 from kubernetes.config.incluster_config import load_incluster_config
@@ -9,10 +12,12 @@ from pydantic import AliasPath, Field
 
 from incident_commander.core.aws.sdk import Aws, AwsAccount, AwsError, Camel
 
+from .address import ADDRESS_REMEDY, METADATA_REFUSAL, is_metadata_host
 from .clusters_file import ClusterSettings
 from .connection import ClusterConnection
 from .errors import KubeError
 from .kubeconfig import read_kubeconfig
+from .tls import add_client_certificate, create_tls_context
 
 
 async def load_cluster_connection(cluster: ClusterSettings) -> ClusterConnection:
@@ -21,6 +26,8 @@ async def load_cluster_connection(cluster: ClusterSettings) -> ClusterConnection
     Raises:
         KubeError: No credentials could be obtained.
     """
+    if cluster.server:
+        return await asyncio.to_thread(_build_direct_connection, cluster.server, cluster)
     if cluster.eks and cluster.account:
         return await _of_eks(cluster.eks, cluster.account)
     if cluster.kubeconfig:
@@ -32,6 +39,33 @@ async def load_cluster_connection(cluster: ClusterSettings) -> ClusterConnection
         remedy = "in_cluster works only in a pod with automountServiceAccountToken"
         raise KubeError(f"no service account is mounted: {error}", remedy) from error
     return configuration
+
+
+def _build_direct_connection(server: str, cluster: ClusterSettings) -> ClusterConnection:
+    """Return the connection that the cluster's own keys define. No kubeconfig is read."""
+    if any(map(is_metadata_host, _resolve_host(urlsplit(server).hostname or ""))):
+        raise KubeError(METADATA_REFUSAL, ADDRESS_REMEDY)
+    connection = ClusterConnection(host=server)
+    connection.tls_server_name = cluster.tls_server_name
+    connection.tls_context = create_tls_context(cluster.certificate_authority_data)
+    connection.if_rejected = "connect the cluster again in Setup, or replace its credentials in the clusters file"
+    if cluster.token:
+        connection.api_key = {"BearerToken": f"Bearer {cluster.token.get_secret_value()}"}
+    if cluster.client_certificate_data and cluster.client_key_data:
+        key = cluster.client_key_data.get_secret_value()
+        try:
+            add_client_certificate(connection.tls_context, cluster.client_certificate_data, key)
+        except ssl.SSLError as error:
+            reason = f"the client certificate cannot be used with its key ({error.reason})"
+            raise KubeError(reason, "copy both from the same kubeconfig") from None
+    return connection
+
+
+def _resolve_host(host: str) -> list[str]:
+    try:
+        return [str(entry[4][0]) for entry in socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)]
+    except socket.gaierror:
+        return []  # A proxy may know the name. Otherwise, the request reports that it is unknown.
 
 
 class _Described(Camel):

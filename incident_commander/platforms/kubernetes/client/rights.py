@@ -37,6 +37,7 @@ OPERATORS = {
 NOT_NAMESPACED = frozenset(kind.resource for kind in KINDS.values() if not kind.is_namespaced)
 _VERSIONS = {kind.resource: kind.api_version for kind in KNOWN_KINDS.values()} | GITOPS
 WORKLOADS = {kind.resource: name for name, kind in KINDS.items() if issubclass(kind.type, Workload)}
+ACCESS_REVIEW_PATH = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews"
 
 
 def get_api_version(resource: str) -> str:

@@ -10,6 +10,7 @@ from urllib3.exceptions import ConnectTimeoutError, HTTPError
 
 from .connection import ClusterConnection
 from .errors import KubeError
+from .rights import ACCESS_REVIEW_PATH
 
 _REMEDIES = {
     "Unable to connect to proxy": "check proxy-url in the kubeconfig, or HTTPS_PROXY",
@@ -24,24 +25,32 @@ class KubernetesTransport:
     """The connections to one API server, with one set of credentials."""
 
     def __init__(self, configuration: ClusterConnection, connections: int) -> None:
-        configuration.retries = Retry(total=False)
+        configuration.retries = Retry(total=False)  # This also keeps the credentials from following a redirect.
         configuration.connection_pool_maxsize = connections
         self.connection = configuration
         self.host = configuration.host
         self._client = ApiClient(configuration)
         self._client.user_agent = "incident-commander"
+        if configuration.tls_context is not None:
+            self._client.rest_client.pool_manager.connection_pool_kw["ssl_context"] = configuration.tls_context
 
     def send(self, path: str, query: Mapping[str, str], patch: JsonValue, seconds: float) -> tuple[int, bytes]:
         """Send a blocking GET request, or a PATCH request if `patch` is given, and return the status and body.
+
+        The only POST request is an access review, which stores nothing. `patch` is then the question.
 
         Raises:
             KubeError: No complete response was received.
         """
         encoding = "gzip" if self.connection.compresses else "identity"
         # API discovery refuses the type of a patch, even in a request without a body.
-        content = "application/json" if patch is None else "application/json-patch+json"
+        method, content = "GET", "application/json"
+        if path == ACCESS_REVIEW_PATH:
+            method = "POST"
+        elif patch is not None:
+            method, content = "PATCH", "application/json-patch+json"
         method, url, headers, _, _ = self._client.param_serialize(
-            "GET" if patch is None else "PATCH",
+            method,
             path,
             query_params=list(query.items()),
             header_params={"Content-Type": content, "Accept-Encoding": encoding},
@@ -52,16 +61,24 @@ class KubernetesTransport:
         headers.extend(self.connection.headers)
         try:
             answer = self._client.call_api(method, url, headers, patch, _request_timeout=seconds)
-            return answer.status, answer.read()
+            body = answer.read()
         except (HTTPError, ApiException, OSError) as error:
-            said = " ".join(str(error).split())
+            said = " ".join(self._hide_token(str(error)).split())
             remedy = next((remedy for words, remedy in _REMEDIES.items() if words in said), _OTHER_REMEDY)
             raise KubeError(
                 f"no answer from {self.host}: {said}",
                 remedy,
                 nothing_done=isinstance(error, ConnectTimeoutError),  # which a refused connection is too
             ) from error
+        if answer.status >= 300:
+            body = self._hide_token(body.decode(errors="replace")).encode()
+        return answer.status, body
 
     def close(self) -> None:
         """Close the idle connections."""
         self._client.close()
+
+    def _hide_token(self, text: str) -> str:
+        """Remove the token from an error, because a proxy in front of the API server may quote the request."""
+        token = self.connection.api_key.get("BearerToken", "").partition(" ")[2].strip()
+        return text.replace(token, "[hidden]") if token else text
