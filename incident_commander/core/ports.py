@@ -372,6 +372,12 @@ class Listing(Protocol):
     def lists(self, action: Action) -> bool:
         """Return whether a resource is listed for an action on its target."""
 
+    def is_discovered(self, action: Action) -> bool:
+        """Return whether an action would change a resource that was found by its tag, and that nobody has listed."""
+
+    async def refresh(self) -> None:
+        """Load the resources that any worker has discovered."""
+
     def would_miss(self, action: Action, fix: DefectFix) -> bool:
         """Return whether the action would change a different resource than the one that the fix is for."""
 
@@ -397,7 +403,7 @@ class Environment:
         details: The sources that can list all series of a service.
         clusters: The Kubernetes clusters.
         accounts: The AWS accounts, one for each region.
-        listing: The contents of the resources file, or None if there is no such file.
+        listing: The listed and the discovered AWS resources, or None if there is no resources file.
         read_runbooks: Returns the runbooks that the resources file describes. None if it describes none.
         queries: The sources that evaluate PromQL, in order of preference.
         routine_logs: The sources that can read the routine log lines of one service.

@@ -20,7 +20,7 @@ from uuid import UUID, uuid5
 from incident_commander.core.base import JsonObject, Value
 from incident_commander.core.fixes.execution import Execution
 from incident_commander.core.fixes.plan import Action, Argument, Ended, Receipt
-from incident_commander.core.ports import ActionFailed, CallFailed, Clock, OutcomeUnknown
+from incident_commander.core.ports import ActionFailed, CallFailed, Clock, Listing, OutcomeUnknown
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.store import Database
 
@@ -111,6 +111,9 @@ class JournalExecutor(ABC):
 
     acts_on_hosts = False
     """Whether the executor runs the actions that name their hosts. No other executor gets them."""
+
+    listing: Listing | None = None
+    """The resources that the executor may change, if it discovers some of them while it runs."""
 
     def __init__(self, catalogue: Catalogue, database: Database, clock: Clock, poll: timedelta) -> None:
         self._catalogue = catalogue

@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 
 from incident_commander.core.fixes.plan import Action, Receipt
+from incident_commander.core.ports import Listing
 from incident_commander.core.store import Database
 
 from .journal import UNDO, JournalExecutor
@@ -14,6 +15,10 @@ class RoutingExecutor:
 
     executors: tuple[JournalExecutor, ...]
     database: Database
+
+    @property
+    def listing(self) -> Listing | None:
+        return next((executor.listing for executor in self.executors if executor.listing is not None), None)
 
     def offers(self, action: Action) -> bool:
         return self._for(action).offers(action)
@@ -42,7 +47,10 @@ class RoutingExecutor:
 
     def _for(self, action: Action) -> JournalExecutor:
         suitable = [each for each in self.executors if each.acts_on_hosts == bool(action.hosts)] or self.executors
-        return next((each for each in suitable if each.offers(action)), suitable[0])
+        offering = [executor for executor in suitable if executor.offers(action)]
+        # A tag does not take an action away from an executor that was configured for its target.
+        configured = (executor for executor in offering if not executor.any_target and not _is_tagged(executor, action))
+        return next(configured, (offering or suitable)[0])
 
     async def _that_began(self, key: str) -> JournalExecutor | None:
         async with self.database.read() as unit:
@@ -51,3 +59,7 @@ class RoutingExecutor:
             return None
         # If its executor is gone, any other one reports that the resource is not configured.
         return next((each for each in self.executors if each.owns(known.resource)), self.executors[0])
+
+
+def _is_tagged(executor: JournalExecutor, action: Action) -> bool:
+    return executor.listing is not None and executor.listing.is_discovered(action)

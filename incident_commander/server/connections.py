@@ -79,7 +79,7 @@ def create_live_environment(
     policy = PersonForIrreversible(live.policy, catalogue, executor.irreversible)
     for platform in list_platforms(Platform):
         live = platform.add_action_ports(live, settings)
-    live = replace(live, offers=executor.offers, explain_not_live=executor.explain_not_live)
+    live = replace(live, offers=executor.offers, explain_not_live=executor.explain_not_live, listing=executor.listing)
     return replace(live, executor=executor, policy=policy), executor
 
 
@@ -143,7 +143,8 @@ def load_service_names(settings: Settings) -> dict[str, ServiceName]:
 def create_queue_clients(settings: Settings) -> "tuple[tuple[SqsQueue, Aws], ...]":
     """Return each configured SQS queue with an AWS client.
 
-    The client uses the role that the resources file specifies for the queue's account.
+    The client uses the role that the resources file specifies for the queue's account, unless that account has a tag.
+    The reading role of such an account cannot receive messages, and connecting it must not stop the alerts.
 
     Raises:
         BadQueue: a queue URL is invalid.
@@ -154,7 +155,7 @@ def create_queue_clients(settings: Settings) -> "tuple[tuple[SqsQueue, Aws], ...
     from incident_commander.alerts.sqs import LIMITS
     from incident_commander.core.aws.sdk import Aws
 
-    accounts = [account for _, account in get_platform("aws").list_aws_accounts(settings)]
+    accounts = [account for _, account in get_platform("aws").list_aws_accounts(settings) if account.tag is None]
     clients = []
     for queue in map(SqsQueue.at, settings.sqs_queue_urls):
         owner = next((account for account in accounts if account.id == queue.account), None)

@@ -34,6 +34,8 @@ def _is_possible(plan: Plan, telemetry: Observations, environment: Environment) 
     listing = environment.listing
     if action is None:
         return True
+    if listing and listing.is_discovered(action) and find_running_workload(telemetry.clusters, action.target):
+        return False  # The plan may be meant for the workload, but it would change its tagged namesake in AWS.
     if plan.cure is not None:
         return listing is None or not listing.would_miss(action, plan.cure)
     if environment.executor is not None and environment.offers(action):

@@ -39,8 +39,9 @@ def retarget_plan_to_listing(plan: Plan, incident: Incident, topology: Topology,
 
 
 def is_listed(action: Action, environment: Environment) -> bool:
-    """Return whether the resources file lists a resource for an action."""
-    return environment.listing is not None and environment.listing.lists(action)
+    """Return whether the resources file lists a resource for an action. One that only has the tag does not count."""
+    listing = environment.listing
+    return listing is not None and listing.lists(action) and not listing.is_discovered(action)
 
 
 def _without_hosts(plan: Plan, action: Action) -> Plan:

@@ -21,12 +21,16 @@ def build_aws_statements(
     if not selected and (signing := Signing.of(settings.prometheus_url, settings.prometheus_sigv4)):
         statements.append(signing.statement())
     for name, account in resources.accounts.items():
-        if account.role in roles and selected in ("", name, account.id):
-            statements += (READING, READING_APIS) if account.read else ()
+        if selected.removesuffix("/acting") not in ("", name, account.id):
+            continue
+        if account.role in roles and account.read:
+            statements += (READING, READING_APIS)
+        if account.for_actions.role in roles:
             statements += build_action_statements(resources, name, load_catalogue())
-            statements += _queues(settings, {account.id}, theirs=True) if selected else ()
+        if account.role in roles and selected and account.tag is None:
+            statements += _queues(settings, {account.id}, theirs=True)
     if not selected:
-        with_role = {account.id for account in resources.accounts.values() if account.role is not None}
+        with_role = {account.id for account in resources.accounts.values() if account.role and account.tag is None}
         statements += _queues(settings, with_role, theirs=False)
     return statements
 

@@ -51,6 +51,7 @@ class AwsPlatform(Platform):
         collected = await collect()
         seen = await add_account_state(collected.seen, environment.accounts, collected.firing or collected.alerts)
         if environment.listing is not None and seen.accounts:
+            await environment.listing.refresh()
             seen = replace(seen, accounts=tuple(map(environment.listing.mark_changeable, seen.accounts)))
         return replace(collected, seen=seen)
 
@@ -124,7 +125,7 @@ class AwsPlatform(Platform):
 
         resources = _load_resources(settings)
         read = partial(read_listed_runbooks, resources.runbooks, settings.runbook_secrets)
-        return replace(environment, listing=resources, read_runbooks=read if resources.runbooks else None)
+        return replace(environment, read_runbooks=read if resources.runbooks else None)
 
     def load_service_names(self, settings: Settings) -> Mapping[str, ServiceName]:
         if off := settings.switched_off("resources_file"):  # Routes and silences depend on the names.
@@ -152,7 +153,9 @@ class AwsPlatform(Platform):
         return *account_rows, file_row
 
     def list_aws_accounts(self, settings: Settings) -> Sequence[tuple[str, AwsAccount]]:
-        return list(_load_resources(settings).accounts.items())
+        accounts = _load_resources(settings).accounts.items()
+        acting = [(f"{name}/acting", account.for_actions) for name, account in accounts if account.acting_role]
+        return [*accounts, *acting]
 
     def list_iam_statements(self, settings: Settings, roles: Set[str | None], account: str) -> Sequence[IamStatement]:
         from .permissions import build_aws_statements

@@ -13,6 +13,7 @@ from incident_commander.telemetry.merging import PlacedMetrics
 from incident_commander.telemetry.sources import OptionalChanges, Sources
 
 from .actions import ResourcesFile, load_resources
+from .discovery import record_discovery
 from .telemetry import AwsAt, AwsSource, create_aws_sources
 from .telemetry.names import AwsServiceNames
 
@@ -77,6 +78,7 @@ def _create_sources(
             listed=named.listed,
             stated=stated | {resource.service for resource in named.resources},
             labels={account.id: label for label, account in reversed(named.accounts.items())},
+            record_discovery=record_discovery,
         )
     )
 

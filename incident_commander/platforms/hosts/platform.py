@@ -112,13 +112,19 @@ class HostsPlatform(Platform):
         return ()  # The state of the telemetry source already shows whether the probes answer.
 
     def list_aws_accounts(self, settings: Settings) -> Sequence[tuple[str, AwsAccount]]:
-        return [(selection.account.id, selection.account) for selection in _load_ec2_selections(settings)]
+        accounts = [selection.account for selection in _load_ec2_selections(settings)]
+        acting = [(f"{account.id}/acting", account.for_actions) for account in accounts if account.acting_role]
+        return [*((account.id, account) for account in accounts), *acting]
 
     def list_iam_statements(self, settings: Settings, roles: Set[str | None], account: str) -> Sequence[IamStatement]:
         from .client.ssm_documents import build_probe_statements
 
-        reached = (selection for selection in _load_ec2_selections(settings) if selection.account.role in roles)
-        return [statement for selection in reached for statement in build_probe_statements(selection)]
+        statements: list[IamStatement] = []
+        for selection in _load_ec2_selections(settings):
+            is_acting = selection.act and selection.account.for_actions.role in roles
+            if is_acting or selection.account.role in roles:
+                statements += build_probe_statements(selection.updated({"act": is_acting}))
+        return statements
 
 
 def _load_fleet(settings: Settings) -> Fleet | None:

@@ -75,6 +75,8 @@ class LiveConnections:
             if (saved.prometheus, saved.services) != (before.prometheus, before.services):
                 self._combine()
             await self._load_sections()
+            if self.environment.listing is not None:
+                await self.environment.listing.refresh()
             for follower in self.followers:
                 await follower(saved)
             while self._retired and self._retired[0][0] < time.monotonic():

@@ -1,4 +1,4 @@
-"""Runs journaled actions on the AWS resources and webhooks that the resources file lists."""
+"""Runs journaled actions on the AWS resources and webhooks that are listed or tagged."""
 
 import json
 from collections.abc import Callable
@@ -22,6 +22,8 @@ from .permissions import build_session_policy
 from .resources import AnyResource
 from .resources_file import ResourcesFile
 from .runbook_lists import require_allowed_values
+from .tagged.checks import require_tag
+from .tagged.listing import AwsListing
 from .webhook import NoSecret, RunbookWebhook, RunWebhook
 
 __all__ = ["POLL", "TRACE_WITHIN", "UNDO", "AwsExecutor"]
@@ -38,6 +40,8 @@ class AwsExecutor(JournalExecutor):
         secrets: The webhooks' secrets by name.
     """
 
+    listing: AwsListing
+
     def __init__(
         self,
         resources: ResourcesFile,
@@ -51,11 +55,27 @@ class AwsExecutor(JournalExecutor):
         poll: timedelta = POLL,
     ) -> None:
         super().__init__(catalogue, database, clock, poll)
-        self._resources = resources
+        self.listing = AwsListing(resources, database)
         self._accounts = accounts
         self._live = live
         self._http = http
         self._secrets = secrets or {}
+
+    @property
+    def _resources(self) -> ResourcesFile:
+        return self.listing.resources
+
+    async def received(self, idempotency_key: str) -> Receipt | None:
+        await self.listing.load()
+        return await super().received(idempotency_key)
+
+    async def rehearse(self, action: Action, key: str) -> bool:
+        await self.listing.load()
+        return await super().rehearse(action, key)
+
+    async def execute(self, action: Action, idempotency_key: str) -> Receipt:
+        await self.listing.load()
+        return await super().execute(action, idempotency_key)
 
     def offers(self, action: Action) -> bool:
         """Return whether the resources file names a resource for the action."""
@@ -86,7 +106,10 @@ class AwsExecutor(JournalExecutor):
         await self._http.aclose()
 
     def _lock_name(self, action: Action, known: Execution | None) -> str:
-        return known.resource if known is not None else self._require_resources(action)[0].id
+        if known is not None:
+            return known.resource
+        # The resource of an undo may have lost its tag. Any other action without a resource is refused later.
+        return next((resource.id for resource in self._resources.for_action(action)), action.target)
 
     async def _prepare(self, action: Action, token: str, undone: Execution | None) -> Prepared:
         if action.runbook:  # Its undo is another runbook, which runs like any action.
@@ -103,14 +126,17 @@ class AwsExecutor(JournalExecutor):
         try:
             task = self._task(resource, action)
             if isinstance(task, AwsOperation):
-                await self._accounts.prove(self._resources.account_of(resource), task.aws)
+                await self._accounts.prove(self._resources.account_of(resource).for_actions, task.aws)
             if isinstance(resource, RunbookWebhook | Automation):
                 await require_allowed_values(resource, action, self._http, self._secrets)
             start = await task.observed(token, None if undone is None else task.compute_undo_goal(undone.start))
             goal = task.compute_goal(start, action) if undone is None else task.compute_undo_goal(undone.start)
             call = task.build_call(start, goal, token)
-            if isinstance(task, AwsOperation) and undone is None and self._live(action.name):
-                await task.rehearse(call)
+            if isinstance(task, AwsOperation) and undone is None:
+                account, part = self._resources.account_of(resource), str(action.arguments.get("resource", ""))
+                await require_tag(self._accounts.of(account), account, resource, part)
+                if self._live(action.name):
+                    await task.rehearse(call)
         except AwsError as error:
             raise ActionFailed(f"nothing was changed, because the current state could not be read: {error}") from error
         except NoSecret as error:
@@ -134,6 +160,8 @@ class AwsExecutor(JournalExecutor):
 
     def _require_resources(self, action: Action) -> tuple[AnyResource, ...]:
         if not (resources := self._resources.for_action(action)):
+            if reasons := [skipped.reason for skipped in self.listing.skipped if skipped.service == action.target]:
+                raise Impossible(" ".join(reasons).removesuffix("."))
             raise Impossible(
                 f"the resources file has no resource of {action.target!r} for {action.name}; add one, or choose "
                 "another action"
@@ -141,7 +169,7 @@ class AwsExecutor(JournalExecutor):
         return resources
 
     def _same_resource(self, undone: Execution) -> AnyResource:
-        resource = self._resources.find_by_id(undone.resource, undone.action.listed_target)
+        resource = self.listing.find_changed(undone.resource, undone.action.listed_target)
         if resource is None:
             raise Impossible(f"{undone.resource} is no longer in the resources file; add it again to undo this")
         return resource
@@ -151,7 +179,7 @@ class AwsExecutor(JournalExecutor):
             if resource.secret not in self._secrets:
                 raise NoSecret(f"{resource.id} is signed with {resource.secret!r}, which is not in IC_RUNBOOK_SECRETS")
             return RunWebhook(self._http, resource, self._secrets[resource.secret])
-        account = self._resources.account_of(resource)
+        account = self._resources.account_of(resource).for_actions
         policy = build_session_policy(action, resource, account, self._catalogue) if account.role else ""
         aws = self._accounts.of_fix(account, policy, incident)
         # The resources file is loaded without the classes of the actions, which import the diagnosis.
@@ -164,7 +192,7 @@ class AwsExecutor(JournalExecutor):
 
     def _task_of(self, execution: Execution) -> Task:
         """Return the operation for a started execution, using the resource that the execution recorded."""
-        resource = self._resources.find_by_id(execution.resource, execution.action.listed_target)
+        resource = self.listing.find_changed(execution.resource, execution.action.listed_target)
         if resource is None:
             raise OutcomeUnknown(
                 f"{execution.resource} was being changed by {execution.key!r}, and is no longer in the resources "

@@ -13,9 +13,9 @@ from collections import ChainMap
 from collections.abc import Callable, Mapping, Sequence
 from typing import Annotated, ClassVar, Generic, Protocol, Self, TypeVar, cast, get_type_hints
 
-from pydantic import StringConstraints, model_validator
+from pydantic import PrivateAttr, StringConstraints, model_validator
 
-from incident_commander.core.aws.arn import get_arn_name
+from incident_commander.core.aws.arn import get_arn_name, parse_arn
 from incident_commander.core.aws.sdk import Aws, NotFound
 from incident_commander.core.base import JsonObject, ServiceName, Value
 from incident_commander.core.diagnosis.findings import DefectFix
@@ -25,6 +25,8 @@ from incident_commander.fixes.journal import Impossible as Impossible
 from incident_commander.fixes.journal import Progress as Progress
 from incident_commander.fixes.journal import RunningOperation, get_numeric_argument
 from incident_commander.fixes.settings import SettingGroup, get_iam_permission, select_setting_groups
+
+from .tagged.scope import CALLS_ON_PARTS, TaggedResource, is_limited_by_tag
 
 Name = Annotated[str, StringConstraints(min_length=1, max_length=300)]
 RESTORE_SETTING: ActionName = "restore_setting"
@@ -85,11 +87,41 @@ class ActionResource(Value):
 
     id_format: ClassVar[str] = "{name}"
     read_as: ClassVar[str] = ""
+    _tagged: TaggedResource | None = PrivateAttr(default=None)
+
+    @property
+    def tagged(self) -> TaggedResource | None:
+        """What discovery knows about the resource, or None if the resources file lists it."""
+        return self._tagged
+
+    @property
+    def is_discovered(self) -> bool:
+        """Whether the resource was found by its tag, and is not listed."""
+        return self._tagged is not None
+
+    def as_discovered(self, account: str, tagged: TaggedResource) -> Self:
+        """Return a copy that was found by its tag in one of the file's accounts."""
+        discovered = self.model_copy(update={"account": account})
+        discovered._tagged = tagged
+        return discovered
+
+    def may_change(self, group: SettingGroup, identifier: str) -> bool:
+        """Return whether a group of settings may be changed. A part of a discovered resource needs the tag too."""
+        if self._tagged is None:
+            return True
+        return is_limited_by_tag(group.means) and (
+            group.means.call not in CALLS_ON_PARTS or identifier in self._tagged.parts
+        )
 
     @property
     def id(self) -> str:
-        """The identifier of the resource, which consists of its type and its names."""
-        return f"{self.type} {self.id_format.format_map(vars(self))}"
+        """The identifier of the resource, which consists of its type and its names.
+
+        A discovered resource also has its account and region, so that an undo cannot reach a namesake elsewhere.
+        """
+        own = f"{self.type} {self.id_format.format_map(vars(self))}"
+        arn = self._tagged and parse_arn(self._tagged.arn)
+        return f"{own} ({arn.account}, {arn.region})" if arn else own
 
     @property
     def aws_name(self) -> str:

@@ -1,9 +1,10 @@
 """Computes the IAM permissions required to run actions on an account's resources, and those of one fix."""
 
 import json
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator, Mapping
 from functools import cache
 from pathlib import Path
+from typing import cast
 
 from incident_commander.core.aws.permission import IamStatement, Permission, Where, merge_iam_statements
 from incident_commander.core.aws.sdk import AwsAccount
@@ -11,22 +12,26 @@ from incident_commander.core.base import JsonObject, Value
 from incident_commander.core.files.toml import load_toml
 from incident_commander.core.fixes.plan import Action, ActionName
 from incident_commander.fixes.actions.kind import get_named_kind
-from incident_commander.fixes.catalogue import Catalogue, Means
+from incident_commander.fixes.catalogue import Catalogue, Means, ResourceType
 from incident_commander.fixes.settings import (
     SettingGroup,
     find_restorable_setting,
     list_changeable_settings,
     load_setting_groups,
+    select_setting_groups,
 )
 
 from .operation import CHANGE_RESOURCE, RESTORE_SETTING, ActionResource, Impossible
 from .operations.auto_scaling import ScalableTarget
 from .resources import AnyResource
 from .resources_file import ResourcesFile
+from .tagged.scope import CALLS_ON_PARTS, TAGGED_ACTIONS, is_limited_by_tag
 from .webhook import RunbookWebhook
 
 PERMISSIONS_FILE = Path(__file__).with_name("permissions.toml")
+PASS_ROLE = "iam:PassRole"
 _STAGES = ("arn:*:apigateway:*::/restapis/*/stages/*", "arn:*:apigateway:*::/apis/*/stages/*")
+_ANY_NAME = dict.fromkeys(("name", "cluster", "function", "bus", "path"), "*")
 _ON_BEHALF: JsonObject = {
     "Effect": "Allow",
     "Action": "*",
@@ -99,7 +104,52 @@ def build_action_statements(resources: ResourcesFile, account: str, catalogue: C
         for name, group in load_setting_groups().items() if action in resources.live else ():
             own = [resource for resource in listed if name in _list_groups(action, resource)]
             statements += _allow_settings(_purpose(action, name), group, own, where)
+    if there.tag:
+        statements += build_tagged_statements(there.tags, where, catalogue, resources.live)
     return merge_iam_statements(statements)
+
+
+def build_tagged_statements(
+    tags: Mapping[str, str], where: Where, catalogue: Catalogue, live: Collection[ActionName] | None = None
+) -> tuple[IamStatement, ...]:
+    """Return the statements for actions on tagged resources. They lack `iam:PassRole`, which no tag can limit.
+
+    Args:
+        live: The actions that may write, or None for all of them.
+    """
+    condition = {"StringEquals": {f"aws:ResourceTag/{key}": (value,) for key, value in tags.items()}}
+    statements: list[IamStatement] = []
+    for type, actions in TAGGED_ACTIONS.items():
+        for action in actions:
+            for means, patterns in _list_tagged_means(action, type, catalogue):
+                statements += _allow_reads(means)
+                if live is None or action in live:
+                    arns = tuple(where.fill(pattern, _ANY_NAME) for pattern in patterns)
+                    sid, calls = f"ChangeTagged{means.call.partition(':')[0].capitalize()}", (means.call, *means.back)
+                    statements.append(IamStatement(sid=sid, actions=calls, resources=arns, condition=condition))
+    return merge_iam_statements(statements)
+
+
+def _list_tagged_means(action: ActionName, type: str, catalogue: Catalogue) -> list[tuple[Means, tuple[str, ...]]]:
+    """Return the calls of an action on a type of tagged resource, each with the patterns of its ARNs."""
+    if not get_named_kind(action).names_setting:
+        return [(catalogue[action].on[cast("ResourceType", type)], _load_permissions().on[type])]
+    groups = select_setting_groups(to_restore=action == RESTORE_SETTING).values()
+    own = (group for group in groups if type in group.listed and is_limited_by_tag(group.means))
+    return [(group.means, group.on or (group.listed[type],)) for group in own]
+
+
+def list_resource_writes(
+    action: ActionName, resource: AnyResource, catalogue: Catalogue, where: Where
+) -> list[tuple[str, str]]:
+    """Return the writes of an action to a resource itself, each with its ARN. It is empty if that ARN is unknown."""
+    own = [means for means in _means(action, resource, catalogue) if is_limited_by_tag(means)]
+    calls = dict.fromkeys(means.call for means in own if means.call not in CALLS_ON_PARTS)
+    if resource.tagged is not None:
+        roles = resource.tagged.roles if any(PASS_ROLE in means.also for means in own) else ()
+        return [*((call, resource.tagged.arn) for call in calls), *((PASS_ROLE, role) for role in roles)]
+    arns = _on(_load_permissions().on.get(resource.type, ()), resource, where)
+    return [(call, arns[0]) for call in calls] if len(arns) == 1 and "*" not in arns[0] else []
 
 
 def build_session_policy(action: Action, resource: AnyResource, account: AwsAccount, catalogue: Catalogue) -> str:

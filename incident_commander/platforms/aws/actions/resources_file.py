@@ -1,7 +1,7 @@
 """Loads the resources file, which defines each service's AWS resources and the limits on changing them.
 
 An action identifies a service, and this file identifies the resource to change. Review the file as carefully as a
-policy. Only the listed resources are changed, and only within their bounds.
+policy. Only the listed and the tagged resources are changed, and only within their bounds.
 """
 
 import re
@@ -67,6 +67,13 @@ class ResourcesFile(Value):
                         f"{action} of {resource.service!r} matches {other} and {resource.id}; "
                         "use 'actions' to choose one of them"
                     )
+        return self
+
+    @model_validator(mode="after")
+    def _has_one_tag_per_region(self) -> Self:
+        places = [(account.id, account.region) for account in self.accounts.values() if account.tag]
+        if len(set(places)) < len(places):
+            raise ValueError("two accounts with the same id and region have a tag; remove one of the tags")
         return self
 
     @model_validator(mode="after")
@@ -138,6 +145,12 @@ class ResourcesFile(Value):
     def lists(self, action: Action) -> bool:
         return bool(self.for_action(action))
 
+    def is_discovered(self, action: Action) -> bool:
+        return any(resource.is_discovered for resource in self.for_action(action))
+
+    async def refresh(self) -> None:
+        """Do nothing, because a file discovers nothing by itself."""
+
     def would_miss(self, action: Action, cure: DefectFix) -> bool:
         if get_named_kind(cure.action).restarts_processes and not cure.resource.startswith("arn:"):
             return False  # The cure names a host, for which the service's listed resource stands in.
@@ -181,7 +194,7 @@ class ResourcesFile(Value):
     def _covers(self, listed: AnyResource, identifier: str, settings: list[AwsSetting]) -> bool:
         """Return whether an entry stands for the resource with an identifier, and for one of some settings."""
         setting = next((setting for setting in settings if listed.type in setting.group.listed), None)
-        if setting is None or isinstance(listed, RunbookWebhook):
+        if setting is None or isinstance(listed, RunbookWebhook) or not listed.may_change(setting.group, identifier):
             return False
         account, names = self.account_of(listed), {key: escape(value) for key, value in listed.names.items()}
         where, group = Where(region=account.region, account=account.id), setting.group

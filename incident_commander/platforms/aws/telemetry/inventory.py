@@ -12,6 +12,7 @@ from incident_commander.core.aws.account import AccountSnapshot
 from incident_commander.core.aws.permission import Where
 from incident_commander.core.aws.sdk import AwsError, Pascal
 from incident_commander.core.base import ServiceName, get_utc_now
+from incident_commander.core.store import Database
 from incident_commander.core.telemetry import Gap
 from incident_commander.telemetry.ttl_cache import TtlCache
 
@@ -45,6 +46,7 @@ MAX_DETAIL_CALLS = 300
 """The maximum number of calls that describe single resources in one refresh. The next refresh continues with others."""
 _MAX_TAGGED_RESOURCES = 10_000
 _STACKS = 25
+_TAGS = "the tags"
 
 T = TypeVar("T")
 A = TypeVar("A", bound=BaseModel)
@@ -60,6 +62,7 @@ class InventoryCache:
 
     Attributes:
         earlier: What the inventories so far have shown.
+        record: Stores what it needs of each new inventory, if there is a database.
     """
 
     def __init__(
@@ -73,6 +76,7 @@ class InventoryCache:
         self._place = place
         self._given = given
         self.earlier = EarlierReadings()
+        self.record: Callable[[Database, AwsInventory], Awaitable[None]] | None = None
         self._survey: AccountSurvey | None = None
         self._directory = directory or AwsServiceDirectory(StatedNames(given))
         self._directory.join(place, self.inventory)
@@ -97,17 +101,19 @@ class InventoryCache:
         except AwsError as error:  # then nothing else can be read either
             return AwsInventory(names=AwsServiceNames(given=self._given), gaps=(place.gap("topology", error),))
         gaps: list[Gap] = []
+        unread: set[str] = set()
 
         async def part(read: Callable[[], Awaitable[tuple[T, ...]]], what: str) -> tuple[T, ...]:
             try:
                 return await read()
             except AwsError as error:
                 gaps.append(place.gap("topology", error, what))
+                unread.add(what)
                 return ()
 
         began_at = get_utc_now()
         calls = CallRound(place, where, self._max_details)
-        reading_tags = asyncio.ensure_future(part(self._tags, "the tags"))
+        reading_tags = asyncio.ensure_future(part(self._tags, _TAGS))
 
         async def arns_of_services() -> list[str]:
             return [each.resource_arn for each in await reading_tags if find_service_in_tags(each.by_key)]
@@ -137,8 +143,13 @@ class InventoryCache:
         managers = await asyncio.to_thread(find_resource_managers, state, tags, stacked)
         calls.note_errors(survey.entries.values())
         state_gaps = tuple(calls.gaps("account"))
-        found = replace(found, unexpected_answers=tuple(calls.unexpected_answers.values()))
-        return replace(found, names=names, state=state, survey=survey, state_gaps=state_gaps, managers=managers)
+        found = replace(
+            found, unexpected_answers=tuple(calls.unexpected_answers.values()), has_tags=_TAGS not in unread
+        )
+        found = replace(found, names=names, state=state, survey=survey, state_gaps=state_gaps, managers=managers)
+        if self.record is not None and self.earlier.database is not None:
+            await self.record(self.earlier.database, found)
+        return found
 
     async def _all(self, answer: type[A], service: str, operation: str, page: int = 0) -> A:
         sizes: dict[str, object] = {"MaxItems": _MAX_TAGGED_RESOURCES, **({"PageSize": page} if page else {})}

@@ -1,8 +1,9 @@
 """Provides all kinds of telemetry for one AWS account and region, and reports the health of that source."""
 
 import asyncio
-from collections.abc import Awaitable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 from typing import TypeVar
 
@@ -39,6 +40,7 @@ from .alarms.signals import AlarmSignals
 from .alarms.state_changes import AlarmHistory
 from .changes import AwsChanges
 from .directory import AwsServiceDirectory
+from .estate import AwsInventory
 from .inventory import InventoryCache
 from .logs import CloudWatchLogs
 from .lookups.account import AccountLookups
@@ -72,6 +74,7 @@ class AwsAt:
         metrics: A user-supplied file of CloudWatch metric definitions.
         handlers: The botocore event handlers to pass to each `Aws` client.
         listed, stated, labels: See `listed`, `services` and `labels` of `StatedNames`.
+        record_discovery: Stores the tagged resources in the inventory of an account that has a tag.
     """
 
     accounts: tuple[AwsAccount, ...] = ()
@@ -82,6 +85,7 @@ class AwsAt:
     listed: tuple[ListedResource, ...] = ()
     stated: frozenset[str] = frozenset()
     labels: Mapping[str, str] = field(default_factory=dict)
+    record_discovery: Callable[[AwsAccount, Database, AwsInventory], Awaitable[None]] | None = None
 
 
 def create_aws_sources(at: AwsAt) -> tuple["AwsSource", ...]:
@@ -100,7 +104,10 @@ def create_aws_sources(at: AwsAt) -> tuple["AwsSource", ...]:
         place = AccountRegion(
             account, region, Aws(region, LIMITS, account, {"before-send": Pacer(), **(at.handlers or {})})
         )
-        found.append(AwsSource(place, InventoryCache(place, at.services, directory), readings))
+        inventory = InventoryCache(place, at.services, directory)
+        if account is not None and account.tag and at.record_discovery is not None:
+            inventory.record = partial(at.record_discovery, account)
+        found.append(AwsSource(place, inventory, readings))
     return tuple(found)
 
 
@@ -183,6 +190,10 @@ class AwsSource(AwsScan):
             self._note("topology", (self._place.gap("topology", error),))
         else:
             await self.topology()
+
+    async def inventory(self) -> AwsInventory:
+        """Return the resources of the account. What cannot be read is in its gaps."""
+        return await self._inventory.inventory()
 
     async def names(self) -> AwsServiceNames:
         """Return the service names of the resources."""

@@ -116,8 +116,15 @@ class Ec2Hosts:
         return RunCommand(self._accounts.of(self._selection.account))
 
     def _host(self, instance: _Instance) -> ListedHost:
-        aws, can_act = self._accounts.of(self._selection.account), self._selection.act
-        probe = ProbeClient(SsmTransport(aws, instance.instance_id, instance.state, can_act, commands=self._commands))
+        account, can_act = self._selection.account, self._selection.act
+        aws, acting = (
+            self._accounts.of(account),
+            self._accounts.of(account.for_actions) if account.acting_role else None,
+        )
+        transport = SsmTransport(
+            aws, instance.instance_id, instance.state, can_act, commands=self._commands, acting=acting
+        )
+        probe = ProbeClient(transport)
         return ListedHost(
             instance.name, probe, instance.aliases, "Systems Manager", can_act, self._live, is_batched=True
         )

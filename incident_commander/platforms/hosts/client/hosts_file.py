@@ -81,6 +81,12 @@ class Ec2Selection(Value):
     tags: dict[TagText, TagText] = Field(min_length=1)
     act: bool = False
 
+    @model_validator(mode="after")
+    def _has_no_account_tag(self) -> Self:
+        if self.account.tag is not None:
+            raise ValueError("`tags` selects the instances, so remove `tag` from the account")
+        return self
+
 
 class HostsFile(Value):
     """The contents of the hosts file."""

@@ -34,6 +34,7 @@ class SsmTransport:
         can_act: Whether the document for actions may be sent.
         max_seconds: How long a read may take.
         commands: What combines this instance's reads with those of others. Without it, each read is its own command.
+        acting: The client for actions, if they have a role of their own.
     """
 
     aws: Aws
@@ -43,6 +44,7 @@ class SsmTransport:
     max_characters: int = MAX_ANSWER_CHARACTERS
     max_seconds: float = MAX_EXCHANGE_SECONDS
     commands: RunCommand | None = None
+    acting: Aws | None = None
 
     async def exchange(self, mode: Mode, request: str) -> str:
         if mode == "act" and not self.can_act:
@@ -51,6 +53,8 @@ class SsmTransport:
             reason = f"EC2 reports that it is {quote_last_output_line(self.state)}"
             raise ProbeFailed(reason, "start the instance", nothing_done=True, is_unreachable=True)
         commands, document = self.commands or RunCommand(self.aws), DOCUMENT_NAMES[mode]
+        if mode == "act" and self.acting is not None:
+            commands = RunCommand(self.acting)
         seconds = self.max_seconds if mode == "read" else MAX_ACTION_EXCHANGE_SECONDS
         result = await commands.run(document, request, self.instance_id, seconds, may_share=mode == "read")
         if result.error and not result.is_sent:
