@@ -10,7 +10,10 @@ import typer
 from incident_commander.core.configuration.installed import read_installed_settings
 from incident_commander.core.terminal.exits import exit_with_message
 
-from .client.hosts_file import load_hosts_file
+from .client.failures import MAKE_KEYS
+from .client.fleet import choose_keys
+from .client.hosts_file import HostsFile, SshLogin, load_hosts_file
+from .client.made_keys import find_made_keys
 from .client.ssm_documents import build_ssm_documents_template
 from .install import (
     MAX_EC2_USER_DATA_BYTES,
@@ -63,12 +66,7 @@ def install(
 
 
 def _installer(output_format: Format, probe_url: str) -> str:
-    path = read_installed_settings().find_file("hosts")
-    if path is None:
-        exit_with_message(
-            "the installation needs the keys or the tags in your hosts file; set IC_HOSTS_FILE (docs/how-to/hosts.md)"
-        )
-    script = build_install_script(load_hosts_file(path).ssh, probe_url)
+    script = _build_script(probe_url, is_attended=output_format is Format.SHELL)
     if output_format is Format.SHELL:
         return script
     if output_format is Format.ANSIBLE:
@@ -81,3 +79,16 @@ def _installer(output_format: Format, probe_url: str) -> str:
         )
         typer.echo(warning, err=True)
     return user_data
+
+
+def _build_script(probe_url: str, *, is_attended: bool) -> str:
+    settings = read_installed_settings()
+    source, made_keys = settings.find_file("hosts"), find_made_keys(settings)
+    file = HostsFile() if source is None else load_hosts_file(source)
+    login = file.ssh or SshLogin()
+    if source is not None and file.ssh is None:  # Its hosts are reached through Systems Manager.
+        return build_install_script(login.user, None, probe_url)
+    keys = choose_keys(login, made_keys)
+    if keys.read is None:
+        exit_with_message(f"the server has no SSH keys; {MAKE_KEYS}, or set IC_HOSTS_FILE (docs/how-to/hosts.md)")
+    return build_install_script(login.user, keys, probe_url, suggests_policy=is_attended and keys.are_made)

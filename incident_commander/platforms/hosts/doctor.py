@@ -12,6 +12,7 @@ from incident_commander.core.settings import Settings
 from incident_commander.core.telemetry import get_result_gaps
 
 from .client.client import Fleet, ListedHost, ProbeFailed
+from .client.failures import REPLACE_LOST_KEY
 from .client.fleet import load_fleet
 from .client.hosts_file import HostsError
 
@@ -37,33 +38,34 @@ async def check_host_probes(settings: Settings) -> tuple[HealthRow, ...]:
     return () if fleet is None else await fleet_rows(fleet)
 
 
-async def fleet_rows(fleet: Fleet) -> tuple[HealthRow, ...]:
+async def fleet_rows(fleet: Fleet, title: str = "hosts file") -> tuple[HealthRow, ...]:
     """List the hosts, check up to MAX_CHECKED_HOSTS of them, and return the rows."""
     hosts = await fleet.hosts()
     checked = sorted(random.sample(hosts, min(len(hosts), MAX_CHECKED_HOSTS)), key=lambda host: host.name)
-    return (_file_row(hosts), *await asyncio.gather(*map(_host_row, checked)))
+    return (_file_row(title, hosts), *await asyncio.gather(*map(check_host, checked)))
 
 
-def _file_row(hosts: tuple[ListedHost, ...]) -> HealthRow:
+def _file_row(title: str, hosts: tuple[ListedHost, ...]) -> HealthRow:
     if gaps := get_result_gaps(hosts):
         detail = "; ".join(f"{gap.reason}; {gap.remedy}" for gap in gaps)
-        return HealthRow(name="hosts file", state="down", detail=detail)
+        return HealthRow(name=title, state="down", detail=detail)
     if not hosts:
         detail = "it lists no host, and no instance has its tags; see docs/how-to/hosts.md"
-        return HealthRow(name="hosts file", state="degraded", detail=detail)
+        return HealthRow(name=title, state="degraded", detail=detail)
     detail = "it lists one host" if len(hosts) == 1 else f"it lists {len(hosts):,} hosts"
     if len(hosts) > MAX_CHECKED_HOSTS:
         detail += f"; {MAX_CHECKED_HOSTS} of them were chosen at random and checked"
-    return HealthRow.valid("hosts file", detail)
+    return HealthRow.valid(title, detail)
 
 
-async def _host_row(host: ListedHost) -> HealthRow:
+async def check_host(host: ListedHost) -> HealthRow:
+    """Test a host's probe with both keys, and return the result."""
     name = f"host {host.name}"
     try:
         report = await host.probe.report(datetime.now(UTC) - timedelta(hours=1))
     except ProbeFailed as failure:
         return HealthRow(name=name, state="down", detail=f"{failure}; {failure.remedy}")
-    if problems := [*_problems(report), *await _problems_with_actions(host)]:
+    if problems := [*list_report_problems(report), *await _problems_with_actions(host)]:
         return HealthRow(name=name, state="degraded", detail="; ".join(problems))
     readable_logs = sum(log.is_allowed for log in report.logs)
     counts = f"services: {len(report.services)}, logs: {readable_logs}"
@@ -73,7 +75,8 @@ async def _host_row(host: ListedHost) -> HealthRow:
     return HealthRow(name=name, state="ok", detail=detail)
 
 
-def _problems(report: HostReport) -> Iterator[str]:
+def list_report_problems(report: HostReport) -> Iterator[str]:
+    """Yield a clause for each thing that keeps a probe from seeing or doing what it should."""
     yield from (problem.rstrip(".") for problem in report.problems)
     yield from (f"in its policy file, {warning.rstrip('.')}" for warning in report.policy_warnings)
     yield from (warning.rstrip(".") for warning in report.warnings or ())
@@ -88,6 +91,8 @@ def _problems(report: HostReport) -> Iterator[str]:
 
 async def _problems_with_actions(host: ListedHost) -> list[str]:
     """Test the key or the document for actions, by asking for the state of an action that does not exist."""
+    if host.has_lost_key:
+        return [f"it can be read, but this server has no key for actions; {REPLACE_LOST_KEY}"]
     if not host.can_act:
         return []
     try:
@@ -97,14 +102,19 @@ async def _problems_with_actions(host: ListedHost) -> list[str]:
     return []
 
 
-def _allowed_actions(host: ListedHost, report: HostReport) -> str:
-    if not host.can_act:
-        return "the hosts file allows only reading"
+def list_allowed_actions(report: HostReport) -> list[str]:
+    """Return the actions that a host's policy file allows for any service, or for the host itself."""
     allowed: set[str] = {action for service in report.services for action in (*service.allows, *service.also_allows)}
     allowed.update(report.host_policy.allow if report.host_policy else ())
     if any(service.runbooks for service in report.services):
         allowed.add("runbook")
-    names = [action if action in host.live else f"{action} (dry run)" for action in sorted(allowed)]
+    return sorted(allowed)
+
+
+def _allowed_actions(host: ListedHost, report: HostReport) -> str:
+    if not host.can_act:
+        return "the hosts file allows only reading"
+    names = [action if action in host.live else f"{action} (dry run)" for action in list_allowed_actions(report)]
     return f"its policy file allows {', '.join(names) or 'no action'}{_describe_host_section(report.host_policy)}"
 
 

@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from incident_commander.llm.investigation.readers import Readers
     from incident_commander.telemetry.sources import Sources
 
+    from ..connecting import Connector
     from .client.client import Fleet
     from .client.hosts_file import Ec2Selection
 
@@ -82,6 +83,11 @@ class HostsPlatform(Platform):
         from .fixes import HostFixes
 
         return HostFixes()
+
+    def load_connector(self) -> Connector:
+        from .connecting.connector import HostConnector
+
+        return HostConnector()
 
     def create_executor(
         self, settings: Settings, catalogue: Catalogue, database: Database, clock: Clock

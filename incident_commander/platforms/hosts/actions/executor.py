@@ -20,6 +20,7 @@ from incident_commander.fixes.journal import (
 from incident_commander.fixes.policy.kill_switch import describe_kill_switch_block, read_kill_switch
 
 from ..client.client import Fleet
+from ..client.failures import REPLACE_LOST_KEY
 from ..fixes import HostFixes
 from .operation import HostRollout, Statuses
 
@@ -44,7 +45,9 @@ class HostExecutor(JournalExecutor):
     async def explain_not_live(self, action: Action) -> str:
         hosts = [host for host in await self._fleet.hosts() if host.name in action.host_names]
         settings = []
-        if without_key := [host.name for host in hosts if not host.can_act]:
+        if any(host.has_lost_key for host in hosts):
+            settings.append(f"This server has no key for actions, so {REPLACE_LOST_KEY}.")
+        elif without_key := [host.name for host in hosts if not host.can_act]:
             settings.append(f"Set `act_key`, or `act` in AWS, for {join_with_and(without_key)} in IC_HOSTS_FILE.")
         if any(action.name not in host.live for host in hosts):
             settings.append(f"Add {action.name} to `live` in IC_HOSTS_FILE.")

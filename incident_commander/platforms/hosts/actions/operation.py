@@ -12,6 +12,7 @@ from incident_commander.core.texts.wording import add_full_stop, format_as_one_l
 from incident_commander.fixes.journal import Impossible, Progress, derive_idempotency_token
 
 from ..client.client import Fleet, ListedHost, ProbeFailed
+from ..client.failures import REPLACE_LOST_KEY
 
 MAX_SECONDS_PER_HOST = 900.0
 """How long one step may take. The probe allows five minutes each for a check, a reload, and a reload after a revert."""
@@ -73,6 +74,8 @@ class HostRollout:
         for step in self._action.hosts:
             if step.host not in listed:
                 raise Impossible(f"the host {step.host!r} is not among the hosts of IC_HOSTS_FILE")
+            if listed[step.host].has_lost_key:
+                raise Impossible(f"this server has no key for actions on {step.host}; {REPLACE_LOST_KEY}")
             if not listed[step.host].can_act:
                 raise Impossible(f"IC_HOSTS_FILE has no key or document for actions on {step.host}")
         return [listed[step.host] for step in self._action.hosts]

@@ -11,7 +11,8 @@ from incident_commander.core.telemetry import Incomplete, get_result_gaps
 
 from .client import Fleet, ListedHost, ProbeClient
 from .ec2 import Ec2Hosts
-from .hosts_file import HostsFile, load_hosts_file
+from .hosts_file import HostsFile, SshLogin, load_hosts_file
+from .made_keys import SshKeys, find_made_keys
 from .ssh import SshTransport
 
 
@@ -19,15 +20,20 @@ def load_fleet(settings: Settings) -> Fleet | None:
     """Return the configured hosts, or None if there are none. Raises HostsError if the file is invalid."""
     if (file := settings.find_file("hosts")) is None:
         return None
-    return FileFleet(load_hosts_file(file))
+    return FileFleet(load_hosts_file(file), made_keys=find_made_keys(settings))
+
+
+def choose_keys(login: SshLogin, made_keys: SshKeys) -> SshKeys:
+    """Return the key files of an `[ssh]` table, or the server's own keys if it gives none."""
+    return made_keys if login.read_key is None else SshKeys(login.read_key, login.act_key, are_made=False)
 
 
 class FileFleet:
     """The Fleet that a hosts file describes."""
 
-    def __init__(self, file: HostsFile, accounts: AwsClients | None = None) -> None:
+    def __init__(self, file: HostsFile, accounts: AwsClients | None = None, made_keys: SshKeys | None = None) -> None:
         accounts = accounts or AwsClients()
-        self._ssh_hosts = tuple(_ssh_hosts(file))
+        self._ssh_hosts = tuple(_ssh_hosts(file, made_keys or SshKeys()))
         # If several entries select an instance, the last one applies, so those that allow actions come last.
         selections = sorted(file.ec2, key=lambda selection: selection.act)
         self._ec2 = [Ec2Hosts(selection, file.live, accounts) for selection in selections]
@@ -40,16 +46,18 @@ class FileFleet:
         return Incomplete(hosts, gaps) if gaps else hosts
 
 
-def _ssh_hosts(file: HostsFile) -> Iterator[ListedHost]:
+def _ssh_hosts(file: HostsFile, made_keys: SshKeys) -> Iterator[ListedHost]:
     login = file.ssh
     if login is None:
         return
+    keys = choose_keys(login, made_keys)
+    can_act = keys.act is not None
+    has_lost_key = keys.are_made and not can_act
     for name, host in file.hosts.items():
         address, port = host.address or name, host.port or login.port
-        transport = SshTransport(address, port, login.user, host.host_key, login.read_key, login.act_key)
+        transport = SshTransport(address, port, login.user, host.host_key, keys.read, keys.act, keys.are_made)
         aliases = tuple(alias for alias in dict.fromkeys((address, *host.aliases)) if alias != name)
-        can_act = login.act_key is not None
-        yield ListedHost(name, ProbeClient(transport), aliases, source="SSH", can_act=can_act, live=file.live)
+        yield ListedHost(name, ProbeClient(transport), aliases, "SSH", can_act, file.live, has_lost_key=has_lost_key)
 
 
 def _without_shared_aliases(hosts: Sequence[ListedHost]) -> tuple[ListedHost, ...]:

@@ -51,16 +51,20 @@ Port = Annotated[int, Field(ge=1, le=65_535)]
 
 
 class SshLogin(Value):
-    """The `[ssh]` table: how the server logs in to the listed hosts."""
+    """The `[ssh]` table: how the server logs in to the listed hosts. Without `read_key`, it uses its own keys."""
 
     user: str = Field(default=DEFAULT_USER, pattern=r"^[a-z_][a-z0-9_-]{0,31}$")
-    read_key: PrivateKeyFile
+    read_key: PrivateKeyFile | None = None
     act_key: PrivateKeyFile | None = None
     port: Port = 22
 
     @model_validator(mode="after")
     def _keys_differ(self) -> Self:
-        if self.act_key is not None and derive_public_key(self.act_key) == derive_public_key(self.read_key):
+        if self.act_key is None:
+            return self
+        if self.read_key is None:
+            raise ValueError("act_key needs read_key; add it, or remove both to use the keys that the server makes")
+        if derive_public_key(self.act_key) == derive_public_key(self.read_key):
             raise ValueError("read_key and act_key are the same key; create a separate key for actions with ssh-keygen")
         return self
 

@@ -9,7 +9,8 @@ from pathlib import Path
 from typing import NamedTuple
 
 from .client import Mode, ProbeFailed
-from .failures import INSTALL_PROBE, explain_probe_exit, quote_last_output_line
+from .failures import INSTALL_PROBE, REPLACE_LOST_KEY, RUN_COMMAND_AGAIN, explain_probe_exit, quote_last_output_line
+from .made_keys import SshKey, provide_key
 
 MAX_ANSWER_CHARACTERS = 2_000_000
 MAX_OTHER_OUTPUT_BYTES = 65_536
@@ -50,6 +51,8 @@ class _LoginFailure(NamedTuple):
     reason: str
     remedy: str
     is_unreachable: bool = False
+    in_setup: tuple[str, str] | None = None
+    """The reason and the remedy for a host that was connected in the browser, if they differ."""
 
 
 _LOGIN_FAILURES = (
@@ -57,17 +60,31 @@ _LOGIN_FAILURES = (
         ("Host key verification failed",),
         "its SSH host key is not the one in the hosts file",
         "if the host was rebuilt, update its host_key; otherwise, find out which machine has this address",
+        in_setup=(
+            "its SSH host key is not the one that was confirmed",
+            "if the host was rebuilt, disconnect it and connect it again; otherwise, find out which machine has this "
+            "address",
+        ),
     ),
     _LoginFailure(
         ("bad permissions",),
         "ssh does not use {key}, because other users can read that file",
         "run `chmod 600 {key}`",
     ),
-    _LoginFailure(("Permission denied (",), "it refused the key {key} for the user {user}", INSTALL_PROBE),
+    _LoginFailure(
+        ("Permission denied (",),
+        "it refused the key {key} for the user {user}",
+        INSTALL_PROBE,
+        in_setup=(
+            "it does not accept this server's key {key}",
+            f"{RUN_COMMAND_AGAIN}, and check that sshd lets the user {{user}} log in",
+        ),
+    ),
     _LoginFailure(
         ("Could not resolve hostname",),
         "its address {address} cannot be resolved",
         "correct its address in the hosts file",
+        in_setup=("its address {address} cannot be resolved", "check DNS, or connect it again with its IP address"),
     ),
     _LoginFailure(
         ("Connection refused",),
@@ -96,25 +113,32 @@ class SshTransport:
 
     Attributes:
         host_key: The only public key that the host may identify itself with.
+        has_made_keys: Whether the keys are the server's own, so that a problem is solved in the browser.
     """
 
     address: str
     port: int
     user: str
     host_key: str
-    read_key: Path
-    act_key: Path | None = None
+    read_key: SshKey | None
+    act_key: SshKey | None = None
+    has_made_keys: bool = False
     max_characters: int = MAX_ANSWER_CHARACTERS
     max_seconds: float = MAX_EXCHANGE_SECONDS
 
     async def exchange(self, mode: Mode, request: str) -> str:
         key = self.read_key if mode == "read" else self.act_key
+        if key is None and self.has_made_keys:
+            reason = f"this server has no SSH key for {'reading' if mode == 'read' else 'actions on'} it"
+            raise ProbeFailed(reason, REPLACE_LOST_KEY, nothing_done=True)
         if key is None:
             raise ProbeFailed("there is no key for actions on it", "set act_key in the hosts file", nothing_done=True)
+        install = RUN_COMMAND_AGAIN if self.has_made_keys else INSTALL_PROBE
         with contextlib.ExitStack() as cleanup:
             try:
                 folder = Path(cleanup.enter_context(tempfile.TemporaryDirectory(prefix="incident-commander-ssh-")))
-                process = await self._start(folder, key)
+                cleanup.enter_context(provide_key(key, folder / "key"))
+                process = await self._start(folder)
             except OSError as error:
                 remedy = "check the server's temporary folder, and its limits on processes and open files"
                 raise ProbeFailed(f"ssh could not be started: {error}", remedy, nothing_done=True) from error
@@ -123,16 +147,15 @@ class SshTransport:
                 raise self._connection_failure(folder / "log", key)
         if result.status == _NO_FORCED_COMMAND:
             reason = f"it lets the key {key} run any command, instead of only the probe"
-            raise ProbeFailed(reason, f"remove the key from the host, and {INSTALL_PROBE}", nothing_done=True)
+            raise ProbeFailed(reason, f"remove the key from the host, and {install}", nothing_done=True)
         if result.status != 0:
-            raise explain_probe_exit(result.status, result.errors)
+            raise explain_probe_exit(result.status, result.errors, install)
         return result.output
 
-    async def _start(self, folder: Path, key: Path) -> asyncio.subprocess.Process:
+    async def _start(self, folder: Path) -> asyncio.subprocess.Process:
         program = shutil.which("ssh")
         if program is None:
             raise ProbeFailed("the server has no ssh program", "install the OpenSSH client", nothing_done=True)
-        (folder / "key").symlink_to(key)
         (folder / "known_hosts").write_text(f"{_HOST_KEY_ALIAS} {self.host_key}\n")
         (folder / "log").touch()
         options = [f"-o{name}={value}" for name, value in _OPTIONS.items()]
@@ -171,7 +194,7 @@ class SshTransport:
             await asyncio.gather(*readers, return_exceptions=True)
             await process.communicate()
 
-    def _connection_failure(self, log_file: Path, key: Path) -> ProbeFailed:
+    def _connection_failure(self, log_file: Path, key: SshKey) -> ProbeFailed:
         """Explain a failure from ssh's own log, which does not contain the host's banner or its programs' output."""
         with log_file.open(errors="replace") as file:
             log = file.read(MAX_OTHER_OUTPUT_BYTES)
@@ -181,10 +204,11 @@ class SshTransport:
         values = {"address": self.address, "port": self.port, "user": self.user, "key": key}
         for failure in _LOGIN_FAILURES:
             if any(phrase in log for phrase in failure.phrases):
-                reason, remedy = failure.reason.format(**values), failure.remedy.format(**values)
+                texts = failure.in_setup if self.has_made_keys else None
+                reason, remedy = (text.format(**values) for text in texts or (failure.reason, failure.remedy))
                 return ProbeFailed(reason, remedy, nothing_done=True, is_unreachable=failure.is_unreachable)
         reason = f"the SSH connection to it failed: {quote_last_output_line(log)}"
-        return ProbeFailed(reason, "check its address and port in the hosts file", nothing_done=bool(log))
+        return ProbeFailed(reason, "check its address and port", nothing_done=bool(log))
 
 
 async def _read(stream: asyncio.StreamReader, max_bytes: int) -> str:

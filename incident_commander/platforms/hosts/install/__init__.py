@@ -5,8 +5,7 @@ import shlex
 import textwrap
 from pathlib import Path
 
-from ..client.hosts_file import SshLogin
-from ..client.keys import derive_public_key
+from ..client.made_keys import SshKeys, format_public_key
 from ..client.ssm_documents import PROBE_PATH
 from ..probe.limits import POLICY_FILE, SPARE_FOLDER, STATE_FOLDER
 from .bundle import read_probe_source
@@ -16,7 +15,7 @@ _FOLDER = Path(__file__).parent
 _HEADER = """\
 #!/bin/sh
 # Installs the host probe of Incident Commander. Run it as root. To upgrade the probe or to replace the keys, run a
-# newer script. It never changes an existing policy file.
+# newer script. It never changes an existing policy file without asking.
 """
 _UNINSTALL_HEADER = """\
 #!/bin/sh
@@ -47,26 +46,33 @@ _PLAYBOOK = """\
 {script}"""
 
 
-def build_install_script(login: SshLogin | None, probe_url: str = "") -> str:
+def build_install_script(user: str, keys: SshKeys | None, probe_url: str = "", *, suggests_policy: bool = False) -> str:
     """Return the installation script. It contains no secret.
 
     Args:
-        login: The user and the keys to set up, or None if the host is not reached with SSH.
+        user, keys: The login to set up. `keys` is None if the host is not reached with SSH.
         probe_url: Where the host downloads the probe. If it is empty, the script contains the probe.
+        suggests_policy: Whether the script suggests which fixes to allow, and asks root.
     """
     source = read_probe_source()
+    last_steps = ["suggest_policy"] if suggests_policy else []
+    if keys:
+        last_steps.append("print_connection_details" if keys.are_made else "print_hosts_file_entry")
+    is_guided = suggests_policy or (keys is not None and keys.are_made)
     variables = {
         "probe": PROBE_PATH,
         "probe_url": probe_url,
         "probe_sha256": hashlib.sha256(source.encode()).hexdigest(),
         "policy": POLICY_FILE,
-        "user": login.user if login else "",
-        "read_key": derive_public_key(login.read_key) if login else "",
-        "act_key": derive_public_key(login.act_key) if login and login.act_key else "",
+        "user": user if keys else "",
+        "read_key": format_public_key(keys.read) if keys else "",
+        "act_key": format_public_key(keys.act) if keys else "",
+        "last_steps": " ".join(last_steps),
     }
     parts = [
         _HEADER + _assignments(variables),
         (_FOLDER / "steps.sh").read_text(encoding="utf-8"),
+        *([(_FOLDER / "guided.sh").read_text(encoding="utf-8")] if is_guided else []),
         _printing_function("print_default_policy", (_FOLDER / "probe.ini").read_text(encoding="utf-8")),
         *([] if probe_url else [_printing_function("print_probe", source)]),
         _LAST_LINE,

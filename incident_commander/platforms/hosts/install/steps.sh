@@ -19,7 +19,7 @@ main() {
   [ -z "$user" ] || install_ssh_user
   "$probe" sample
   echo "The probe is installed. $policy decides what it may read and do."
-  [ -z "$user" ] || print_hosts_file_entry
+  for step in $last_steps; do "$step"; done
 }
 
 fail() {

@@ -10,10 +10,10 @@ main() {
     flock -n 9 || fail "An action is running on this host, so nothing was removed. Try again when it has ended."
   fi
   remove_timer
-  rm -f "$probe"
+  rm -f "$probe" "$policy.suggested"
   remove_ssh_user
   rm -rf "$state" "$spare"
-  echo "The probe is uninstalled. Remove this host from the hosts file, or remove its tags."
+  echo "The probe is uninstalled. Disconnect this host in Setup, or remove it from the hosts file, or remove its tags."
   [ ! -e "$policy" ] || describe_what_remains
 }
 

@@ -3,6 +3,8 @@
     incident-commander-probe sample    Add the host's present state to its history. A timer runs this every minute.
     incident-commander-probe show      Print the report that the server would get.
     incident-commander-probe show FILE Print in full what a restore of each earlier version of a file would change.
+    incident-commander-probe suggest   Suggest which fixes to allow for the host's services, and ask whether to do so.
+    incident-commander-probe accept    Add the last suggestion to the policy file.
     incident-commander-probe read      Answer a request for the report or for log lines.
     incident-commander-probe act       Answer a request for an action, such as a restart.
 
@@ -26,7 +28,7 @@ from .action_records import read_action_status
 from .actions.restore_firewall import confirm_firewall_restore, undo_unconfirmed_restores
 from .actions.starting import start_action
 from .collectors.files import list_restore_lines
-from .errors import Refused
+from .errors import CommandFailed, Refused
 from .limits import HOUR, MAX_REQUEST_CHARACTERS, MAX_RUN_SECONDS, POLICY_FILE
 from .log_reading import fit_logs, read_logs
 from .policy import Policy, load_policy
@@ -34,6 +36,7 @@ from .protocol import encode_answer, fit_answer, parse_request
 from .reports import build_report
 from .runbooks.offers import add_runbook_offers
 from .sampling import is_pausing, pause_if_costly, take_sample
+from .suggesting.consent import accept_suggestion, suggest_policy
 from .versions import list_versions
 
 
@@ -41,7 +44,8 @@ def main(arguments: Sequence[str]) -> int:
     """Run the probe, and return its exit status. A refusal is an answer, so it is no failure."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--policy", default=POLICY_FILE, help=f"the policy file; default: {POLICY_FILE}")
-    parser.add_argument("mode", choices=("sample", "show", "read", "act"))
+    parser.add_argument("--yes", action="store_true", help="accept a suggestion if the policy file allows nothing yet")
+    parser.add_argument("mode", choices=("sample", "show", "suggest", "accept", "read", "act"))
     parser.add_argument("request", nargs="?")
     options = parser.parse_args(arguments)
     os.umask(0o077)
@@ -53,7 +57,11 @@ def main(arguments: Sequence[str]) -> int:
     try:
         policy = load_policy(options.policy)
         undo_unconfirmed_restores(policy)
-        if options.mode == "show" and options.request:
+        if options.mode == "suggest":
+            suggest_policy(policy, is_agreed=options.yes)
+        elif options.mode == "accept":
+            accept_suggestion(policy)
+        elif options.mode == "show" and options.request:
             sys.stdout.writelines(f"{line}\n" for line in list_whole_restore_diffs(policy, options.request))
         elif options.mode == "show":
             state = add_runbook_offers(policy, take_sample(policy))
@@ -62,7 +70,7 @@ def main(arguments: Sequence[str]) -> int:
             gc.disable()  # The history has many lists and no cycles, and the process is about to end.
             sys.stderr.writelines(f"{problem}\n" for problem in take_sample(policy, is_routine=True)["problems"])
             pause_if_costly(policy)
-    except (Refused, OSError, ValueError) as error:
+    except (Refused, CommandFailed, OSError, ValueError) as error:
         print(error, file=sys.stderr)
         return 1
     return 0

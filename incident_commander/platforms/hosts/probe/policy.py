@@ -68,6 +68,7 @@ class Policy(NamedTuple):
     reads_journal: bool
     reads_firewall: bool
     host: HostPolicy
+    has_host_section: bool
     services: dict[str, ServicePolicy]
     runbooks: dict[str, Runbook]
 
@@ -133,6 +134,7 @@ def _policy_of(parser: configparser.ConfigParser, path: str) -> Policy:
         reads_journal=read_policy_flag(parser, "read", "journal", default=True),
         reads_firewall=read_policy_flag(parser, "read", "firewall", default=True),
         host=_host_policy(parser["host"] if parser.has_section("host") else {}),
+        has_host_section=parser.has_section("host"),
         services={name: _service_policy(section) for name, section in named["service"].items()},
         runbooks=read_runbook_sections(named["runbook"]),
     )

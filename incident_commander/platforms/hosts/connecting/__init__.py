@@ -1,0 +1,1 @@
+"""Connects a host that an admin enters in the browser."""

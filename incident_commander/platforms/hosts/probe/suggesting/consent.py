@@ -1,0 +1,113 @@
+"""Shows root the suggested sections, and adds them to the policy file only if root agrees."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import signal
+import sys
+
+from ..errors import Refused
+from ..limits import POLICY_FILE
+from ..policy import Policy, load_policy
+from ..sampling import take_sample
+from ..system import require_trusted, write_atomically
+from .sections import SuggestedSections, suggest_sections
+
+FIX_DESCRIPTIONS = {
+    "restart": "restart",
+    "restore_file": "restore a changed file in {files}",
+    "raise_limit": "raise a limit there",
+    "restore_release": "undo a release",
+    "truncate_file": "empty a file in {folders} that fills the disk (its content is lost)",
+}
+SUGGESTION_HEADING = "# Suggested by `incident-commander-probe suggest`.\n"
+
+
+def suggest_policy(policy: Policy, *, is_agreed: bool) -> None:
+    """Suggest fixes for the services that the policy file does not have yet. Existing sections are never changed.
+
+    Args:
+        is_agreed: Whether root has agreed in advance. That counts only for a policy file that allows nothing yet.
+    """
+    sections = suggest_sections(policy, take_sample(policy))
+    if not sections:
+        with contextlib.suppress(FileNotFoundError):
+            os.unlink(_get_suggestion_path(policy))
+        print(f"There are no further fixes to suggest. To allow others, edit {policy.path}.")
+        return
+    write_atomically(_get_suggestion_path(policy), _format_sections(sections).encode())
+    print(_describe_sections(sections))
+    print(f"The exact settings are in {_get_suggestion_path(policy)}.")
+    if (is_agreed and not _allows_anything(policy)) or _ask_root("Allow these fixes on this host? [y/N] "):
+        accept_suggestion(policy)
+        return
+    option = "" if policy.path == os.path.realpath(POLICY_FILE) else f" --policy {policy.path}"
+    print(f"These fixes are not allowed yet. To allow them, run:\n\n  sudo {sys.argv[0]}{option} accept")
+
+
+def accept_suggestion(policy: Policy) -> None:
+    """Append the written suggestion, which root may have edited, to the policy file if the result is valid."""
+    path = _get_suggestion_path(policy)
+    if not os.path.exists(path):
+        raise Refused(f"There is no suggestion to accept. Run `sudo {sys.argv[0]} suggest` first.")
+    require_trusted(path)
+    with open(policy.path, "rb") as present, open(path, "rb") as suggested:
+        content = present.read() + b"\n" + suggested.read()
+    trial, status = f"{policy.path}.new", os.stat(policy.path)
+
+    def keep_access(descriptor: int) -> None:
+        os.fchown(descriptor, status.st_uid, status.st_gid)
+        os.fchmod(descriptor, status.st_mode & 0o777)
+
+    write_atomically(trial, content, keep_access)
+    try:
+        load_policy(trial)
+    except Refused as refusal:
+        os.unlink(trial)
+        raise Refused(f"Nothing was changed. {refusal} Run `sudo {sys.argv[0]} suggest` again.") from None
+    os.rename(trial, policy.path)
+    os.unlink(path)
+    take_sample(load_policy(policy.path))  # A file can be restored only to a version that a sample has stored.
+    print(f"{policy.path} now allows these fixes. Choose in Incident Commander which of them may run.")
+
+
+def _get_suggestion_path(policy: Policy) -> str:
+    return f"{policy.path}.suggested"
+
+
+def _allows_anything(policy: Policy) -> bool:
+    has_fixes = any(service.allow or service.runbooks or service.turned_off for service in policy.services.values())
+    return bool(has_fixes or policy.host.allow or policy.runbooks)
+
+
+def _format_sections(sections: SuggestedSections) -> str:
+    lines = []
+    for title, keys in sections.items():
+        lines += ["", f"[{title}]", *(f"{key} = {value}" for key, value in keys.items())]
+    return SUGGESTION_HEADING + "\n".join(lines) + "\n"
+
+
+def _describe_sections(sections: SuggestedSections) -> str:
+    lines = ["Incident Commander could run these fixes on this host:", ""]
+    for title, keys in sections.items():
+        fixes = [FIX_DESCRIPTIONS[action].format(**keys) for action in keys["allow"].split(", ")]
+        subject = "Disks" if title == "host" else title.removeprefix("service ")
+        lines.append(f"  {subject}: {', '.join(fixes)}")
+    if any("files" in keys for keys in sections.values()):
+        lines += ["", "It would also see the changes to those files, without the secrets that the probe recognises."]
+    return "\n".join([*lines, ""])
+
+
+def _ask_root(question: str) -> bool:
+    """Ask on the terminal, because standard input may be the installation script. Without one, the answer is no."""
+    if not sys.stdout.isatty():
+        return False
+    signal.alarm(0)  # A person may take longer than the probe's time limit.
+    try:
+        with open("/dev/tty", "rb", buffering=0) as terminal:
+            print(question, end="", flush=True)
+            return terminal.readline().strip().lower() in (b"y", b"yes")
+    except (OSError, KeyboardInterrupt):
+        print()
+        return False
