@@ -1,6 +1,6 @@
 # From the top of the checkout: docker build -f packaging/Dockerfile -t incident-commander:0.6.0 .
 FROM python:3.11-slim-bookworm AS build
-# Any of "bench kubernetes". The extra "ai" is always installed, so that a model can be connected on the Setup page.
+# More extras, such as "bench". "ai" and "kubernetes" are always installed, because the Setup page can need them.
 ARG EXTRAS=""
 ENV PIP_NO_CACHE_DIR=1 IC_CACHE_DIR=/opt/incident-commander/cache
 WORKDIR /src
@@ -8,7 +8,7 @@ COPY requirements.txt ./
 COPY packaging/requirements requirements/
 RUN python -m venv /opt/incident-commander \
     && /opt/incident-commander/bin/pip install --no-deps --require-hashes -r requirements.txt \
-    && for extra in ai $EXTRAS; do \
+    && for extra in ai kubernetes $EXTRAS; do \
         /opt/incident-commander/bin/pip install --no-deps --require-hashes -r "requirements/$extra.txt" || exit 1; \
     done \
     && python -m venv builder \

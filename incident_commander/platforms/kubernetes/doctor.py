@@ -4,7 +4,6 @@ import asyncio
 import re
 
 import typer
-import yaml  # type: ignore[import-untyped]
 
 from incident_commander.core.files.file_copy import FileSource
 from incident_commander.core.health import HealthRow
@@ -12,7 +11,7 @@ from incident_commander.core.settings import Settings
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.fixes.catalogue import load_catalogue
 
-from .actions.roles import build_cluster_roles, find_denied_patches
+from .actions.roles import build_cluster_roles, find_denied_patches, format_manifest
 from .client.clusters_file import ClustersError, ClusterSettings, load_clusters
 from .client.errors import KubeError
 
@@ -59,10 +58,4 @@ def print_roles(settings: Settings, cluster: str, service_account: str) -> None:
     needed = file is not None and clusters[name].in_cluster
     if (needed or service_account) and not re.fullmatch(r"[a-z0-9-]+:[a-z0-9.-]+", service_account):
         raise typer.BadParameter("give the pod's account as NAMESPACE:NAME", param_hint="--service-account")
-    typer.echo(
-        yaml.safe_dump_all(
-            build_cluster_roles(clusters[name], load_catalogue(), service_account),
-            sort_keys=False,
-            default_flow_style=None,
-        )
-    )
+    typer.echo(format_manifest(build_cluster_roles(clusters[name], load_catalogue(), service_account)))

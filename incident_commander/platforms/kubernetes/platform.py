@@ -31,6 +31,7 @@ if TYPE_CHECKING:
     from incident_commander.telemetry.sources import Sources
 
     from ..commands import DiagnoseOptions, DoctorOptions, PlatformReport
+    from ..connecting import Connector
     from .client.clusters_file import ClusterSettings
 
 
@@ -79,6 +80,11 @@ class KubernetesPlatform(Platform):
         from .telemetry import KubernetesSource
 
         return add_kubernetes_sources(sources, [KubernetesSource(Kube(*named)) for named in clusters.items()])
+
+    def load_connector(self) -> Connector:
+        from .connecting.connector import KubernetesConnector
+
+        return KubernetesConnector()
 
     def load_fixes(self) -> PlatformFixes:
         from .fixes import KubernetesFixes

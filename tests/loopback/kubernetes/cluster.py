@@ -22,7 +22,7 @@ ADMIN = "the-administrator-of-this-test"
 SECONDS = 180
 CONTROLLERS = (
     "deployment,replicaset,statefulset,daemonset,job,serviceaccount,resourcequota,persistentvolume-binder,endpoint,"
-    "endpointslice,nodelifecycle"
+    "endpointslice,nodelifecycle,serviceaccount-token"
 )
 
 
@@ -102,5 +102,6 @@ def control_plane(folder: Path) -> Iterator[ControlPlane]:
         )
         plane.scheduler = start("kube-scheduler", client)
         # The stand-in sends no heartbeats, so a node is ready until a test says otherwise.
-        start("kube-controller-manager", f"{client} --controllers={CONTROLLERS} --node-monitor-grace-period=24h")
+        controllers = f"--controllers={CONTROLLERS} --service-account-private-key-file=tls.key"
+        start("kube-controller-manager", f"{client} {controllers} --node-monitor-grace-period=24h")
         yield plane

@@ -2,6 +2,8 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 
+import yaml  # type: ignore[import-untyped]
+
 from incident_commander.core.base import JsonObject
 from incident_commander.core.texts.wording import join_with_and
 from incident_commander.fixes.catalogue import Catalogue
@@ -35,6 +37,11 @@ def build_cluster_roles(cluster: ClusterSettings, catalogue: Catalogue, service_
         *_build_roles_and_bindings(f"{GROUP}-read", reading, cluster.namespaces, everywhere, subject),
         *_build_roles_and_bindings(f"{GROUP}-act", acting, cluster.act_in, everywhere, subject),
     ]
+
+
+def format_manifest(objects: Sequence[JsonObject]) -> str:
+    """Return objects as YAML for `kubectl apply`."""
+    return str(yaml.safe_dump_all(objects, sort_keys=False, default_flow_style=None))
 
 
 async def find_denied_patches(name: str, cluster: ClusterSettings, catalogue: Catalogue) -> list[str]:

@@ -1,0 +1,1 @@
+"""Connects a cluster in the browser."""
