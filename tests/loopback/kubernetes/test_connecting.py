@@ -126,7 +126,7 @@ async def test_the_instructions_allow_a_fix_in_the_chosen_namespace_and_no_other
 
     assert await explain_denied_action("production", form.cluster, CATALOGUE, "scale_out", shop.namespace) == ""
     denial = await explain_denied_action("production", form.cluster, CATALOGUE, "scale_out", bank.namespace)
-    assert f"deployments in {bank.namespace}" in denial
+    assert f"deployments/scale in {bank.namespace}" in denial
     assert "may not list" in await form.refusal(namespaces=bank.namespace, kubeconfig=kubeconfig)
     bank.start()
     async with opened(shop.folder) as database:

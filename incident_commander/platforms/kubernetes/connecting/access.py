@@ -175,5 +175,5 @@ def _explain_failure(error: KubeError, cluster: ClusterSettings) -> str:
 
 def _find_network_error(error: BaseException | None) -> OSError | None:
     while error is not None and not isinstance(error, OSError):
-        error = error.__cause__ or error.__context__
+        error = error.__cause__ if error.__suppress_context__ else error.__context__
     return error
