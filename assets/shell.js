@@ -214,7 +214,7 @@ export function OpenSection({ otherwise }) {
   useEffect(() => {
     const named = document.getElementById(hash.slice(1));
     if (!named && document.querySelector("details[name][open]")) return;
-    const details = (named ?? document.getElementById(otherwise))?.querySelector("details");
+    const details = named?.closest("details") ?? (named ?? document.getElementById(otherwise))?.querySelector("details");
     if (details) details.open = true;
     named?.scrollIntoView();
   }, [hash, key]);

@@ -21,13 +21,13 @@ class RoutingExecutor:
         return next((executor.listing for executor in self.executors if executor.listing is not None), None)
 
     def offers(self, action: Action) -> bool:
-        return self._for(action).offers(action)
+        return self.choose_executor(action).offers(action)
 
     async def explain_not_live(self, action: Action) -> str:
-        return await self._for(action).explain_not_live(action)
+        return await self.choose_executor(action).explain_not_live(action)
 
     def irreversible(self, action: Action) -> bool:
-        return self._for(action).irreversible(action)
+        return self.choose_executor(action).irreversible(action)
 
     async def received(self, idempotency_key: str) -> Receipt | None:
         executor = await self._that_began(idempotency_key)
@@ -35,17 +35,18 @@ class RoutingExecutor:
 
     async def execute(self, action: Action, idempotency_key: str) -> Receipt:
         """Run the action on the right executor. The executor that began an action also continues it and undoes it."""
-        executor = await self._that_began(idempotency_key) or self._for(action)
+        executor = await self._that_began(idempotency_key) or self.choose_executor(action)
         return await executor.execute(action, idempotency_key)
 
     async def rehearse(self, action: Action, key: str) -> bool:
-        return await self._for(action).rehearse(action, key)
+        return await self.choose_executor(action).rehearse(action, key)
 
     async def close(self) -> None:
         for executor in self.executors:
             await executor.close()
 
-    def _for(self, action: Action) -> JournalExecutor:
+    def choose_executor(self, action: Action) -> JournalExecutor:
+        """Return the executor that would run an action."""
         suitable = [each for each in self.executors if each.acts_on_hosts == bool(action.hosts)] or self.executors
         offering = [executor for executor in suitable if executor.offers(action)]
         # A tag does not take an action away from an executor that was configured for its target.

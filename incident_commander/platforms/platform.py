@@ -30,6 +30,7 @@ if TYPE_CHECKING:
 
     from .commands import DiagnoseOptions, DoctorOptions, PlatformReport
     from .connecting import Connector
+    from .drilling import DrillSystems
 
 
 class Platform(CollectedPlatform, RecordedPlatform, DiagnosedPlatform, InvestigatedPlatform, FixablePlatform):
@@ -55,6 +56,10 @@ class Platform(CollectedPlatform, RecordedPlatform, DiagnosedPlatform, Investiga
     def load_connector(self) -> Connector | None:
         """Return what connects the platform's systems in the browser, or None if only a file can."""
         return None
+
+    @abstractmethod
+    def load_drill_systems(self) -> type[DrillSystems]:
+        """Import the class that lets a drill test the platform's systems, and return it."""
 
     def add_action_ports(self, environment: Environment, settings: Settings) -> Environment:
         """Add the ports that planning and verifying the platform's actions need, apart from the executor."""

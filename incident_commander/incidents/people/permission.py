@@ -14,11 +14,14 @@ from incident_commander.core.access.rights import Forbidden, Right, Rights, find
 from incident_commander.core.access.rules import AccessRule
 from incident_commander.core.base import Digest, IncidentId
 from incident_commander.core.configuration.permission import explain_all_editing_off
+from incident_commander.core.fixes.drill import is_drill_id
 from incident_commander.core.fixes.manual import find_silenced_service
+from incident_commander.core.fixes.plan import Plan
 from incident_commander.core.incident import Incident
 from incident_commander.core.oncall.matchers import Matchers
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit, UnknownIncident
+from incident_commander.core.store.drills import LATEST_DRILL
 from incident_commander.core.store.repositories.risks import read_open_risk
 from incident_commander.oncall.silences import list_silences
 
@@ -136,17 +139,25 @@ async def _covers(unit: Unit, rights: Rights, right: Right, rule: AccessRule, fi
     if rule.over == "risk":
         risk = await read_open_risk(unit.values, fields.get("risk", ""))
         return risk is not None and rights.has(right, [risk.original_service])
-    incident = await _incident(unit, fields.get("incident", ""))
     if rule.over == "target":
-        plan = IncidentRecord(incident, await unit.ledger.of_incident(incident.id)).plan(Digest(fields.get("plan", "")))
+        plan = await _find_plan(unit, fields.get("incident", ""), Digest(fields.get("plan", "")))
         targets = [fields["target"].strip()] if fields.get("target") else []
         if fields.get("plan") or not targets:
             targets += plan.listed_targets if plan and plan.action else [""]
         return not fields.get("class") and all(rights.has(right, [target]) for target in targets)
+    incident = await _incident(unit, fields.get("incident", ""))
     other = parse_incident_reference(fields.get("other", "")) if rule.over == "both incidents" else None
     if other and not rights.has(right, (await _incident(unit, other)).established_services):
         return False
     return rights.has(right, incident.established_services) or (right == "read" and incident.public)
+
+
+async def _find_plan(unit: Unit, incident_id: str, digest: Digest) -> Plan | None:
+    drill = await unit.values.get(LATEST_DRILL) if is_drill_id(incident_id) else None
+    if drill is not None and drill.id == incident_id:
+        return drill.plan
+    incident = await _incident(unit, incident_id)
+    return IncidentRecord(incident, await unit.ledger.of_incident(incident.id)).plan(digest)
 
 
 async def _incident(unit: Unit, written: str) -> Incident:

@@ -34,6 +34,7 @@ if TYPE_CHECKING:
     from incident_commander.telemetry.sources import Sources
 
     from ..commands import DiagnoseOptions, DoctorOptions, PlatformReport
+    from ..drilling import DrillSystems
     from .actions import ResourcesFile
 
 
@@ -108,6 +109,11 @@ class AwsPlatform(Platform):
         from .fixes import AwsFixes
 
         return AwsFixes()
+
+    def load_drill_systems(self) -> type[DrillSystems]:
+        from .drill import AwsDrillSystems
+
+        return AwsDrillSystems
 
     def create_executor(
         self, settings: Settings, catalogue: Catalogue, database: Database, clock: Clock

@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from incident_commander.telemetry.sources import Sources
 
     from ..connecting import Connector
+    from ..drilling import DrillSystems
     from .client.client import Fleet
     from .client.hosts_file import Ec2Selection
 
@@ -88,6 +89,11 @@ class HostsPlatform(Platform):
         from .connecting.connector import HostConnector
 
         return HostConnector()
+
+    def load_drill_systems(self) -> type[DrillSystems]:
+        from .drill import HostDrillSystems
+
+        return HostDrillSystems
 
     def create_executor(
         self, settings: Settings, catalogue: Catalogue, database: Database, clock: Clock

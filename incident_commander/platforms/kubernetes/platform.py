@@ -32,6 +32,7 @@ if TYPE_CHECKING:
 
     from ..commands import DiagnoseOptions, DoctorOptions, PlatformReport
     from ..connecting import Connector
+    from ..drilling import DrillSystems
     from .client.clusters_file import ClusterSettings
 
 
@@ -90,6 +91,11 @@ class KubernetesPlatform(Platform):
         from .fixes import KubernetesFixes
 
         return KubernetesFixes()
+
+    def load_drill_systems(self) -> type[DrillSystems]:
+        from .drill import ClusterDrillSystems
+
+        return ClusterDrillSystems
 
     def create_executor(
         self, settings: Settings, catalogue: Catalogue, database: Database, clock: Clock

@@ -128,6 +128,7 @@ async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[N
             shadow.LOOK_EVERY_SECONDS, partial(shadow.send_weekly, commander.database, commander.notifications)
         ),
         create_periodic_job(RELOAD_SECONDS, commander.sources.investigate_again),
+        create_periodic_job(TIDY_SECONDS, commander.operations.drills.advance),
         commander.scanner.run,
     ]
     if settings.risk_scan_minutes:

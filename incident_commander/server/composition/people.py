@@ -29,6 +29,7 @@ from incident_commander.oncall.duty.overrides import Overrides
 from incident_commander.oncall.personal.service import PersonalChannels
 from incident_commander.oncall.service import Notifications
 from incident_commander.web.setup.changes import SettingsEditor
+from incident_commander.web.setup.drill.service import Drills
 from incident_commander.web.setup.service import Setup
 from incident_commander.web.views.incident.conversations import Conversations
 from incident_commander.web.views.incident.slack_threads import SlackThreads
@@ -126,6 +127,7 @@ def build_operations(
             model,
             sections,
         ),
+        drills=Drills(database, connections, notifications, base.catalogue, stages.gate),
         health=partial(build_health_rows, settings, database, *parts, response.exports, broken_parts, base.parts.rows),
         public_keys=base.voters.public_keys,
         rule=base.quorum,

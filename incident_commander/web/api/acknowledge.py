@@ -12,6 +12,7 @@ from incident_commander.core.access.accounts import Accounts
 from incident_commander.core.access.origins import Origins
 from incident_commander.core.access.rights import Rights
 from incident_commander.core.base import IncidentId
+from incident_commander.core.fixes.drill import is_drill_id
 from incident_commander.core.incident import Incident
 from incident_commander.core.privacy.log_access import LogAccess, limit_logs_to
 from incident_commander.core.store import UnknownIncident
@@ -36,6 +37,7 @@ from ..views.card.review import render_approval_page
 from ..views.incident.file_diffs import build_diff_row
 from ..views.operator import ApprovalRow, build_approval_rows
 from .cards import build_card_response
+from .drill import render_drill_link
 from .incidents.routes import IncidentKey
 from .services import ApiServices
 
@@ -103,6 +105,10 @@ def build_acknowledge_router(services: ApiServices, notifications: Notifications
         people = (*(routing.file.people if routing.file else ()), *routing.directory.unlisted)
         confirms = request.method == "POST"
         try:
+            if is_drill_id(incident_id):
+                drills, reader = services.operations.drills, await reader_of(request)
+                page = await render_drill_link(drills, request, reader, incident_id, token, review=review)
+                return await build_card_response(database, page)
             person = notifications.links.person(incident_id, token, people, database.now())
             if confirms:
                 await acknowledge(incident_id, person, seen, all_teams)

@@ -79,6 +79,7 @@ def create_reflex_app(
             "/on-call.css",
             "/settings.css",
             "/setup.css",
+            "/drill.css",
             "/memory.css",
             "/ai.css",
             "/model.css",

@@ -7,11 +7,13 @@ from pydantic import BaseModel, ConfigDict, Field, model_validator
 
 from incident_commander.core.access import validate_reason
 from incident_commander.core.base import Digest, IncidentId
+from incident_commander.core.fixes.drill import is_drill_id
 from incident_commander.core.fixes.plan import Argument
 from incident_commander.incidents.fixing.pending_approval import PendingApproval
 from incident_commander.oncall.decisions.teams import Responder
 
 from ..alerts.body import build_model_body_schema, read_as
+from ..drill import is_phone_request
 from ..operators import GUARDED, NO_INCIDENT, Acting
 from ..problems import Problem
 from ..services import ApiServices
@@ -95,19 +97,23 @@ def build_approvals_router(services: ApiServices) -> APIRouter:
     )
     async def answer(incident_id: IncidentKey, request: Request, operator: Acting) -> Answered:
         given = await read_as(ApprovalBody, request)
-        channels = services.routing.channels_of(operator.name) if operator.has_account else ()
-        await services.operations.approvals.answer(
-            IncidentId(incident_id),
-            given.plan,
-            given.answer,
-            operator.name,
-            given.reason,
-            given.scope,
-            given.arguments or None,
-            shown=given.shown,
-            steps=given.steps,
-            responder=Responder(operator.name, channels, operator.rights.within("respond")),
-        )
+        if is_drill_id(incident_id):
+            drills, is_phone = services.operations.drills, is_phone_request(request)
+            await drills.answer(incident_id, given.plan, given.answer, operator, is_phone=is_phone)
+        else:
+            channels = services.routing.channels_of(operator.name) if operator.has_account else ()
+            await services.operations.approvals.answer(
+                IncidentId(incident_id),
+                given.plan,
+                given.answer,
+                operator.name,
+                given.reason,
+                given.scope,
+                given.arguments or None,
+                shown=given.shown,
+                steps=given.steps,
+                responder=Responder(operator.name, channels, operator.rights.within("respond")),
+            )
         return Answered(
             incident_id=incident_id,
             plan=given.plan,

@@ -29,12 +29,12 @@ function showApproval(sentence) {
 
 async function approve({ currentTarget: button, detail }) {
   if (detail > 1) return; // the second half of a double tap on the previous page
-  const { incident, plan, shown, steps, approved } = button.dataset;
+  const { incident, plan, shown, steps, approved, answer = "approved", reason } = button.dataset;
   button.disabled = true;
   const response = await fetch(`../../incidents/${encodeURIComponent(incident)}/approval`, {
     method: "POST",
     headers: { "Content-Type": "application/json" },
-    body: JSON.stringify({ plan, shown, steps: Number(steps) || undefined, answer: "approved" }),
+    body: JSON.stringify({ plan, shown, steps: Number(steps) || undefined, answer, reason }),
   }).catch(() => null);
   if (response?.ok) return showApproval(approved);
   const problem = (await response?.json().catch(() => null))?.error?.problem ?? "the server did not answer";

@@ -1,6 +1,6 @@
 """Renders the card on which a person reviews a fix and approves it."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from functools import partial
 from html import escape
 
@@ -36,7 +36,6 @@ def render_approval_page(
     Args:
         diffs: The changes of files that the approver may read.
     """
-    refusal = '<p id="refusal" role="alert" class="callout" data-tone="bad" hidden></p>'
     if len(options) > 1:
         offered = (_option(summary, option, diffs, _approve(option, approver, is_primary=False)) for option in options)
         content, buttons = f"<p>There are two fixes. Approve one of them.</p>{''.join(offered)}", []
@@ -47,10 +46,25 @@ def render_approval_page(
         CardChoice("Deny or change the fix" if may_change else "Deny the fix", incident_url), is_primary=False
     )
     above = render_card_heading(summary) + render_card_warnings(summary.approval_refusal)
-    request = f'<div id="request">{content}{refusal}{render_card_buttons(*buttons, other)}</div>'
-    onward = render_card_buttons(render_card_choice(CardChoice("Follow the fix", incident_url), is_primary=True))
-    done = f'<div id="approved" hidden><p class="callout" data-tone="good" tabindex="-1"></p>{onward}</div>'
-    return render_card_document(summary.title, above + request + done, summary.severity)
+    request = render_request(content, (*buttons, other), CardChoice("Follow the fix", incident_url))
+    return render_card_document(summary.title, above + request, summary.severity)
+
+
+def render_request(content: str, buttons: Sequence[str], onward: CardChoice) -> str:
+    """Return a request with its buttons, and the confirmation that the card's script shows in its place."""
+    refusal = '<p id="refusal" role="alert" class="callout" data-tone="bad" hidden></p>'
+    link = render_card_buttons(render_card_choice(onward, is_primary=True))
+    return (
+        f'<div id="request">{content}{refusal}{render_card_buttons(*buttons)}</div>'
+        f'<div id="approved" hidden><p class="callout" data-tone="good" tabindex="-1"></p>{link}</div>'
+    )
+
+
+def render_answer_button(label: str, data: Mapping[str, str], *, is_primary: bool) -> str:
+    """Return a button whose `data` the card's script sends to the API as an answer."""
+    attributes = " ".join(f'data-{name}="{escape(value)}"' for name, value in data.items())
+    style = 'id="approve" class="primary"' if is_primary else 'class="secondary"'
+    return f"<button {style} {attributes}>{escape(label)}</button>"
 
 
 def _option(summary: CardSummary, asked: ApprovalRow, diffs: Sequence[DiffRow], button: str = "") -> str:
@@ -119,7 +133,5 @@ def _approve(asked: ApprovalRow, approver: str, *, is_primary: bool) -> str:
         "steps": str(len(asked.steps)),
         "approved": f"{approver} approved this fix: {asked.text}.",
     }
-    attributes = " ".join(f'data-{name}="{escape(value)}"' for name, value in data.items())
-    if is_primary:
-        return f'<button id="approve" class="primary" {attributes}>Approve as {escape(approver)}</button>'
-    return f'<button class="secondary" {attributes}>Approve as {escape(approver)}: {escape(asked.text)}</button>'
+    label = f"Approve as {approver}" if is_primary else f"Approve as {approver}: {asked.text}"
+    return render_answer_button(label, data, is_primary=is_primary)

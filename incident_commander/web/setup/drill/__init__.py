@@ -1,0 +1,1 @@
+"""Runs the drill with which Setup ends."""

@@ -1,0 +1,122 @@
+"""Chooses a drill's fix on a connected system, and rehearses it there."""
+
+import asyncio
+from collections.abc import Sequence
+from dataclasses import dataclass
+from uuid import uuid4
+
+from incident_commander.core.fixes.drill import Drill, LinkName, LinkResult
+from incident_commander.core.fixes.plan import Action, Authorisation, Plan
+from incident_commander.core.fixes.policy import Circumstances
+from incident_commander.core.ports import ActionFailed, CallFailed, Environment, SourceUnavailable
+from incident_commander.core.texts import wording as text
+from incident_commander.core.utilities.time_slices import iterate_in_time_slices
+from incident_commander.fixes.journal import JournalExecutor
+from incident_commander.fixes.policy.gate import Gate
+from incident_commander.fixes.rehearsal import MAX_REFUSAL_LENGTH, MAX_REHEARSAL_SECONDS
+from incident_commander.fixes.routing import RoutingExecutor
+from incident_commander.platforms.drilling import DrillSystems
+from incident_commander.platforms.errors import PlatformFileError
+
+_FAILURES = (ActionFailed, CallFailed, PlatformFileError, TimeoutError)
+_UNMENTIONED = ("default", "no-policy")
+"""The rules that the policy reports for a fix that is Off."""
+
+
+@dataclass(frozen=True, slots=True)
+class DrilledSystem:
+    """One system of a platform. Nothing here can change it, because the executor is only ever asked to rehearse."""
+
+    systems: DrillSystems
+    name: str
+
+    async def choose_fix(self, drill: Drill, gate: Gate) -> Drill:
+        """Return the drill with a fix that would really run in an incident, or ended with the reason why none would."""
+        try:
+            async with asyncio.timeout(MAX_REHEARSAL_SECONDS):
+                actions = await self.systems.list_actions(self.name)
+        except _FAILURES as error:
+            return drill.end({"system": self._describe_failure(error)})
+        environment, refusal = self.systems.environment, ""
+        for plan in await self._list_mentioned_plans(drill, actions):
+            decided = await gate.decide(drill.build_incident(plan), plan, environment)
+            obstacle = explain_drill_refusal(decided, drill, environment) or await self._explain_not_live(plan)
+            if not obstacle:
+                chosen = drill.updated({"plan": plan, "approvers": decided.approvers})
+                return chosen.with_links({"fix": LinkResult.passed(f"{text.describe_plan(plan)}.")})
+            refusal = refusal or obstacle
+        all_off = (
+            f"No fix that a drill can use is allowed on {self.name}. Under Allowed fixes, set "
+            f"{self.systems.rehearsed_fixes} to Ask me for one of its services."
+        )
+        return drill.end({"fix": LinkResult.failed(refusal or all_off)})
+
+    async def rehearse(self, drill: Drill, action: Action) -> dict[LinkName, LinkResult]:
+        """Contact the system with the credentials for actions, and have the executor make its dry run."""
+        try:
+            async with asyncio.timeout(MAX_REHEARSAL_SECONDS):
+                reached = LinkResult.passed(await self.systems.reach(self.name, action))
+        except _FAILURES as error:
+            return {"system": self._describe_failure(error)}
+        try:
+            async with asyncio.timeout(MAX_REHEARSAL_SECONDS):
+                return {"system": reached, "permission": await self._make_dry_run(drill, action)}
+        except _FAILURES as error:
+            return {"system": reached, "permission": self._describe_failure(error)}
+
+    async def _make_dry_run(self, drill: Drill, action: Action) -> LinkResult:
+        if (executor := self._find_executor(action)) is None:
+            return LinkResult.failed(_TURNED_OFF)
+        is_live = await executor.rehearse(action, f"{drill.id}/rehearsal/{uuid4().hex[:16]}")
+        return await self.systems.judge_permission(self.name, action) if is_live else LinkResult.failed(_TURNED_OFF)
+
+    async def _list_mentioned_plans(self, drill: Drill, actions: Sequence[Action]) -> list[Plan]:
+        """Return the plans that the policy has a rule for. Asking the gate about a whole cluster would take long."""
+        environment, plans = self.systems.environment, []
+        try:
+            topology = await environment.topology.topology()
+        except SourceUnavailable:
+            topology = None
+        circumstances = Circumstances(drill.started_at, topology)
+        async for action in iterate_in_time_slices(actions):
+            undo = self.systems.catalogue.undo(action)
+            plan = Plan(action=action, addresses=None, undo=undo, reversible=bool(undo), checks=(), rationale="Drill")
+            if environment.policy.authorise(drill.build_incident(plan), plan, circumstances).rule not in _UNMENTIONED:
+                plans.append(plan)
+        return plans
+
+    async def _explain_not_live(self, plan: Plan) -> str:
+        environment, (action,) = self.systems.environment, plan.actions
+        if self._find_executor(action) is None:
+            return f'"{text.describe_plan(plan)}" is not set up on {self.name}. Set it to Ask me under Allowed fixes.'
+        setting = await environment.explain_not_live(action) if environment.explain_not_live else ""
+        return setting and f'In an incident, "{text.describe_plan(plan)}" would only be a dry run. {setting}'
+
+    def _find_executor(self, action: Action) -> JournalExecutor | None:
+        """Return the executor of an action, unless there is none or it would act on a namesake on another platform."""
+        executor = self.systems.environment.executor
+        if isinstance(executor, RoutingExecutor):
+            executor = executor.choose_executor(action)
+        return executor if isinstance(executor, self.systems.executor_class) and executor.offers(action) else None
+
+    def _describe_failure(self, error: Exception) -> LinkResult:
+        if isinstance(error, TimeoutError):
+            waited = text.format_duration(MAX_REHEARSAL_SECONDS)
+            return LinkResult.failed(f"{self.name} did not answer within {waited}. Test it under Your systems.")
+        reason = text.format_as_one_line(str(error).removeprefix("nothing was changed: "), MAX_REFUSAL_LENGTH)
+        return LinkResult.failed(text.add_full_stop(reason))
+
+
+_TURNED_OFF = "The fix was turned off during the drill. Set it to Ask me under Allowed fixes, and run the drill again."
+
+
+def explain_drill_refusal(decided: Authorisation, drill: Drill, environment: Environment) -> str:
+    """Return why the gate refuses a fix and what to do, or an empty string if it does not refuse."""
+    if decided.decision != "deny":
+        return ""
+    remedy = ""
+    if decided.rule == "kill-switch":
+        remedy = "Resume fixes, and run the drill again."
+    elif any(notice.id == decided.rule for notice in environment.policy.notices(drill.expires_at)):
+        remedy = "Run the drill again after the freeze."
+    return text.join_sentences(text.format_clause_as_sentence(decided.reason), remedy)
