@@ -7,13 +7,14 @@ import os
 import subprocess
 import tempfile
 from dataclasses import dataclass, field
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
 import yaml
 
-from incident_commander.core.configuration.editor import SectionChange
+from incident_commander.core.access import Operator
+from incident_commander.core.configuration.editor import SectionChange, SectionEditor
 from incident_commander.core.configuration.stored import SavedSections, format_section
 from incident_commander.core.entries import NotSaved
 from incident_commander.core.ports import ActionFailed
@@ -24,6 +25,7 @@ from incident_commander.platforms.kubernetes.actions.roles import explain_denied
 from incident_commander.platforms.kubernetes.client.clusters_file import ClusterSettings, load_clusters
 from incident_commander.platforms.kubernetes.connecting import connector, service_account
 from incident_commander.platforms.kubernetes.platform import PLATFORM
+from incident_commander.server.operating.parts import find_section_problem
 from incident_commander.telemetry.unconfigured import WallClock
 from tests.core.store.databases import opened
 from tests.running import free_port
@@ -144,6 +146,25 @@ async def test_the_instructions_allow_a_fix_in_the_chosen_namespace_and_no_other
         with pytest.raises(ActionFailed, match="403"):
             await scale_out(bank)
     assert shop.get()["spec"]["replicas"] > bank.get()["spec"]["replicas"] == 2
+
+
+async def test_the_saved_cluster_works_and_its_token_is_not_stored_in_clear_text(team: Team) -> None:
+    kubeconfig, announcements = paste(team.plane, {"token": team.token}), []
+    tested = await Form().connect(namespaces=team.namespace, fixes="on", kubeconfig=kubeconfig)
+
+    async def announce(_unit, _subject: str, body: str) -> None:
+        announcements.append(body)
+
+    settings = Settings(browser_editing="all")
+    async with opened(team.folder) as database:
+        editor = SectionEditor(database, settings, find_section_problem, announce)
+        await editor.save(Operator("Ada", "", signed_in_at=datetime.now(UTC)), tested.change)
+        rows = await PLATFORM.load_connector().check((await editor.read()).apply_to(settings), "production")
+    assert [(row.name, row.state) for row in rows[:3]] == [("Connection", "ok"), ("Reading", "ok"), ("Fixes", "ok")]
+    assert f"connected the Kubernetes cluster production ({team.plane.url})" in announcements[0]
+    stored = b"".join(path.read_bytes() for path in team.folder.glob("app.db*"))
+    assert b"connected the Kubernetes cluster" in stored
+    assert team.token not in repr((rows, announcements, stored))
 
 
 async def test_a_failed_test_names_its_cause(stranger: Team) -> None:

@@ -57,7 +57,7 @@ class KubernetesExecutor(JournalExecutor):
 
     async def explain_not_live(self, action: Action) -> str:
         is_live = any(action.name in kube.cluster.live for kube in self._clusters.values())
-        return "" if is_live else f"Add {action.name} to `live` in IC_KUBERNETES_FILE."
+        return "" if is_live else f"Turn {action.name} on in Setup, or add it to `live` in IC_KUBERNETES_FILE."
 
     def owns(self, resource: str) -> bool:
         return resource.startswith("kubernetes ")
@@ -87,7 +87,7 @@ class KubernetesExecutor(JournalExecutor):
             raise ActionFailed(f"nothing was changed: {error}") from error
         dry_run = (
             f"dry run: the API server would change {task.target.id} from {start['said']} to {goal['said']}. "
-            f"To run it for real, add {action.name!r} to 'live' in IC_KUBERNETES_FILE, and restart the server"
+            f"To run it for real, turn {action.name} on in Setup, or add it to 'live' in IC_KUBERNETES_FILE"
         )
         return Prepared(
             task.target.id, task, start, goal, "" if action.name in task.target.kube.cluster.live else dry_run

@@ -142,7 +142,7 @@ class Kube:
         except TimeoutError as error:
             raise KubeError(
                 f"{what} got no answer within {self.cluster.timeout_seconds:g} s",
-                "check the API server, or raise timeout_seconds in IC_KUBERNETES_FILE",
+                "check the API server, or raise the cluster's timeout_seconds",
                 nothing_done=False,
             ) from error
         except KubeError as error:

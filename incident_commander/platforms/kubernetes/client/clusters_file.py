@@ -5,7 +5,7 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Annotated, Literal, Self
 
-from pydantic import Field, SecretStr, StringConstraints, ValidationInfo, field_validator, model_validator
+from pydantic import ConfigDict, Field, SecretStr, StringConstraints, ValidationInfo, field_validator, model_validator
 
 from incident_commander.core.aws.sdk import AwsAccount
 from incident_commander.core.base import ServiceName, Value
@@ -35,6 +35,8 @@ class ClustersError(PlatformFileError):
 
 class ClusterSettings(Value):
     """The settings of one cluster in the clusters file. See docs/reference/file-formats.md for the keys."""
+
+    model_config = ConfigDict(hide_input_in_errors=True)  # The input can contain a token.
 
     server: str | None = None
     tls_server_name: Annotated[str, StringConstraints(pattern=r"^[A-Za-z0-9][A-Za-z0-9.:-]{0,252}$")] | None = None
@@ -159,6 +161,6 @@ def load_clusters(path: FileSource) -> dict[str, ClusterSettings]:
         ClustersError: The file is unreadable or invalid, or the official client is not installed.
     """
     if find_spec("kubernetes") is None:
-        raise ClustersError("IC_KUBERNETES_FILE needs the Kubernetes client; install incident-commander[kubernetes]")
+        raise ClustersError("clusters need the Kubernetes client; install incident-commander[kubernetes]")
     file = TomlFile.read(path, ClustersError, setting="IC_KUBERNETES_FILE")
     return file.validate_as(_File, context=path.parent).clusters

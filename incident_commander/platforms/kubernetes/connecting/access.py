@@ -73,7 +73,7 @@ def describe_namespaces(namespaces: tuple[str, ...]) -> str:
 async def _list_workloads(kube: Kube, namespace: str) -> list[str]:
     if namespace:
         await _require_namespace(kube, namespace)
-    names = []
+    names: list[str] = []
     for resource in WORKLOADS:
         try:
             page = await kube.fetch_list(Object, resource, namespace)

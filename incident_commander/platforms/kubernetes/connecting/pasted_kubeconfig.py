@@ -79,7 +79,7 @@ def parse_pasted_kubeconfig(text: str) -> PastedLogin:
     if not name:
         raise NotSaved(f"The kubeconfig has no `current-context`. {_USE_COMMAND}")
     context = _read_fields(_find_entry(document, "context", name), _SAVED_KEYS)
-    keys = {}
+    keys: dict[str, str] = {}
     for kind, saved_keys in _SAVED_KEYS.items():
         fields = _read_fields(_find_entry(document, kind, _read_text(context.get(kind))), saved_keys)
         keys |= {key.replace("-", "_"): _read_text(fields.get(key)) for key in saved_keys}
