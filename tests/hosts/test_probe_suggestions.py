@@ -1,0 +1,102 @@
+"""The probe suggests fixes for the services that root has set up, and allows none of them until root agrees."""
+
+import configparser
+
+import pytest
+
+from incident_commander.platforms.hosts.probe import POLICY_FILE
+
+from .private_host import PROBE, private_host, require_programs
+from .systemd_host import systemd_host
+
+pytestmark = pytest.mark.usefixtures("external_programs")
+
+SUGGESTION = f"{POLICY_FILE}.suggested"
+DISKS = {"allow": "truncate_file", "folders": "/var/log"}
+IDLE_UNIT = "[Service]\nExecStart=/bin/sleep 600\n"
+ON_TERMINAL = f"""python3 -c 'import pty; pty.spawn(["{PROBE}", "suggest"])'"""
+
+
+def sections_in(host, path):
+    parser = configparser.ConfigParser()
+    parser.read_string(host.read(path))
+    return {title: dict(parser[title]) for title in parser.sections()}
+
+
+def start_nginx(host):
+    require_programs("/usr/sbin/nginx")
+    configuration = "user app; error_log /var/log/nginx.log; pid /run/nginx.pid; events {}\n"
+    host.write("/etc/nginx/nginx.conf", configuration)
+    host.run("nginx >/dev/null 2>&1")
+
+
+def test_nothing_is_allowed_until_root_agrees():
+    with private_host() as host:
+        host.install_probe("")
+        assert host.run(f"{PROBE} suggest").endswith(f"sudo {PROBE} accept\n")
+        assert "[y/N]" in host.run(ON_TERMINAL, "\n")
+        assert host.read(POLICY_FILE) == ""
+        host.run(ON_TERMINAL, "y\n")
+        assert sections_in(host, POLICY_FILE) == {"host": DISKS}
+        assert host.run("ls -A /etc/incident-commander") == "probe.ini\n"
+
+
+@pytest.mark.full
+def test_an_existing_policy_is_only_added_to_and_never_without_asking():
+    own = "# Ours\n[service shop]\nallow = restart"
+    with private_host() as host:
+        host.install_probe(own)
+        host.run(f"{PROBE} suggest --yes")
+        assert host.read(POLICY_FILE) == own
+        host.write(POLICY_FILE, f"{own}\n[host]\n")
+        assert "Nothing was changed" in host.run(f"{PROBE} accept 2>&1", check=False)
+        host.write(POLICY_FILE, own)
+        host.run(f"{PROBE} accept")
+        assert host.read(POLICY_FILE).startswith(own)
+        assert sections_in(host, POLICY_FILE) == {"service shop": {"allow": "restart"}, "host": DISKS}
+        assert "no further fixes" in host.run(f"{PROBE} suggest")
+
+
+@pytest.mark.full
+def test_without_systemd_a_known_program_needs_an_init_script_of_root():
+    with private_host() as host:
+        host.install_probe("")
+        start_nginx(host)
+        host.write("/etc/init.d/nginx", "#!/bin/sh\n", 0o777)
+        host.run(f"{PROBE} suggest --yes")
+        assert list(sections_in(host, POLICY_FILE)) == ["host"]
+        host.run(f"chmod 755 /etc/init.d/nginx; {PROBE} suggest; {PROBE} accept")
+        keys = sections_in(host, POLICY_FILE)["service nginx"]
+        assert (keys["check"], keys["restart"]) == ("/usr/sbin/nginx -t", "/etc/init.d/nginx restart")
+        host.run(keys["check"])
+
+
+@pytest.mark.full
+def test_only_units_that_root_owns_and_that_are_not_the_systems_are_suggested():
+    require_programs("/usr/sbin/nginx")
+    with systemd_host() as host:
+        host.install_probe("")
+        host.write("/etc/nginx/nginx.conf", "")
+        host.write("/usr/lib/systemd/system/nginx.service", f"{IDLE_UNIT}ExecReload=/bin/true\n")
+        host.write("/usr/lib/systemd/system/thermal.service", IDLE_UNIT)
+        for name in ("shop", "ssh", "docker", "shared", "extended", "session@", "postgresql@"):
+            host.write(f"/etc/systemd/system/{name}.service", IDLE_UNIT)
+        host.write("/etc/systemd/system/extended.service.d/more.conf", "[Service]\nNice=1\n", 0o666)
+        host.run("chown app /etc/systemd/system/shared.service; systemctl daemon-reload")
+        host.run("systemctl start nginx thermal shop ssh docker shared extended session@guest postgresql@15-main")
+        host.run("systemd-run --quiet --unit=passing sleep 600")
+        host.run(r"""printf 'x]\ncheck=id\n[' >/proc/self/comm; """ + f"{PROBE} suggest")
+        nginx = {
+            "allow": "restart, restore_file, raise_limit, restore_release",
+            "files": "/etc/nginx",
+            "check": "/usr/sbin/nginx -t",
+            "reload": "/usr/bin/systemctl reload nginx",
+        }
+        assert sections_in(host, SUGGESTION) == {
+            "service nginx": nginx,
+            "service postgresql@15-main": {"allow": "restart"},
+            "service shop": {"allow": "restart, restore_release"},
+            "host": DISKS,
+        }
+        print(host.run(f"chown app /etc/nginx/nginx.conf; {PROBE} suggest --yes"))
+        assert "check" not in sections_in(host, POLICY_FILE)["service nginx"]
