@@ -8,11 +8,13 @@ import threading
 from dataclasses import replace
 
 import pytest
+from typer.testing import CliRunner
 
 from incident_commander.core.configuration.stored import SavedSections, format_section
 from incident_commander.core.entries import NotSaved
 from incident_commander.core.settings import Settings
 from incident_commander.platforms.connecting import ConnectionContext
+from incident_commander.platforms.hosts import commands
 from incident_commander.platforms.hosts.client import made_keys
 from incident_commander.platforms.hosts.platform import PLATFORM
 
@@ -156,6 +158,28 @@ async def test_the_command_runs_only_the_script_with_its_checksum(host, tools):
         host.run(f"mv /root/script {SERVED_SCRIPT}")
         assert "Fingerprint:  SHA256:" in host.run(command)
         assert host.run("ls -A /tmp") == ""
+
+
+def test_only_the_shell_script_for_saved_keys_suggests_a_policy(monkeypatch):
+    settings = context_of(with_keys(SavedSections())).settings
+    monkeypatch.setattr(commands, "read_installed_settings", lambda: settings)
+    assert CliRunner().invoke(commands.app).stdout == CONNECTOR.build_download(settings, "install-host-probe.sh")
+    assert "last_steps=print_connection_details\n" in CliRunner().invoke(commands.app, ["--format", "ansible"]).stdout
+
+
+def test_a_made_key_is_lent_from_memory(tmp_path):
+    key = made_keys.find_made_keys(context_of(with_keys(SavedSections())).settings).read
+    with made_keys.provide_key(key, tmp_path / "key"):
+        assert (tmp_path / "key").read_text() == key.text.get_secret_value()
+        assert (tmp_path / "key").is_symlink() == hasattr(os, "memfd_create")
+
+
+async def test_a_selection_of_instances_is_listed_and_can_be_removed():
+    selection = '[[ec2]]\naccount = { id = "111122223333", region = "eu-west-1" }\ntags = { team = "shop" }\n'
+    saved = SavedSections(texts={"hosts": f'live = ["restart"]\n{selection}'})
+    (system,) = CONNECTOR.list_systems(context_of(saved).settings)
+    assert system.name == "EC2 instances with team=shop in 111122223333 (eu-west-1)"
+    assert save(saved, CONNECTOR.disconnect(system.name)).texts == {}
 
 
 @pytest.mark.usefixtures("external_programs")

@@ -46,6 +46,7 @@ port = 2222
     ("text", "message"),
     [
         ('[ssh]\nread_key = "act"\nact_key = "copy"\n', "read_key and act_key are the same key"),
+        ('[ssh]\nact_key = "act"\n', "act_key needs read_key"),
         ('[ssh]\nread_key = "missing"\n', "hosts.toml:2: ssh.read_key: .*missing cannot be read.*ssh-keygen"),
         ('[ssh]\nread_key = "hosts.toml"\n', "not a private SSH key without a passphrase"),
         (f'{SSH_TABLE}user = "two words"\n', "ssh.user"),

@@ -34,6 +34,8 @@ def test_nothing_is_allowed_until_root_agrees():
     with private_host() as host:
         host.install_probe("")
         assert host.run(f"{PROBE} suggest").endswith(f"sudo {PROBE} accept\n")
+        host.run("mkdir /dev/pts; mount -t devpts -o newinstance devpts /dev/pts; ln -s pts/ptmx /dev/ptmx")
+        host.run("mknod -m 666 /dev/tty c 5 0")
         assert "[y/N]" in host.run(ON_TERMINAL, "\n")
         assert host.read(POLICY_FILE) == ""
         host.run(ON_TERMINAL, "y\n")
@@ -98,5 +100,5 @@ def test_only_units_that_root_owns_and_that_are_not_the_systems_are_suggested():
             "service shop": {"allow": "restart, restore_release"},
             "host": DISKS,
         }
-        print(host.run(f"chown app /etc/nginx/nginx.conf; {PROBE} suggest --yes"))
+        host.run(f"chown app /etc/nginx/nginx.conf; {PROBE} suggest --yes")
         assert "check" not in sections_in(host, POLICY_FILE)["service nginx"]

@@ -127,7 +127,7 @@ class ListedHost:
     """A host that an admin has listed, or selected by a tag. The server contacts no others.
 
     Attributes:
-        name, aliases: Its names and addresses, from the hosts file or from AWS, and never from the host itself.
+        name, aliases: Its names and addresses, from the configuration or from AWS. A report cannot change them.
         source: How it is reached, such as `SSH` or `Systems Manager`.
         can_act: Whether the server has a key or a document for actions on it.
         live: The actions that really run on it. The others are dry runs.

@@ -26,7 +26,7 @@ ACT_KEY_NAME = "hosts/act"
 
 @dataclass(frozen=True, slots=True)
 class MadeKey:
-    """A private key that the server made. Messages call it "the key for reading" or "the key for actions"."""
+    """A private key that the server made. Its text form completes "the key ...", as a key file's path does."""
 
     purpose: str
     text: SecretStr

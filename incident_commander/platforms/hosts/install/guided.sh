@@ -6,7 +6,10 @@ suggest_policy() {
 print_connection_details() {
   sshd -T >"$work/sshd" 2>/dev/null || true # Without its settings, the usual port and files are assumed.
   fingerprint=$(find_fingerprint)
-  [ -n "$fingerprint" ] || fail "This host has no SSH host key. Install an SSH server, and run this command again."
+  if [ -z "$fingerprint" ]; then
+    echo "This host has no SSH host key yet. Install an SSH server, and run this command again." >&2
+    return
+  fi
   if grep -Eq '^allow(users|groups) ' "$work/sshd" && ! grep -Eq "^allow(users|groups) $user(@|\$)" "$work/sshd"; then
     printf '\nsshd lets only some users log in. Add %s to AllowUsers or AllowGroups, and reload sshd.\n' "$user"
   fi
