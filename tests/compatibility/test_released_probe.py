@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from incident_commander.platforms.hosts.client.client import ListedHost
-from incident_commander.platforms.hosts.doctor import fleet_rows
+from incident_commander.platforms.hosts.doctor import check_fleet
 
 from ..hosts.private_host import APP_CONFIGURATION, APP_LOG, APP_POLICY, PROBE, private_host
 from ..running import REPOSITORY
@@ -43,7 +43,7 @@ async def test_the_released_probe_reports_and_the_new_one_keeps_its_history(rele
         old = await host.client().report(since)
         assert [change.subject for change in old.file_changes] == [APP_CONFIGURATION]
         assert APP_LOG in [log.name for log in old.logs]
-        _, row = await fleet_rows(OneHost(host))
+        _, row = await check_fleet(OneHost(host))
         assert row.state == "ok"
         assert "from version 0.5, so install the current one. It also reports containers" in row.detail
 
@@ -51,5 +51,5 @@ async def test_the_released_probe_reports_and_the_new_one_keeps_its_history(rele
         new = await host.client().report(since)
         assert (new.first_sampled_at, new.problems, new.service_events) == (old.first_sampled_at, (), ())
         assert [change.previous_version for change in new.file_changes] == [old.file_changes[0].previous_version]
-        _, row = await fleet_rows(OneHost(host))
+        _, row = await check_fleet(OneHost(host))
         assert "version 0.5" not in row.detail

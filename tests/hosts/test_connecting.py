@@ -123,7 +123,7 @@ async def test_each_problem_of_a_host_has_its_own_remedy(host, tmp_path):
     with host.sshd("UsePAM no\n") as sshd:
         address, other_key = f"127.0.0.1:{sshd.port}", new_key(tmp_path / "other")
         with pytest.raises(NotSaved, match="another host key than the one that you confirmed"):
-            await CONNECTOR.test(context_of(saved), {"address": address, "confirmed": other_key})
+            await CONNECTOR.test(context_of(saved), {"address": address, "confirmed": f"{address} {other_key}"})
         assert "incident-probe" not in sshd.log()
         with pytest.raises(NotSaved, match=r"does not accept this server's key for reading.*run the command"):
             await connect(saved, address)

@@ -11,7 +11,7 @@ from typer.testing import CliRunner
 from incident_commander.core.settings import Settings
 from incident_commander.platforms.hosts import probe
 from incident_commander.platforms.hosts.client.fleet import load_fleet
-from incident_commander.platforms.hosts.doctor import fleet_rows
+from incident_commander.platforms.hosts.doctor import check_fleet
 from incident_commander.platforms.hosts.install import MAX_EC2_USER_DATA_BYTES
 from incident_commander.server.cli import build_command_line
 
@@ -80,7 +80,7 @@ async def test_the_script_gives_each_key_one_mode_and_keeps_the_policy_file(host
         assert tomllib.loads(entry) == {"hosts": {"web-1": {"host_key": sshd.host_key}}}
         text = f'live = ["restart"]\n{SSH_TABLE}{entry}address = "127.0.0.1"\nport = {sshd.port}\n'
         fleet = load_fleet(Settings(hosts_file=hosts_file(tmp_path, text)))
-        _, row = await fleet_rows(fleet)
+        _, row = await check_fleet(fleet)
         assert (row.name, row.state) == ("host web-1", "ok"), row.detail
         assert row.detail.endswith("its policy file allows no action")
         cron_command = host.read("/etc/cron.d/incident-commander-probe").removeprefix("* * * * * root ")
@@ -94,12 +94,12 @@ async def test_the_script_gives_each_key_one_mode_and_keeps_the_policy_file(host
         host.write(probe.POLICY_FILE, APP_POLICY)
         assert "Updated" not in host.run("sh", script)
         assert host.read(probe.POLICY_FILE) == APP_POLICY
-        _, row = await fleet_rows(fleet)
+        _, row = await check_fleet(fleet)
         assert row.detail.endswith("allows restart, restore_file (dry run), runbook (dry run)")
 
         host.run("sh", install(hosts_file(tmp_path, SSH_TABLE.replace('act_key = "act"', ""))).stdout)
         assert f"{PROBE} act" not in host.run("sudo -l -U incident-probe")
-        _, row = await fleet_rows(fleet)
+        _, row = await check_fleet(fleet)
         assert row.state == "degraded"
         assert "actions cannot run, because it refused the key" in row.detail
 

@@ -35,10 +35,10 @@ async def check_host_probes(settings: Settings) -> tuple[HealthRow, ...]:
         fleet = load_fleet(settings)
     except HostsError as error:
         return (HealthRow(name="hosts file", state="down", detail=str(error)),)
-    return () if fleet is None else await fleet_rows(fleet)
+    return () if fleet is None else await check_fleet(fleet)
 
 
-async def fleet_rows(fleet: Fleet, title: str = "hosts file") -> tuple[HealthRow, ...]:
+async def check_fleet(fleet: Fleet, title: str = "hosts file") -> tuple[HealthRow, ...]:
     """List the hosts, check up to MAX_CHECKED_HOSTS of them, and return the rows."""
     hosts = await fleet.hosts()
     checked = sorted(random.sample(hosts, min(len(hosts), MAX_CHECKED_HOSTS)), key=lambda host: host.name)

@@ -27,7 +27,7 @@ from ..client.fleet import FileFleet, choose_keys
 from ..client.hosts_file import DEFAULT_USER, Ec2Selection, HostsError, HostsFile, SshLogin, load_hosts_file
 from ..client.made_keys import ACT_KEY_NAME, READ_KEY_NAME, SshKeys, find_made_keys, make_private_key
 from ..client.ssh import SshTransport
-from ..doctor import check_host, fleet_rows
+from ..doctor import check_fleet, check_host
 from ..install import build_install_script
 from .addresses import SshAddress, parse_address, resolve_address
 from .findings import describe_new_host, list_report_warnings
@@ -90,17 +90,18 @@ class HostConnector(Connector):
                 f"{known_name} is connected at {address} with another host key. If the host was rebuilt, disconnect "
                 "it and connect it again. Otherwise, find out which machine has this address."
             )
-        if not answers.get("confirmed"):
+        confirmed_address, _, confirmed_key = answers.get("confirmed", "").partition(" ")
+        if confirmed_address != str(address):
             return ConnectionQuestion(
                 sentence=f"{address} identifies itself with this fingerprint. Is it the one that the command printed?",
                 shown=format_fingerprint(host_key),
                 agreement="The fingerprints match",
-                answer=host_key,
+                answer=f"{address} {host_key}",
             )
-        if answers["confirmed"] != host_key:
+        if confirmed_key != host_key:
             raise NotSaved(
-                f"{address} now has another host key than the one that you confirmed. Check the address, and compare "
-                "the fingerprints again."
+                f"{address} now has another host key than the one that you confirmed. Clear the checkbox, and test "
+                "again to see its new fingerprint."
             )
         transport = SshTransport(ip, address.port, login.user, host_key, keys.read, keys.act, keys.are_made)
         report = await _test_probe(ProbeClient(transport), address, can_act=keys.act is not None)
@@ -128,7 +129,7 @@ class HostConnector(Connector):
             (host,) = await FileFleet(alone, made_keys=find_made_keys(settings)).hosts()
             return (await check_host(host),)
         if selections := tuple(selection for selection in file.ec2 if _name_selection(selection) == name):
-            return await fleet_rows(FileFleet(HostsFile(live=file.live, ec2=selections)), "EC2 selection")
+            return await check_fleet(FileFleet(HostsFile(live=file.live, ec2=selections)), "EC2 selection")
         return (HealthRow(name=name, state="down", detail="it is no longer connected; reload the page"),)
 
     def disconnect(self, name: str) -> SectionChange:

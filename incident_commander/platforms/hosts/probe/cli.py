@@ -36,7 +36,7 @@ from .protocol import encode_answer, fit_answer, parse_request
 from .reports import build_report
 from .runbooks.offers import add_runbook_offers
 from .sampling import is_pausing, pause_if_costly, take_sample
-from .suggesting.consent import accept_suggestion, suggest_policy
+from .suggesting.consent import apply_suggestion, suggest_policy
 from .versions import list_versions
 
 
@@ -60,7 +60,7 @@ def main(arguments: Sequence[str]) -> int:
         if options.mode == "suggest":
             suggest_policy(policy, is_agreed=options.yes)
         elif options.mode == "accept":
-            accept_suggestion(policy)
+            apply_suggestion(policy)
         elif options.mode == "show" and options.request:
             sys.stdout.writelines(f"{line}\n" for line in list_whole_restore_diffs(policy, options.request))
         elif options.mode == "show":

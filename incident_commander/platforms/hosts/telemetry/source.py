@@ -189,7 +189,9 @@ class HostsSource:
         if problems := [*listing_gaps, *failures]:
             self._last.note("degraded" if answering else "down", summarise_gaps(problems))
         elif not listed:
-            self._last.note("degraded", "no host is listed or has the tags; connect one in Setup, or check IC_HOSTS_FILE")
+            self._last.note(
+                "degraded", "no host is listed or has the tags; connect one in Setup, or check IC_HOSTS_FILE"
+            )
         elif asked:
             waiting = len(listed.keys() - asked.keys())
             rest = f"; {waiting} not asked yet" if waiting else ""

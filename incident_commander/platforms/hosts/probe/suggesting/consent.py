@@ -40,13 +40,13 @@ def suggest_policy(policy: Policy, *, is_agreed: bool) -> None:
     print(_describe_sections(sections))
     print(f"The exact settings are in {_get_suggestion_path(policy)}.")
     if (is_agreed and not _allows_anything(policy)) or _ask_root("Allow these fixes on this host? [y/N] "):
-        accept_suggestion(policy)
+        apply_suggestion(policy)
         return
     option = "" if policy.path == os.path.realpath(POLICY_FILE) else f" --policy {policy.path}"
     print(f"These fixes are not allowed yet. To allow them, run:\n\n  sudo {sys.argv[0]}{option} accept")
 
 
-def accept_suggestion(policy: Policy) -> None:
+def apply_suggestion(policy: Policy) -> None:
     """Append the written suggestion, which root may have edited, to the policy file if the result is valid."""
     path = _get_suggestion_path(policy)
     if not os.path.exists(path):
