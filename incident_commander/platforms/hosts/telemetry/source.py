@@ -190,7 +190,7 @@ class HostsSource:
             self._last.note("degraded" if answering else "down", summarise_gaps(problems))
         elif not listed:
             self._last.note(
-                "degraded", "no host is listed or has the tags; connect one in Setup, or check IC_HOSTS_FILE"
+                "degraded", "no host is listed or has the tags; check Setup or IC_HOSTS_FILE"
             )
         elif asked:
             waiting = len(listed.keys() - asked.keys())
