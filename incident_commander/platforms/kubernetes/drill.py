@@ -15,14 +15,14 @@ from .client.client import Kube
 from .client.clusters_file import ClusterSettings, load_clusters
 from .fixes import KubernetesFixes
 
-_ACTIONS = ("restart", "scale_out", "rollback")
-"""The fixes that need no diagnosis. A rollback comes last, because it needs an earlier release."""
+_ACTIONS = ("restart", "scale_out")
+"""The fixes that need no diagnosis."""
 
 
 class ClusterDrillSystems(DrillSystems):
     noun = "Cluster"
     executor_class = KubernetesExecutor
-    rehearsed_fixes = "Restart, Scale out or Roll back"
+    rehearsed_fixes = "Restart or Scale out"
 
     def list_names(self) -> list[str]:
         return list(self._load_clusters())

@@ -19,6 +19,8 @@ from incident_commander.platforms.aws.actions import UNDO, BadSignature, Resourc
 from incident_commander.platforms.aws.actions.webhook import RunbookWebhook, sign
 from tests import http_client
 from tests.http_server import QuietHandler, http_server
+from tests.loopback.receiver import receiving
+from tests.web.setup.drilling import POLICY, drilling
 
 from .cases import SERVICE
 from .conftest import MakeExecutor
@@ -230,3 +232,16 @@ def test_an_old_signature_is_a_replay(late: int) -> None:
 def test_nonsense_is_no_signature(header: str) -> None:
     with pytest.raises(BadSignature):
         verify_webhook_signature(SECRET, "POST", "k", b"{}", header, NOW)
+
+
+@pytest.mark.full
+async def test_a_drill_only_asks_for_a_status_and_does_not_claim_more(receiver: Receiver, tmp_path) -> None:
+    (resources := tmp_path / "resources.toml").write_text(
+        f'live = ["runbook"]\n[[resources]]\nservice = "{SERVICE}"\ntype = "webhook"\nurl = "{receiver.url}"\n'
+        'secret = "ops"\nactions = ["runbook"]\n'
+    )
+    settings = {"resources_file": resources, "runbook_secrets": {"ops": SECRET}}
+    with receiving() as phone:
+        async with drilling(tmp_path, phone, POLICY.replace("restart", "runbook"), **settings) as site:
+            drill = await site.run()
+    assert (drill.has_passed, drill.get_link("permission").state, receiver.posts) == (True, "untested", 0), drill.links

@@ -77,6 +77,7 @@ async def test_a_drill_survives_a_restart_passes_and_cannot_become_a_change(inst
         drill = await site.advance()
         assert [drill.get_link(name).state for name in LINK_TITLES] == ["passed"] * len(LINK_TITLES)
         assert build_drill_view(drill).headline == "The drill passed. Nothing was changed."
+        assert not build_drill_view(drill, is_signed_in=False).links
         assert "The drill passed" in (await site.open(site.link())).text
 
         site_now, incident = site.commander.sources.environment, drill.build_incident(drill.plan)
@@ -148,7 +149,7 @@ async def test_a_drill_that_pages_nobody_says_why_and_ends_by_itself(install, re
         assert "it was removed" in failure_of(await site.advance())[1]
 
 
-async def test_a_refused_page_is_withdrawn_at_the_time_limit_and_trial_mode_sends_none(install, monkeypatch):
+async def test_a_refused_page_is_not_retried_and_trial_mode_sends_none(install, monkeypatch):
     async def refuse(_, message):
         return "the service answered with status 401"
 
@@ -158,11 +159,12 @@ async def test_a_refused_page_is_withdrawn_at_the_time_limit_and_trial_mode_send
         link, reason = failure_of(drill := await site.start())
         assert (link, "status 401" in reason) == ("page", True)
         async with database.write() as unit:
+            assert not await unit.outbox.waiting()
             await unit.values.put(LATEST_DRILL, drill.updated({"expires_at": drill.started_at}))
         await site.drills.advance()
         now, end = database.now(), database.now() + timedelta(days=1)
         async with database.write() as unit:
-            assert not await unit.outbox.waiting()
+            assert (await unit.values.get(LATEST_DRILL)).phase == "ended"
             await put_trial_mode(unit, TrialMode(by="Ben", started_at=now, ends_at=end, latest_end=end))
         assert failure_of(await site.start())[1].startswith("Trial mode is on")
 

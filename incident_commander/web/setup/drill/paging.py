@@ -4,8 +4,8 @@ from urllib.parse import urlsplit
 
 from incident_commander.core.access.bind import is_loopback
 from incident_commander.core.event import INSTALLATION, Update
-from incident_commander.core.fixes.drill import Drill, LinkResult
-from incident_commander.core.oncall.notification import EscalationStep, Notification
+from incident_commander.core.fixes.drill import Drill, LinkResult, is_drill_id
+from incident_commander.core.oncall.notification import EscalationStep
 from incident_commander.core.store import Unit
 from incident_commander.core.store.repositories.trial_mode import load_active_trial_mode
 from incident_commander.core.texts import wording as text
@@ -47,8 +47,8 @@ async def queue_drill_page(unit: Unit, drill: Drill, name: str, notifications: N
 
 
 async def add_delivery_result(unit: Unit, drill: Drill) -> Drill:
-    """Return the drill with what has become of its page. A page that failed is retried, and can still pass."""
-    if not drill.person or drill.get_link("page").state == "passed":
+    """Return the drill with what has become of its page, once each of its channels has been tried."""
+    if drill.get_link("page").state != "waiting":
         return drill
     events = await unit.ledger.newest_of(INSTALLATION, ("update.published",), MAX_SEARCHED_UPDATES)
     updates = (Update.model_validate(event.payload) for event in events)
@@ -64,10 +64,9 @@ async def add_delivery_result(unit: Unit, drill: Drill) -> Drill:
 
 
 async def withdraw_drill_pages(unit: Unit) -> None:
-    """Remove the pages of drills that have not been delivered, so that none arrives after its drill."""
-    waiting: dict[int, Notification] = await unit.outbox.waiting(INSTALLATION)
-    for number, message in waiting.items():
-        if message.subject == SUBJECT:
+    """Remove the undelivered pages of drills. One that kept failing would stop the heartbeat, which wakes people."""
+    for number, message in (await unit.outbox.waiting(INSTALLATION)).items():
+        if any(is_drill_id(step.route) for delivery in message.deliveries for step in delivery.pages):
             await unit.outbox.update(number, message.updated({"deliveries": ()}))
 
 

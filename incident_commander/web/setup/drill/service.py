@@ -240,8 +240,14 @@ def _require_idle(latest: Drill | None) -> None:
 def _add_approval(drill: Drill, order: Order, *, is_phone: bool) -> Drill:
     has_tested_phone = is_phone and drill.opened_on == "phone"
     links: dict[LinkName, LinkResult] = {"policy": _WAITING}
-    if drill.get_link("approval").state != "failed":
-        links["approval"] = LinkResult.passed(f"{order.by} approved it{' on a phone' if has_tested_phone else ''}.")
+    approval, predicted = (
+        f"{order.by} approved it{' on a phone' if has_tested_phone else ''}.",
+        drill.get_link("approval"),
+    )
+    if predicted.state == "failed" and order.by.casefold() != drill.person.casefold():
+        links["approval"] = LinkResult.failed(f"{predicted.detail} This time, {approval}")
+    else:
+        links["approval"] = LinkResult.passed(approval)
     if drill.get_link("link").state == "waiting":
         links["link"] = LinkResult(detail="The fix was approved without the link in the page.")
     approved = {"phase": "approved", "order": order, "expires_at": order.expires_at}
@@ -250,9 +256,10 @@ def _add_approval(drill: Drill, order: Order, *, is_phone: bool) -> Drill:
 
 async def _store(unit: Unit, drill: Drill, by: str = "") -> None:
     await unit.values.put(LATEST_DRILL, drill)
+    if drill.get_link("page").state != "waiting":
+        await withdraw_drill_pages(unit)
     if drill.is_running:
         return
-    await withdraw_drill_pages(unit)
     if drill.phase == "cancelled":
         await _record(unit, drill, by, "cancelled a drill")
     else:

@@ -1,6 +1,7 @@
 """Chooses a drill's fix on a connected system, and rehearses it there."""
 
 import asyncio
+import logging
 from collections.abc import Sequence
 from dataclasses import dataclass
 from uuid import uuid4
@@ -18,7 +19,9 @@ from incident_commander.fixes.routing import RoutingExecutor
 from incident_commander.platforms.drilling import DrillSystems
 from incident_commander.platforms.errors import PlatformFileError
 
-_FAILURES = (ActionFailed, CallFailed, PlatformFileError, TimeoutError)
+log = logging.getLogger(__name__)
+
+_EXPECTED_FAILURES = (ActionFailed, CallFailed, PlatformFileError)
 _UNMENTIONED = ("default", "no-policy")
 """The rules that the policy reports for a fix that is Off."""
 
@@ -35,7 +38,7 @@ class DrilledSystem:
         try:
             async with asyncio.timeout(MAX_REHEARSAL_SECONDS):
                 actions = await self.systems.list_actions(self.name)
-        except _FAILURES as error:
+        except Exception as error:  # noqa: BLE001 - whatever went wrong is the result
             return drill.end({"system": self._describe_failure(error)})
         environment, refusal = self.systems.environment, ""
         for plan in await self._list_mentioned_plans(drill, actions):
@@ -44,7 +47,8 @@ class DrilledSystem:
             if not obstacle:
                 chosen = drill.updated({"plan": plan, "approvers": decided.approvers})
                 return chosen.with_links({"fix": LinkResult.passed(f"{text.describe_plan(plan)}.")})
-            refusal = refusal or obstacle
+            if decided.rule not in _UNMENTIONED:
+                refusal = refusal or obstacle
         all_off = (
             f"No fix that a drill can use is allowed on {self.name}. Under Allowed fixes, set "
             f"{self.systems.rehearsed_fixes} to Ask me for one of its services."
@@ -56,12 +60,12 @@ class DrilledSystem:
         try:
             async with asyncio.timeout(MAX_REHEARSAL_SECONDS):
                 reached = LinkResult.passed(await self.systems.reach(self.name, action))
-        except _FAILURES as error:
+        except Exception as error:  # noqa: BLE001 - whatever went wrong is the result
             return {"system": self._describe_failure(error)}
         try:
             async with asyncio.timeout(MAX_REHEARSAL_SECONDS):
                 return {"system": reached, "permission": await self._make_dry_run(drill, action)}
-        except _FAILURES as error:
+        except Exception as error:  # noqa: BLE001 - whatever went wrong is the result
             return {"system": reached, "permission": self._describe_failure(error)}
 
     async def _make_dry_run(self, drill: Drill, action: Action) -> LinkResult:
@@ -71,8 +75,12 @@ class DrilledSystem:
         return await self.systems.judge_permission(self.name, action) if is_live else LinkResult.failed(_TURNED_OFF)
 
     async def _list_mentioned_plans(self, drill: Drill, actions: Sequence[Action]) -> list[Plan]:
-        """Return the plans that the policy has a rule for. Asking the gate about a whole cluster would take long."""
-        environment, plans = self.systems.environment, []
+        """Return the plans that the policy has a rule for, because asking the gate about a whole cluster takes long.
+
+        The first plan is always included, so that the gate can report the kill switch or a broken policy.
+        """
+        environment = self.systems.environment
+        plans: list[Plan] = []
         try:
             topology = await environment.topology.topology()
         except SourceUnavailable:
@@ -81,7 +89,8 @@ class DrilledSystem:
         async for action in iterate_in_time_slices(actions):
             undo = self.systems.catalogue.undo(action)
             plan = Plan(action=action, addresses=None, undo=undo, reversible=bool(undo), checks=(), rationale="Drill")
-            if environment.policy.authorise(drill.build_incident(plan), plan, circumstances).rule not in _UNMENTIONED:
+            decided = environment.policy.authorise(drill.build_incident(plan), plan, circumstances)
+            if not plans or decided.rule not in _UNMENTIONED:
                 plans.append(plan)
         return plans
 
@@ -103,6 +112,9 @@ class DrilledSystem:
         if isinstance(error, TimeoutError):
             waited = text.format_duration(MAX_REHEARSAL_SECONDS)
             return LinkResult.failed(f"{self.name} did not answer within {waited}. Test it under Your systems.")
+        if not isinstance(error, _EXPECTED_FAILURES):
+            log.error("system=<%s> | a drill failed unexpectedly", self.name, exc_info=error)
+            return LinkResult.failed(f"The test failed with {type(error).__name__}. The server's log has the details.")
         reason = text.format_as_one_line(str(error).removeprefix("nothing was changed: "), MAX_REFUSAL_LENGTH)
         return LinkResult.failed(text.add_full_stop(reason))
 

@@ -11,6 +11,7 @@ from incident_commander.web.views.operations import Operations
 from incident_commander.web.views.setup.drill import DrillLinkRow, DrillView, build_drill_view
 
 from ..components.browser import Every, WhenShown
+from ..components.dialogs import render_dialog_button
 from ..components.icons import render_icon
 from ..components.operator import SIGNED_IN, has_viewer_right, render_control_outcome, render_submit_button
 from ..components.panels import render_muted_text, render_rows
@@ -59,8 +60,9 @@ class DrillState(OperatorState):
         own, is_admin = directory.anybody(who.name), who.rights.has("administer")
         is_pageable = not is_admin or (own is not None and own.is_reachable)
         others = () if is_pageable else (*directory.by_name.values(), *directory.unlisted.values())
+        view = build_drill_view(await operations.drills.read_latest(), is_signed_in=who.is_signed_in)
         current = {
-            "drill": localise_for_viewer(self, build_drill_view(await operations.drills.read_latest())),
+            "drill": localise_for_viewer(self, view),
             "systems": list(await operations.drills.list_systems()) if is_admin else [],
             "is_pageable": is_pageable,
             "people": [person.name for person in others if person.is_person and person.is_reachable],
@@ -127,7 +129,8 @@ def _render_start_form() -> rx.Component:
 def _render_running_controls() -> rx.Component:
     path = DrillState.drill.approval_path
     return rx.el.form(
-        rx.cond(SIGNED_IN & (path != ""), render_server_link("Open the approval here", path, "secondary")),
+        rx.cond(~SIGNED_IN, render_dialog_button("Sign in to approve", "operator", "primary")),
+        rx.cond(path != "", render_server_link("Open the approval here", path, "secondary")),
         rx.cond(has_viewer_right("administer"), render_submit_button("Cancel the drill", _CONTROL, "secondary")),
         on_submit=DrillState.cancel,
         class_name="drill-controls",

@@ -32,10 +32,12 @@ class DrillView(Value):
     approval_path: str = ""
 
 
-def build_drill_view(drill: Drill | None) -> DrillView:
-    """Return a drill's result, and each link of its chain."""
+def build_drill_view(drill: Drill | None, *, is_signed_in: bool = True) -> DrillView:
+    """Return a drill's result. Its links name channels, roles and hosts, so a visitor gets only the headline."""
     if drill is None:
         return DrillView()
+    if not is_signed_in:
+        return DrillView(state=_find_state(drill), headline=describe_drill(drill))
     place = drill.system and f" on {drill.system}"
     limit = f"It ends at {drill.expires_at:%H:%M} UTC." if drill.phase == "waiting" else ""
     started = f"{drill.by} started it{place} at {text.format_utc_date_time(drill.started_at)} UTC."
