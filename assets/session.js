@@ -6,10 +6,12 @@ import { CHOSEN } from "./continuing.js";
 
 const BEFORE_SIGN_ON = "before-sign-on";
 
-async function send(path, body, method = "POST") {
+const send = (path, body, method) => callApi(`/session${path}`, body, method);
+
+async function callApi(path, body, method = "POST") {
   const headers = { "Content-Type": "application/json" };
   const options = { method, headers, credentials: "include", body: JSON.stringify(body) };
-  const response = await fetch(`${backendUrl()}/api/session${path}`, options).catch(() => null);
+  const response = await fetch(`${backendUrl()}/api${path}`, options).catch(() => null);
   const answer = await response?.json().catch(() => null);
   if (response?.ok) return answer;
   const { problem, remedy } = answer?.error ?? { problem: "the server did not answer", remedy: "try again" };
@@ -116,6 +118,24 @@ export function SignOut() {
   const [attempt, problem] = useAttempts();
   const signOut = attempt(() => send("", {}, "DELETE").then(() => startAnew()));
   return h("div", null, button("Sign out", "secondary", signOut), problem);
+}
+
+// Invites the holder of the operator token as an admin, and accepts that invitation at once.
+export function CreateOwnAccount({ operator, onSignedIn }) {
+  const [attempt, problem] = useAttempts();
+  const create = attempt(async ({ password }) => {
+    const { url } = await callApi("/people", { name: operator, roles: ["admin"] });
+    await send("/invitation", { invitation: new URLSearchParams(new URL(url).hash.slice(1)).get("invitation"), password });
+    onSignedIn();
+  });
+  return h(
+    "form",
+    { className: "step-test", method: "post", onSubmit: create },
+    h("input", { hidden: true, readOnly: true, value: operator, autoComplete: "username" }),
+    field("New password (12 characters or more)", { name: "password", type: "password", minLength: 12, autoComplete: "new-password" }),
+    button("Create my account", "primary"),
+    problem,
+  );
 }
 
 export function StaySignedIn({ onDone }) {

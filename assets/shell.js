@@ -214,8 +214,9 @@ export function OpenSection({ otherwise }) {
   useEffect(() => {
     const named = document.getElementById(hash.slice(1));
     if (!named && document.querySelector("details[name][open]")) return;
-    const details = named?.closest("details") ?? (named ?? document.getElementById(otherwise))?.querySelector("details");
-    if (details) details.open = true;
+    const section = named ?? document.getElementById(otherwise);
+    let details = section?.querySelector(":scope > details:not(.more)") ?? section?.closest("details");
+    for (; details; details = details.parentElement.closest("details")) details.open = true;
     named?.scrollIntoView();
   }, [hash, key]);
   return null;

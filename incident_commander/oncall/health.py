@@ -16,6 +16,8 @@ from .routes.routing import RouteCriteria, Routing
 from .routes.unconnected import check_unconnected_addresses
 
 NAME = "notifications"
+LOST_ALERTS_TOPIC = "lost alerts/"
+"""How the topic of a warning about refused alerts begins. The endpoint follows."""
 _MAX_EXPLAINED_CHANNELS = 2
 LATE = timedelta(seconds=30)
 """If a page has waited this long, notifications are reported as degraded even if no channel has failed."""

@@ -4,7 +4,7 @@ import asyncio
 import logging
 import time
 from collections.abc import Callable, Iterable
-from datetime import timedelta
+from datetime import datetime, timedelta
 from pathlib import Path
 
 from pydantic import BaseModel, StrictFloat
@@ -30,6 +30,7 @@ from .routes.reloading import Reloader, compare_routes_with_leader
 from .routes.route import Route
 from .routes.routing import RouteCriteria, Routing, list_first_channels
 from .tested_addresses import record_tests
+from .tested_channels import record_channel_tests
 
 RESTART_SECONDS = 5.0
 SCHEDULES_WAIT_SECONDS = 2.0
@@ -178,6 +179,7 @@ class Notifications:
             failures = tuple(f"{each.channel}: {each.failure}" for each in results if each.failure)
             record_published_update(unit, sent.updated({"taken": taken}), now, failures)
             await record_tests(self._database, unit, self.routing, results, now)
+            await record_channel_tests(unit, {result.channel: not result.failure for result in results})
         return results
 
     async def notice(self, subject: str, body: str, severity: Severity) -> None:
@@ -185,6 +187,13 @@ class Notifications:
         async with self._database.write(urgent=severity in URGENT) as unit:
             await self._notice(unit, subject, body, severity)
         self.courier.wake()
+
+    async def has_warned_since(self, topic_prefix: str, since: datetime | None) -> bool:
+        """Return whether `warn` has queued a notice on a topic with this prefix, after a time or ever."""
+        async with self._database.read() as unit:
+            names = await unit.values.names(_WARNINGS.prefix + topic_prefix)
+            warnings = [await unit.values.get(_WARNINGS.with_name(name)) for name in names]
+        return any(last and last.at and (since is None or last.at > since.timestamp()) for last in warnings)
 
     async def warn(self, topic: str, subject: str, body: str, quiet_seconds: float) -> bool:
         """Queue a critical notice, unless any worker has queued one on this topic within `quiet_seconds`.

@@ -66,6 +66,14 @@ def find_network_host(settings: Settings) -> str:
     return next((host for host in hosts if not is_loopback(host)), "")
 
 
+def is_private_host(host: str) -> bool:
+    """Return whether a host's name or address shows that it cannot be reached from the internet."""
+    try:
+        return not ipaddress.ip_address(host).is_global
+    except ValueError:
+        return "." not in host or host.endswith((*_PRIVATE_DOMAINS, ".local", ".localhost"))
+
+
 def explain_how_to_allow_host(host: str) -> str:
     """Return instructions for changing the settings to allow a rejected Host header."""
     name = ascii(parse_url_host(f"//{host}")[:100])[1:-1] or "NAME"

@@ -9,6 +9,8 @@ from ..settings import Settings
 from ..store.repositories.accounts import Account
 from .accounts import Accounts
 from .authenticator import Operator
+from .bind import is_loopback
+from .origins import parse_url_host
 from .rights import Rights, parse_roles
 
 ACCOUNT_PATH = "/ops/account"
@@ -44,6 +46,16 @@ def build_account_url(settings: Settings, invitation: str = "") -> str:
     If an invitation's secret is given, it is placed in the URL fragment, which browsers do not send to the server.
     """
     return settings.resolved_public_url() + ACCOUNT_PATH + (f"#invitation={invitation}" if invitation else "")
+
+
+def warn_of_local_link(settings: Settings) -> str:
+    """Return a warning if an invitation's link opens only on the server, or else an empty string."""
+    if not is_loopback(parse_url_host(settings.resolved_public_url())):
+        return ""
+    return (
+        "A link to this address opens only on the server itself. To invite somebody on another device, set "
+        "IC_PUBLIC_URL to an address that they can reach, and invite them again."
+    )
 
 
 def warn_of_limited_roles(settings: Settings, roles: Sequence[str]) -> str:

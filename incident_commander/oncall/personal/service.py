@@ -30,6 +30,7 @@ from ..routes.unconnected import summarise_people
 from ..service import Notifications
 from ..template_failures import forget_failures, note_result
 from ..tested_addresses import LastTest, record_test
+from ..tested_channels import record_channel_tests
 from .stored import Device, Entry, ExpiredDevice, PersonalAddress, PersonalValues
 from .templates import ChannelTemplate, select_paging_templates
 
@@ -204,6 +205,8 @@ class PersonalChannels:
             await record_access_change(
                 unit, account, account, f"{_kind(entry)} tested", f"{entry.name}: {failure or 'accepted'}"
             )
+            names = (f"{person}: {channel.name}" for person in self.people(account) or [account])
+            await record_channel_tests(unit, dict.fromkeys(names, not failure))
             if tested := self._address(entry):
                 await record_test(self._database, unit, tested[1], LastTest.of_result(result, began_at))
                 await note_result(unit, channel, failure, began_at)

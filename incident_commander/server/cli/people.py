@@ -7,7 +7,12 @@ import typer
 
 from incident_commander.core.access.accounts import Accounts, BadAccount
 from incident_commander.core.access.identity import build_accounts
-from incident_commander.core.access.overview import build_account_url, describe_accounts, warn_of_limited_roles
+from incident_commander.core.access.overview import (
+    build_account_url,
+    describe_accounts,
+    warn_of_limited_roles,
+    warn_of_local_link,
+)
 from incident_commander.core.access.rights import BadRole
 from incident_commander.core.configuration.installed import read_installed_settings
 from incident_commander.core.terminal.exits import exit_on_error
@@ -47,6 +52,7 @@ def invite(name: Name, roles: Roles, by: By = "", yes: Yes = False) -> None:
         )
     )
     _warn(loss.after)
+    _warn(warn_of_local_link(read_installed_settings()))
     _warn(warn_of_limited_roles(read_installed_settings(), roles))
 
 

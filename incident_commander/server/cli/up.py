@@ -158,7 +158,7 @@ def _when_ready(server: "subprocess.Popen[bytes]", host: str, port: int, setting
         f"\nIncident Commander serves at {bound}\n"
         f"  {address}/demo          what it saves: the same incident with and without it\n"
         f"  {address}/ops           your incidents, live\n"
-        f"  {address}/ops/setup     connect your alerts, metrics and notifications\n"
+        f"  {address}/ops/setup     connect your alerts, your team and your systems\n"
         f"  {address}/ops/practice  start an incident in a simulated company\n"
         f"  {address}/transparency  how it decides: recorded runs with evidence, votes and certificates\n"
         f"  {address}/manual/       the manual\n"

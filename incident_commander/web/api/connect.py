@@ -1,17 +1,19 @@
-"""The route from which a system downloads what it needs to be connected, such as the host probe's installer."""
+"""The public routes that Setup needs: the files that connect a system, and the proof that an address leads here."""
 
 import asyncio
+from typing import Annotated
 
-from fastapi import APIRouter
+from fastapi import APIRouter, Query
 from fastapi.responses import PlainTextResponse
 
+from ..setup.public_address import PROOF_PATH, build_installation_proof
 from ..setup.systems import load_connectors
 from .problems import Problem, Refused
 from .services import ApiServices
 
 
 def build_connect_router(services: ApiServices) -> APIRouter:
-    """Create the route `GET /api/connect/{platform}/{name}`."""
+    """Create the routes `GET /api/connect/{platform}/{name}` and `GET /api/installation/proof`."""
     router = APIRouter(tags=["operations"])
 
     @router.get(
@@ -29,5 +31,10 @@ def build_connect_router(services: ApiServices) -> APIRouter:
         if text is None:
             raise Refused(404, "name", name, "there is no such file", "copy the command from the Setup page again")
         return PlainTextResponse(text)
+
+    @router.get(PROOF_PATH, response_class=PlainTextResponse, summary="Prove which installation answers")
+    async def prove_installation(challenge: Annotated[str, Query(max_length=64)] = "") -> PlainTextResponse:
+        """The Setup page asks for this at `IC_PUBLIC_URL`, to check that the address leads to this installation."""
+        return PlainTextResponse(build_installation_proof(services.database, challenge))
 
     return router

@@ -109,7 +109,9 @@ class Setup:
         """Check each cluster and AWS account, as `doctor` does."""
         states, rows_by_platform = await asyncio.gather(
             asyncio.gather(*(source.check() for source in self.connections.sources.infrastructure)),
-            asyncio.gather(*(platform.check_for_setup(self.settings) for platform in list_platforms(Platform))),
+            asyncio.gather(
+                *(platform.check_for_setup(self.connections.settings) for platform in list_platforms(Platform))
+            ),
         )
         return (*build_source_health_rows(states), *chain.from_iterable(reversed(rows_by_platform)))
 

@@ -18,12 +18,6 @@ AMTOOL = """amtool alert add TestAlert service=setup-test severity=warning \\
   --annotation=summary='"This is a test."' \\
   --alertmanager.url=http://localhost:9093"""
 
-CLUSTERS = """[clusters.prod]
-kubeconfig = "prod.kubeconfig"
-context = "prod"
-namespaces = ["shop"]  # Read these namespaces.
-act_in = ["shop"]      # Allow actions here. Each is a dry run until you list it, as in live = ["rollback"]."""
-
 
 def build_alertmanager_snippet(origin: str, *, with_secret: bool) -> str:
     """Return a valid alertmanager.yml, with comments that explain how to merge it into an existing file."""
@@ -63,3 +57,13 @@ def build_curl_command(origin: str, *, with_secret: bool) -> str:
     secret = f"  -H 'Authorization: Bearer {SECRET}' \\\n" if with_secret else ""
     body = '[{"labels": {"alertname": "TestAlert", "service": "setup-test", "severity": "warning"}}]'
     return f"curl {origin}/api/v2/alerts \\\n  -H 'Content-Type: application/json' \\\n{secret}  -d '{body}'"
+
+
+def build_deployment_command(origin: str, *, with_secret: bool) -> str:
+    """Return a curl command that reports a deployment."""
+    secret = f"  -H 'Authorization: Bearer {SECRET}' \\\n" if with_secret else ""
+    body = """{
+  "routing_key": "0123456789abcdef0123456789abcdef",
+  "payload": {"summary": "checkout 4.2 is live", "custom_details": {"service": "checkout"}}
+}"""
+    return f"curl {origin}/v2/change/enqueue \\\n{secret}  -d '{body}'"

@@ -42,7 +42,6 @@ from .reflex_internals import ReflexSockets, allow_socket_origins, build_error_b
 from .settings.page import render_settings_page
 from .settings.scenarios import render_scenarios_page
 from .settings.system import render_system_page
-from .setup.connect_state import ConnectState
 from .setup.page import render_setup_page
 from .setup.state import SetupState
 from .transparency import address as transparency_address
@@ -151,7 +150,14 @@ def create_reflex_app(
         render_setup_page,
         route=SETUP_PATH,
         title="Setup · Incident Commander",
-        on_load=[*bar, SetupState.enter, SetupState.look, ConnectState.look],
+        on_load=[
+            *bar,
+            SetupState.enter,
+            SetupState.look,
+            on_call_state.OnCallState.look,
+            PhoneState.hide_code,
+            ChannelsState.enter,
+        ],
     )
     app.add_page(
         render_account_page,

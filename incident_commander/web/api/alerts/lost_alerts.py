@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 
 from incident_commander.core.texts.wording import format_count
+from incident_commander.oncall.health import LOST_ALERTS_TOPIC
 
 QUIET_SECONDS = 3600.0
 """The minimum time between two notifications about one endpoint. The later one reports the refusals in between."""
@@ -74,7 +75,7 @@ class LostAlerts:
 
     async def _sent(self, notify: Notify, endpoint: str) -> bool:
         lost = self._lost[endpoint]
-        count, topic = lost.count, f"lost alerts/{endpoint}"
+        count, topic = lost.count, LOST_ALERTS_TOPIC + endpoint
         try:
             if not await notify(topic, *_message(endpoint, lost), self._quiet_seconds):
                 return False

@@ -6,7 +6,13 @@ from reflex.event import EventHandler, passthrough_event_spec
 from incident_commander.oncall.personal.service import MAX_NAME_LENGTH
 
 from ..components.dialogs import render_dialog_button
-from ..components.operator import render_checkbox, render_form_dialog, render_hidden_field, render_text_field
+from ..components.operator import (
+    has_viewer_right,
+    render_checkbox,
+    render_form_dialog,
+    render_hidden_field,
+    render_text_field,
+)
 from ..components.panels import render_empty_state, render_muted_text, render_panel, render_rows
 from ..operator import Form
 from .channels_state import CONTROL, ChannelsState, PersonalRow
@@ -44,7 +50,12 @@ def render_channel_warnings() -> rx.Component:
             ChannelsState.person != "",
             rx.el.p("You are paged as ", rx.el.strong(ChannelsState.person), " on every channel that you add here."),
             rx.el.p(
-                "You are not in the on-call routes yet. Ask an admin to link your account on the On call page.",
+                "You are not in the on-call routes yet. ",
+                rx.cond(
+                    has_viewer_right("administer"),
+                    "Add yourself in Setup or on the On call page.",
+                    "Ask an admin to link your account on the On call page.",
+                ),
                 class_name="caution",
             ),
         ),

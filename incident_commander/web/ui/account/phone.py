@@ -9,6 +9,7 @@ from incident_commander.core.access.bind import is_loopback
 from incident_commander.core.access.origins import parse_url_host
 from incident_commander.core.access.overview import CHECKLIST_TAB, build_account_url
 from incident_commander.core.access.phone_codes import CODE_LIFE, create_code
+from incident_commander.core.health import SETUP_PATH
 from incident_commander.web.views.incident.alerts import format_day_and_time
 from incident_commander.web.views.operations import Operations
 
@@ -35,7 +36,10 @@ class PhoneState(OperatorState):
         async def work(operations: Operations, by: str) -> str:
             code, until = await create_code(operations.database, CALLER.get())
             page = build_account_url(get_access_service().identity.settings)
-            if self.router.url.query_parameters.get("tab") == CHECKLIST_TAB:
+            if (
+                self.router.url.query_parameters.get("tab") == CHECKLIST_TAB
+                or self.router.url.path.rstrip("/") == SETUP_PATH
+            ):
                 page += f"?tab={CHECKLIST_TAB}"  # the phone continues with the checklist
             # Browsers do not send the fragment, so the code reaches neither a proxy's log nor a link preview.
             link = f"{page}#{urlencode({'phone': code, 'name': by})}"
@@ -52,9 +56,31 @@ class PhoneState(OperatorState):
         self.phone_image = self.phone_link = self.phone_until = ""
 
 
+_IS_SHOWN = PhoneState.phone_image != ""
+
+
 def render_phone_sign_in() -> rx.Component:
     """Render the panel that signs in a phone."""
-    is_shown = PhoneState.phone_image != ""
+    return render_panel(
+        "Sign in a phone",
+        rx.cond(~_IS_SHOWN, rx.el.p("Sign in your phone now, so that you need no password when you are paged.")),
+        render_phone_code(),
+        name="phone",
+        aside=render_phone_code_button(),
+    )
+
+
+def render_phone_code_button() -> rx.Component:
+    """Render the button that shows or hides the QR code."""
+    return rx.cond(
+        _IS_SHOWN,
+        render_event_button("Hide the code", on_click=PhoneState.hide_code),
+        render_event_button("Show a QR code", on_click=PhoneState.show_code),
+    )
+
+
+def render_phone_code() -> rx.Component:
+    """Render the QR code, if the viewer has asked for one."""
     code = rx.el.div(
         rx.el.img(src=PhoneState.phone_image, alt="QR code that signs in a phone", style={"max_width": "100%"}),
         rx.el.p(
@@ -70,14 +96,4 @@ def render_phone_sign_in() -> rx.Component:
         rx.el.button("Copy the link", type="button", class_name="secondary", data_copy=PhoneState.phone_link),
         style={"display": "grid", "gap": "var(--space-2)", "justify_items": "start"},
     )
-    return render_panel(
-        "Sign in a phone",
-        rx.cond(is_shown, code, rx.el.p("Sign in your phone now, so that you need no password when you are paged.")),
-        render_control_outcome(CONTROL),
-        name="phone",
-        aside=rx.cond(
-            is_shown,
-            render_event_button("Hide the code", on_click=PhoneState.hide_code),
-            render_event_button("Show a QR code", on_click=PhoneState.show_code),
-        ),
-    )
+    return rx.fragment(rx.cond(_IS_SHOWN, code), render_control_outcome(CONTROL))

@@ -15,6 +15,7 @@ from incident_commander.core.access.overview import (
     describe_accounts,
     list_own_credentials,
     warn_of_limited_roles,
+    warn_of_local_link,
 )
 from incident_commander.core.access.rights import RIGHTS
 from incident_commander.core.base import Value
@@ -108,9 +109,10 @@ class AccountState(OperatorState):
             get_access_service().identity.settings, await _get_accounts().invite(form["name"], form["roles"], by)
         )
         advice = f"Send this link to {form['name']}. It can be used once and expires in 7 days."
-        warning = warn_of_limited_roles(get_access_service().identity.settings, [form["roles"]])
+        settings = get_access_service().identity.settings
+        warnings = (warn_of_local_link(settings), warn_of_limited_roles(settings, [form["roles"]]))
         async with self:
-            self.secret, self.secret_for = link, f"{advice} {warning}".strip()
+            self.secret, self.secret_for = link, " ".join(filter(None, (advice, *warnings)))
             self.loss = loss.after
         return f"{form['name']} was invited."
 

@@ -61,7 +61,7 @@ class IfCurrent(_InBrowser):
 
 
 class OpenSection(_InBrowser):
-    """Opens the `details` of the section that the URL's fragment names, or else of the section `otherwise`."""
+    """Opens the `details` of and around the section that the URL's fragment names, or else those of `otherwise`."""
 
     tag = "OpenSection"
 
@@ -180,6 +180,15 @@ class SignInAgain(_Session):
     operator: rx.Var[str]
     signed_in_at: rx.Var[str]
     ways: rx.Var[list[str]]
+    on_signed_in: rx.EventHandler[no_args_event_spec]  # type: ignore[type-arg, valid-type]
+
+
+class CreateOwnAccount(_Session):
+    """The form with which a holder of the operator token creates an admin account in their name, and signs in to it."""
+
+    tag = "CreateOwnAccount"
+
+    operator: rx.Var[str]
     on_signed_in: rx.EventHandler[no_args_event_spec]  # type: ignore[type-arg, valid-type]
 
 

@@ -13,8 +13,11 @@ TOPICS = {
     "metrics": "integrations/prometheus.html",
     "services": "how-to/setup.html#review-your-services",
     "notifications": "how-to/paging.html",
-    "infrastructure": "integrations/kubernetes.html",
-    "actions": "how-to/policy.html",
+    "team": "how-to/on-call.html",
+    "hosting": "running/hosting.html#behind-a-proxy",
+    "deployments": "integrations/deployments.html",
+    "systems": "how-to/setup.html#connect-your-systems",
+    "fixes": "how-to/policy.html",
     "ai": "integrations/model-endpoints.html",
 }
 """The URL of each topic, relative to `/manual/`. A test checks that each page and anchor exists."""

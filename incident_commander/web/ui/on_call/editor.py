@@ -5,7 +5,9 @@ from reflex.event import no_args_event_spec
 
 from incident_commander.core.health import SETUP_PATH
 from incident_commander.web.views.on_call.forms.fields import FormField
+from incident_commander.web.views.on_call.forms.start import FIRST_PERSON_FIELDS
 
+from ..components.commands import render_command
 from ..components.dialogs import render_dialog_button
 from ..components.help import render_help_link
 from ..components.operator import (
@@ -22,13 +24,14 @@ from ..components.panels import (
     render_muted_text,
     render_panel,
     render_rows,
+    render_warning,
 )
 from .editor_state import EDIT, SAVE, UNDO, EditorState
 from .import_report import render_import_report
 from .import_state import ImportState
 from .route_rows import RouteRow
 from .rows import TurnRow
-from .state import OnCallState
+from .state import InvitationRow, OnCallState
 
 _BROWSER_ZONE = rx.Var("Intl.DateTimeFormat().resolvedOptions().timeZone").to(str)
 _SHIFTS_SHOWN = 5
@@ -82,15 +85,44 @@ def render_first_setup() -> rx.Component:
             rx.el.a("add it in Setup", href=f"{SETUP_PATH}#notifications"),
             ".",
         ),
-        render_operator_controls(
-            _form(OnCallState.first_fields, "start", "", OnCallState.revision),
-            rx.cond(EditorState.review.kind == "start", _review(True)),
-            rx.cond(EditorState.editing.kind == "", render_control_error(EDIT)),
-            to="set up who is on call",
-            right="administer",
-        ),
+        render_operator_controls(render_first_form(), to="set up who is on call", right="administer"),
         name="first-setup",
     )
+
+
+def render_first_form(*, is_short: bool = False) -> rx.Component:
+    """Render the form for the first rotation, and its preview. A short form shows one person, and the rest on request."""
+    fields, revision = OnCallState.first_fields, OnCallState.revision
+    if is_short:
+        later = rx.foreach(fields[FIRST_PERSON_FIELDS:], lambda field: _field(field, False))
+        more = render_expandable("More people, handover and backup", rx.el.div(later, class_name="control-form"))
+        form = _form(fields[1:FIRST_PERSON_FIELDS], "start", "", revision, more)
+    else:
+        form = _form(fields, "start", "", revision)
+    return rx.fragment(
+        form,
+        rx.cond(EditorState.review.kind == "start", _review(True)),
+        rx.cond(EditorState.editing.kind == "", render_control_error(EDIT)),
+    )
+
+
+def render_invitations() -> rx.Component:
+    """Render the links of the people whom the viewer has just invited, if there are any."""
+
+    def link(row: InvitationRow) -> rx.Component:
+        return rx.el.li(rx.el.strong(row.name), render_command(row.url, label=f"Invitation for {row.name}"))
+
+    lines = rx.Var.create(OnCallState.invitations).map(lambda row: row.name + "\t" + row.url)
+    copy = render_event_button("Copy all links", style="quiet-button", data_copy=lines.join("\n"))
+    panel = render_panel(
+        "Invitations",
+        rx.el.p("Send each person their link. It can be used once, expires in 7 days, and is not shown again."),
+        rx.cond(OnCallState.invitation_warning != "", render_warning(rx.el.p(OnCallState.invitation_warning))),
+        render_rows(OnCallState.invitations, link, class_name=None),
+        name="invitations",
+        aside=rx.el.div(copy, render_event_button("Done", on_click=OnCallState.hide_invitations), class_name="buttons"),
+    )
+    return rx.cond(OnCallState.invitations, panel)
 
 
 def render_route_steps(route: RouteRow, *controls: rx.Component) -> rx.Component:

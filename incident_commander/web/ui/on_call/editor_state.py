@@ -6,7 +6,7 @@ from datetime import datetime
 
 import reflex as rx
 
-from incident_commander.core.access.overview import build_account_url, describe_accounts
+from incident_commander.core.access.overview import build_account_url, describe_accounts, warn_of_local_link
 from incident_commander.core.base import Value
 from incident_commander.core.texts.reader_zone import use_reader_zone
 from incident_commander.oncall.duty.threads import compute_in_thread
@@ -104,6 +104,7 @@ class EditorState(OnCallState):
         invitations = await _invite(invited, by)
         async with self:
             self.invitations = [*self.invitations, *invitations]
+            self.invitation_warning = warn_of_local_link(get_access_service().identity.settings)
             self.review, self._proposed = PendingReview(), ""
             await self._read()
         return notice

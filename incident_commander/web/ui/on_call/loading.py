@@ -22,7 +22,6 @@ from incident_commander.oncall.tested_addresses import TestedAddresses, read_tes
 from incident_commander.web.views.local_times import localise_text_times
 from incident_commander.web.views.on_call.addresses import build_address_rows, build_provider_rows
 from incident_commander.web.views.on_call.forms.backup import find_backup_offers
-from incident_commander.web.views.on_call.forms.start import START_FIELDS
 from incident_commander.web.views.on_call.imports import LastImportView, build_last_import_view
 from incident_commander.web.views.on_call.listing import OnCallListing
 from incident_commander.web.views.on_call.overview import OnCallOverview, build_on_call_overview
@@ -89,7 +88,6 @@ async def read_page(operations: Operations, rights: Rights, server: str, query: 
         "may_undo": may_undo,
         "revision": revision,
         "export_url": f"{server}/api/on-call/routes/export",
-        "first_fields": START_FIELDS if may_edit and not found.has_routes else [],
         "unconnected": found.unconnected.removesuffix(f" {ADVICE}") if rights.has("administer") else found.unconnected,
         **await _providers(operations, rights, phones),
         "last_import": await build_last_import_view(database) if rights.has("administer") else LastImportView(),

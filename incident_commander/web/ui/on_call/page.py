@@ -4,18 +4,15 @@ import reflex as rx
 
 from ..components.browser import Every
 from ..components.chrome import render_page
-from ..components.commands import render_command
 from ..components.dialogs import render_dialog, render_dialog_button
 from ..components.operator import has_viewer_right, render_access_denied, render_form_dialog, render_text_field
 from ..components.panels import (
     render_empty_state,
-    render_event_button,
     render_expandable,
     render_first_rows,
     render_muted_text,
     render_panel,
     render_placeholder,
-    render_rows,
     render_tabs,
 )
 from ..ops.connection import render_connection_status
@@ -26,6 +23,7 @@ from .editor import (
     render_edit_button,
     render_editor_dialog,
     render_first_setup,
+    render_invitations,
     render_risk_confirmation,
     render_warnings_box,
 )
@@ -44,7 +42,7 @@ from .providers import render_provider_dialogs, render_provider_warning, render_
 from .rows import EVERYBODY
 from .schedules import render_schedules_tab
 from .search import render_on_call_search, render_side_links
-from .state import CONTROL, PATH, InvitationRow, OnCallState
+from .state import CONTROL, PATH, OnCallState
 from .trial_mode import render_trial_mode_button, render_trial_mode_panel
 
 LOOK_SECONDS = 5
@@ -64,7 +62,7 @@ def render_on_call_page() -> rx.Component:
         rx.cond(OnCallState.routes_problem != "", _render_rejected_routes()),
         render_warnings_box(OnCallState.routes_warnings, role="alert"),
         render_provider_warning(),
-        rx.cond(OnCallState.invitations, _invitations()),
+        render_invitations(),
         rx.cond(
             OnCallState.ready,
             rx.el.div(rx.cond(OnCallState.has_routes, _tabs(), _empty()), data_ready=""),
@@ -123,21 +121,6 @@ def _menu() -> rx.Component:
         rx.cond(OnCallState.may_edit & OnCallState.has_routes, export),
         render_trial_mode_button(),
         kind="menu",
-    )
-
-
-def _invitations() -> rx.Component:
-    def link(row: InvitationRow) -> rx.Component:
-        return rx.el.li(rx.el.strong(row.name), render_command(row.url, label=f"Invitation for {row.name}"))
-
-    lines = rx.Var.create(OnCallState.invitations).map(lambda row: row.name + "\t" + row.url)
-    copy = render_event_button("Copy all links", style="quiet-button", data_copy=lines.join("\n"))
-    return render_panel(
-        "Invitations",
-        rx.el.p("Send each person their link. It can be used once, expires in 7 days, and is not shown again."),
-        render_rows(OnCallState.invitations, link, class_name=None),
-        name="invitations",
-        aside=rx.el.div(copy, render_event_button("Done", on_click=OnCallState.hide_invitations), class_name="buttons"),
     )
 
 

@@ -20,6 +20,7 @@ from incident_commander.oncall.pager_testing import Tested
 from incident_commander.oncall.routes.preview import preview_alert_routes
 from incident_commander.web.views.on_call.addresses import ProviderRow
 from incident_commander.web.views.on_call.forms.fields import FormField
+from incident_commander.web.views.on_call.forms.start import build_start_fields
 from incident_commander.web.views.on_call.imports import LastImportView
 from incident_commander.web.views.on_call.listing import MAX_SEARCH_CHARACTERS
 from incident_commander.web.views.on_call.overview import parse_channel_service
@@ -113,6 +114,7 @@ class OnCallState(OperatorState):
     export_url: str = ""
     first_fields: list[FormField] = []
     invitations: list[InvitationRow] = []
+    invitation_warning: str = ""
     routes: list[RouteRow] = []
     found: list[RouteRow] = []
     found_note: str = ""
@@ -228,7 +230,12 @@ class OnCallState(OperatorState):
         except (SQLAlchemyError, DatabaseClosed) as error:
             self.trouble = f"The database query failed: {type(error).__name__}."
             return
-        shown |= {"ready": True, "trouble": ""}
+        is_first = shown["may_edit"] and not shown["has_routes"]
+        shown |= {
+            "ready": True,
+            "trouble": "",
+            "first_fields": build_start_fields(CALLER.get().name) if is_first else [],
+        }
         if shown["routes"] != self.routes:
             shown |= {"found": [], "found_note": ""}
         if not shown["may_edit"]:

@@ -21,13 +21,14 @@ from ..components.operator import (
 from ..components.panels import render_event_button, render_expandable, render_muted_text, render_rows
 from ..operator import OperatorState
 from .connect_state import CHOOSE, CONNECT, DISCONNECT, INSTRUCT, REPLACE_KEYS, TEST, ConnectState
+from .state import SetupState
 
 _FORM = ConnectState.connection
 
 
 def render_system_connections() -> rx.Component:
     """Render each kind of system with its connected systems and, below the chosen kind, the form."""
-    kinds = render_rows(ConnectState.kinds, _render_kind, class_name="system-kinds")
+    kinds = render_rows(SetupState.view.kinds, _render_kind, class_name="system-kinds")
     return render_operator_controls(kinds, _render_result(), to="see and connect systems", right="administer")
 
 
@@ -109,7 +110,7 @@ def _render_system(system: SystemRow, is_editable: bool) -> rx.Component:
         render_hidden_field("platform", system.platform),
         render_hidden_field("name", system.name),
         render_submit_button("Test", f"{TEST} {system.platform} {system.name}", "secondary", busy="Testing…"),
-        on_submit=ConnectState.test,
+        on_submit=ConnectState.check,
     )
     disconnect = render_dialog_button(
         "Disconnect", "disconnect-system", "quiet-button", platform=system.platform, name=system.name

@@ -1,23 +1,18 @@
 """The event handlers of the form that connects a system. The connection fields are never stored in a Reflex state."""
 
-import contextlib
-
 import reflex as rx
-from sqlalchemy.exc import SQLAlchemyError
 
 from incident_commander.core.base import Value
 from incident_commander.core.entries import NotSaved
 from incident_commander.core.health import HealthRow
-from incident_commander.core.store import DatabaseClosed
 from incident_commander.platforms.connecting import ConnectionField, ConnectionQuestion, ConnectionStep
 from incident_commander.web.setup.systems import SystemConnections, read_answers
 from incident_commander.web.views.operations import Operations
 from incident_commander.web.views.pages.address import MAX_PARAMETER_LENGTH
-from incident_commander.web.views.setup.systems import SystemKind, list_system_kinds
 
 from ..hosting.links import find_server_url
-from ..operator import CALLER, Form, OperatorState, handle_form, read_form_answers, run_control
-from ..services import NotRunning, get_running_services
+from ..operator import CALLER, Form, handle_form, read_form_answers, run_control
+from .state import SetupState
 
 CHOOSE, INSTRUCT, CONNECT = "choose system", "instruct system", "connect system"
 TEST, DISCONNECT, REPLACE_KEYS = "test system", "toast:disconnect system", "toast:replace keys"
@@ -41,25 +36,11 @@ class ConnectionForm(Value):
     question: ConnectionQuestion = _NO_QUESTION
 
 
-class ConnectState(OperatorState):
-    """The connected systems, the open form, and the checks of the last test. All are empty unless an admin looks."""
+class ConnectState(SetupState):
+    """The form that an admin has open, and the checks of their last test."""
 
-    kinds: list[SystemKind] = []
     connection: ConnectionForm = ConnectionForm()
     checks: list[HealthRow] = []
-
-    @rx.event()
-    async def look(self) -> None:
-        """Load the connected systems for an admin. For anybody else, remove what an admin saw in this tab."""
-        if not CALLER.get().rights.has("administer"):
-            if self.kinds:
-                self.kinds, self.connection, self.checks = [], ConnectionForm(), []
-            return
-        # The checklist says so if the services or the database are away.
-        with contextlib.suppress(NotRunning, SQLAlchemyError, DatabaseClosed):
-            kinds = list(await list_system_kinds(get_running_services().operations.setup))
-            if kinds != self.kinds:  # Reflex sends every var that is assigned.
-                self.kinds = kinds
 
     @handle_form(CHOOSE)
     async def choose(self, operations: Operations, by: str, form: Form) -> str:
@@ -98,22 +79,22 @@ class ConnectState(OperatorState):
             async with self:
                 self.connection = self.connection.updated({"question": tested})
             return ""
-        kinds = await list_system_kinds(operations.setup)
         async with self:
-            self.connection, self.kinds, self.checks = ConnectionForm(), list(kinds), list(tested.rows)
+            self.connection, self.checks = ConnectionForm(), [row for row in tested.rows if row.state == "ok"]
+            await self._read()
         return tested.result
 
     @rx.event(background=True)
-    async def test(self, form: Form) -> None:
+    async def check(self, form: Form) -> None:
         """Test a connected system."""
         answers = read_form_answers(form)
         platform, name = answers["platform"][:MAX_PARAMETER_LENGTH], answers["name"][:MAX_PARAMETER_LENGTH]
 
         async def work(operations: Operations, by: str) -> str:
             rows = await _build_systems(self, operations).check(platform, name)
-            kinds = await list_system_kinds(operations.setup)
             async with self:
-                self.kinds, self.checks = list(kinds), [row for row in rows if row.state == "ok"]
+                self.checks = [row for row in rows if row.state == "ok"]
+                await self._read()
             return f"The test of {name} failed." if any(row.state == "down" for row in rows) else f"{name} answered."
 
         await run_control(self, f"{TEST} {platform} {name}", work)
@@ -121,9 +102,8 @@ class ConnectState(OperatorState):
     @handle_form(DISCONNECT)
     async def disconnect(self, operations: Operations, by: str, form: Form) -> str:
         await _build_systems(self, operations).disconnect(form["platform"], form["name"])
-        kinds = await list_system_kinds(operations.setup)
         async with self:
-            self.kinds = list(kinds)
+            await self._read()
         return f"{form['name']} is disconnected."
 
     @handle_form(REPLACE_KEYS)

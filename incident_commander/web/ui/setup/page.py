@@ -3,7 +3,6 @@
 import reflex as rx
 
 from incident_commander.core.health import SETUP_PATH
-from incident_commander.web.views.setup.checklist import REQUIRED
 
 from ..components.browser import Every, OpenSection
 from ..components.commands import render_command
@@ -12,10 +11,9 @@ from ..components.icons import render_icon
 from ..components.operator import SIGNED_IN
 from ..components.panels import render_expandable, render_warning
 from ..settings.frame import render_settings_frame
-from . import connections, files, model, services
+from . import channels, connections, fixes, model, services, team
 from .connect import render_system_dialogs
-from .connect_state import ConnectState
-from .parts import IS_ADMIN, STEPS, render_step_icon
+from .parts import IS_ADMIN, STEPS, render_mark, status_of
 from .state import SetupState
 
 LOOK_SECONDS = 2
@@ -28,19 +26,18 @@ def render_setup_page() -> rx.Component:
             SetupState.access_warning != "", render_warning(rx.el.p(SetupState.access_warning), id="access-warning")
         ),
         rx.cond(SetupState.ready & ~IS_ADMIN, _sign_in()),
-        connections.render_alerts_step(),
-        connections.render_metrics_step(),
         model.render_model_step(),
-        connections.render_notifications_step(),
-        services.render_services_step(),
-        files.render_infrastructure_step(),
-        files.render_actions_step(),
+        connections.render_alerts_step(),
+        team.render_team_step(),
+        connections.render_systems_step(),
+        fixes.render_fixes_step(),
         class_name="column",
     )
     content = rx.el.div(
         _checklist(),
         steps,
-        connections.render_delete_secret_dialogs(),
+        connections.render_disconnect_prometheus_dialog(),
+        channels.render_remove_channel_dialog(),
         model.render_disconnect_dialog(),
         render_system_dialogs(),
         services.render_correct_service_dialog(),
@@ -51,18 +48,20 @@ def render_setup_page() -> rx.Component:
         class_name="console setup",
     )
     # `temporal` drops the event while the server is away, so that none pile up.
-    looking = Every.create(seconds=LOOK_SECONDS, on_tick=[SetupState.look.temporal, ConnectState.look.temporal])  # type: ignore[attr-defined]
-    links = (rx.el.li(rx.el.a(render_step_icon(name), title, href=f"#{name}")) for name, title in STEPS.items())
+    looking = Every.create(seconds=LOOK_SECONDS, on_tick=SetupState.look.temporal)  # type: ignore[attr-defined]
+    links = (
+        rx.el.li(rx.el.a(render_mark(status_of(name).state), title, href=f"#{name}")) for name, title in STEPS.items()
+    )
     return render_settings_frame(SETUP_PATH, content, looking, sections=rx.el.ol(*links, aria_label="Steps"))
 
 
 def _checklist() -> rx.Component:
     done = SetupState.view.done
-    progress = rx.cond(SetupState.ready, f"Required steps completed: {done} of {len(REQUIRED)}.", "Checking each step…")
+    progress = rx.cond(SetupState.ready, f"Steps completed: {done} of {len(STEPS)}.", "Checking each step…")
     return rx.el.div(
         rx.el.h1("Setup"),
         rx.el.p(progress, id="setup-progress", class_name="muted"),
-        rx.el.progress(value=done, max=len(REQUIRED), aria_labelledby="setup-progress"),
+        rx.el.progress(value=done, max=len(STEPS), aria_labelledby="setup-progress"),
         class_name="checklist",
     )
 

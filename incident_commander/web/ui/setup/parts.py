@@ -1,5 +1,7 @@
 """The components that all steps of the Setup page share: the frame, the status, the test and its result."""
 
+from itertools import pairwise
+
 import reflex as rx
 
 from incident_commander.web.views.setup.checklist import ChecklistStep, Configured
@@ -12,23 +14,23 @@ from ..components.panels import render_muted_text, render_rows
 from ..operator import OperatorState
 from .state import SetupState
 
-STEPS = {
-    "alerts": "Send your alerts",
-    "metrics": "Connect metrics",
-    "ai": "Connect a language model (recommended)",
-    "notifications": "Get notified",
+STEPS = {"alerts": "Alerts", "team": "Team and phone", "systems": "Your systems", "fixes": "Fixes"}
+PARTS = {
+    "ai": "Language model (recommended)",
+    "notifications": "Shared channel, such as Slack (optional)",
+    "metrics": "Prometheus",
     "services": "Review your services (optional)",
-    "infrastructure": "Connect a cluster or AWS account (optional)",
-    "actions": "Allow actions (optional)",
 }
+"""What has a status of its own, but is not a numbered step."""
 _GUIDES = {
     "alerts": "See all alert sources.",
+    "team": "Read the on-call guide.",
+    "systems": "Read the guide.",
+    "fixes": "Read the policy guide.",
+    "ai": "Read the model guide.",
+    "notifications": "Read the paging guide.",
     "metrics": "Read the Prometheus guide.",
     "services": "Read how to correct them.",
-    "notifications": "Read the paging guide.",
-    "infrastructure": "Read the Kubernetes guide.",
-    "actions": "Read the policy guide.",
-    "ai": "Read the model guide.",
 }
 IS_ADMIN = has_viewer_right("administer")
 SECRET = {"type": "password", "custom_attrs": {"autoComplete": "new-password"}}
@@ -41,9 +43,8 @@ def status_of(name: str) -> ChecklistStep:
     return step
 
 
-def render_step_icon(name: str) -> rx.Component:
+def render_mark(state: rx.Var[str] | str) -> rx.Component:
     """Render the icon for a step's state, with a text alternative for screen readers."""
-    state = status_of(name).state
     sign = rx.match(
         state,
         ("done", render_icon("circle-check")),
@@ -56,24 +57,16 @@ def render_step_icon(name: str) -> rx.Component:
 
 def render_setup_step(name: str, purpose: str, *content: rx.Component) -> rx.Component:
     """Render a step that shows its live status, and its content on request. Opening a step closes the others."""
-    found = status_of(name)
-    head = rx.el.summary(
-        rx.el.h2(render_step_icon(name), STEPS[name], id=f"{name}-title"),
-        rx.cond(SetupState.ready, rx.el.span(found.status, class_name="step-status", data_state=found.state)),
-    )
-    body = rx.el.div(
-        render_muted_text(purpose, " ", render_help_link(_GUIDES[name], name)),
-        render_health_rows(found.rows),
-        render_rows(found.configured, _render_read_only_setting, class_name="configured"),
-        *content,
-        class_name="step-body",
-    )
-    return rx.el.section(
-        rx.el.details(head, body, custom_attrs={"name": "step"}),
-        id=name,
-        class_name="panel step",
-        aria_labelledby=f"{name}-title",
-    )
+    title = f"{list(STEPS).index(name) + 1}. {STEPS[name]}" if name in STEPS else PARTS[name]
+    heading = rx.el.h2(render_mark(status_of(name).state), title, id=f"{name}-title")
+    details = _render_details(name, heading, purpose, *content, _render_way_on(name), custom_attrs={"name": "step"})
+    return rx.el.section(details, id=name, class_name="panel step", aria_labelledby=f"{name}-title")
+
+
+def render_step_part(name: str, purpose: str, *content: rx.Component) -> rx.Component:
+    """Render a part of a step, which has its own status and opens on request."""
+    heading = rx.el.h3(PARTS[name])
+    return rx.el.div(_render_details(name, heading, purpose, *content), id=name, class_name="step-part")
 
 
 def render_step_button(label: str, control: rx.Var[str] | str, kind: rx.Var[str] | str = "secondary") -> rx.Component:
@@ -82,14 +75,18 @@ def render_step_button(label: str, control: rx.Var[str] | str, kind: rx.Var[str]
 
 
 def render_step_test_form(
-    step_name: str, label: str, *fields: rx.Component, name: rx.Var[str] | str = ""
+    step_name: str,
+    label: str,
+    *fields: rx.Component,
+    name: rx.Var[str] | str = "",
+    kind: rx.Var[str] | str = "secondary",
 ) -> rx.Component:
     """Render the form that runs a step's test, for admins."""
     form = rx.el.form(
         render_hidden_field("step", step_name),
         render_hidden_field("name", name),
         *fields,
-        render_step_button(label, f"test {step_name} {name}"),
+        render_step_button(label, f"test {step_name} {name}", kind),
         on_submit=SetupState.test,
         class_name="step-test",
     )
@@ -109,6 +106,32 @@ def render_step_result(name: str) -> rx.Component:
         role="status",
         class_name="step-result",
     )
+
+
+def _render_details(
+    name: str, heading: rx.Component, purpose: str, *content: rx.Component, **attributes: object
+) -> rx.Component:
+    step = status_of(name)
+    status = rx.cond(SetupState.ready, rx.el.span(step.status, class_name="step-status", data_state=step.state))
+    body = rx.el.div(
+        render_muted_text(purpose, " ", render_help_link(_GUIDES[name], name)),
+        render_health_rows(step.rows),
+        render_rows(step.configured, _render_read_only_setting, class_name="configured"),
+        *content,
+        class_name="step-body",
+    )
+    return rx.el.details(rx.el.summary(heading, status), body, **attributes)
+
+
+def _render_way_on(name: str) -> rx.Component:
+    """Render the link to the following step. It stands out once this step is done."""
+    following = dict(pairwise(STEPS)).get(name)
+    if following is None:
+        return rx.fragment()
+    is_done = status_of(name).state == "done"
+    label = rx.cond(is_done, f"Next: {STEPS[following]}", f"Skip to {STEPS[following]}")
+    link = rx.el.a(label, href=f"#{following}", class_name=rx.cond(is_done, "primary", "quiet-button"))
+    return rx.el.div(link, class_name="way-on")
 
 
 def _render_read_only_setting(setting: Configured) -> rx.Component:

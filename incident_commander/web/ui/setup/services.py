@@ -1,4 +1,4 @@
-"""The setup step in which an admin reviews the discovered services, and confirms or corrects them."""
+"""The part of Setup in which an admin reviews the discovered services, and confirms or corrects them."""
 
 import reflex as rx
 
@@ -17,7 +17,7 @@ from ..components.operator import (
     render_text_field,
 )
 from ..components.panels import render_expandable, render_muted_text, render_rows
-from .parts import IS_ADMIN, render_setup_step, render_step_result
+from .parts import IS_ADMIN, render_step_part, render_step_result
 from .state import SetupState
 
 _VIEW = SetupState.services
@@ -27,7 +27,7 @@ _CORRECTIONS = {
 }  # fmt: skip
 
 
-def render_services_step() -> rx.Component:
+def render_services_part() -> rx.Component:
     """Render the graph, the services, and the forms that confirm them and undo corrections."""
     legend = render_muted_text("Calls go from left to right. A dashed line is an assumed call.")
     assumed = (rx.el.input(type="checkbox", name="assumed"), "Also confirm the assumed calls, which were not observed")
@@ -43,7 +43,7 @@ def render_services_step() -> rx.Component:
         rx.foreach(_VIEW.saved, lambda c: _render_saved_correction(c, c)),
         class_name="channels",
     )
-    return render_setup_step(
+    return render_step_part(
         "services",
         "The built-in checks follow these calls between your services to the root cause. Check the calls.",
         rx.cond(_VIEW.graph.nodes, rx.el.div(render_service_graph(_VIEW.graph), legend, class_name="drawing")),

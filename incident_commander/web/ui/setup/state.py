@@ -23,14 +23,16 @@ from incident_commander.web.setup.corrections import hash_unconfirmed_claims, li
 from incident_commander.web.setup.entries import validate_correction_entry
 from incident_commander.web.setup.model_entry import ModelForm
 from incident_commander.web.setup.model_terms import describe_model_text_choice
+from incident_commander.web.setup.public_address import check_public_address
 from incident_commander.web.setup.service import Setup
 from incident_commander.web.views.operations import Operations
 from incident_commander.web.views.pages.address import MAX_PARAMETER_LENGTH, build_incident_href
 from incident_commander.web.views.setup.checklist import SetupView, build_setup_view
 from incident_commander.web.views.setup.services import SetupServicesView, build_services_step_view
+from incident_commander.web.views.setup.team import TeamView, build_team_view
 
 from ..hosting.links import find_server_url
-from ..operator import Form, OperatorState, localise_for_viewer, run_control
+from ..operator import CALLER, Form, OperatorState, localise_for_viewer, run_control
 from ..services import NotRunning, get_access_service, get_running_services
 
 _DECISIONS = {
@@ -65,6 +67,7 @@ class SetupState(OperatorState):
     trouble: str = ""
     view: SetupView = SetupView()
     services: SetupServicesView = SetupServicesView()
+    team: TeamView = TeamView()
     outcome: SetupResult = SetupResult()
     saves: int = 0
     progress: list[str] = []
@@ -76,6 +79,7 @@ class SetupState(OperatorState):
     alertmanager: str = ""
     prometheus: str = ""
     curl: str = ""
+    deployment: str = ""
 
     @rx.event()
     def enter(self) -> None:
@@ -91,6 +95,7 @@ class SetupState(OperatorState):
         self.alertmanager = snippets.build_alertmanager_snippet(self.origin, with_secret=with_secret)
         self.prometheus = snippets.build_prometheus_snippet(self.origin, with_secret=with_secret)
         self.curl = snippets.build_curl_command(self.origin, with_secret=with_secret)
+        self.deployment = snippets.build_deployment_command(self.origin, with_secret=with_secret)
 
     @rx.event()
     async def look(self) -> None:
@@ -181,16 +186,20 @@ class SetupState(OperatorState):
         await _apply(self, "services", control, lambda *of: _change_services(form, *of))
 
     async def _read(self) -> None:
+        who = CALLER.get()
+        is_admin = who.rights.has("administer")
         try:
-            view = localise_for_viewer(self, await build_setup_view(get_running_services().operations))
-            services = await asyncio.to_thread(build_services_step_view, get_running_services().operations.setup)
+            operations = get_running_services().operations
+            view = localise_for_viewer(self, await build_setup_view(operations, is_for_admin=is_admin))
+            services = await asyncio.to_thread(build_services_step_view, operations.setup)
+            team = await build_team_view(operations, who) if is_admin else TeamView()
         except NotRunning as error:
             self.trouble = text.format_clause_as_sentence(str(error))
             return
         except (SQLAlchemyError, DatabaseClosed) as error:
             self.trouble = f"The database query failed: {type(error).__name__}."
             return
-        for name, value in {"ready": True, "trouble": "", "view": view, "services": services}.items():
+        for name, value in {"ready": True, "trouble": "", "view": view, "services": services, "team": team}.items():
             if getattr(self, name) != value:  # Reflex sends every var that is assigned
                 setattr(self, name, value)
 
@@ -233,15 +242,20 @@ def _notification_row(result: Tested) -> HealthRow:
 async def _test(step: str, form: Form, report: Callable[[str], Awaitable[None]], setup: Setup, by: str) -> SetupResult:
     match step:
         case "alerts":
-            summary = "The test alert opened an incident, which was closed again. Nobody was notified."
+            summary = (
+                "The test alert opened an incident, which was closed again. Nobody was notified. To finish this step, "
+                "send an alert from your monitoring."
+            )
             return SetupResult(summary=summary, href=build_incident_href(await setup.test_alerts(by)))
         case "metrics":
             return _summarise_discovery(await setup.test_metrics())
-        case "notifications":
+        case "address":
+            return SetupResult(summary=(await check_public_address(setup.changes.database, setup.settings)).detail)
+        case "notifications" | "team":
             rows = tuple(map(_notification_row, await setup.test_notifications(by, _field(form, "name"))))
             return _summarise_tests(rows, "No channel is set up to receive all notifications.")
         case "infrastructure":
-            return _summarise_tests(await setup.test_infrastructure(), "No cluster or AWS account is configured yet.")
+            return _summarise_tests(await setup.test_infrastructure(), "No system is connected yet.")
         case "actions":
             return await _decisions(setup, _field(form, "service").strip())
         case "ai" if _field(form, "name") == "aws":

@@ -2,7 +2,6 @@
 
 import asyncio
 from collections.abc import Sequence
-from typing import Literal
 
 from incident_commander.core.base import Value
 from incident_commander.core.configuration.origins import describe_setting_origin
@@ -10,17 +9,21 @@ from incident_commander.core.health import HealthRow
 from incident_commander.core.incident import TEST_SOURCE
 from incident_commander.core.settings import Settings
 from incident_commander.core.texts import wording as text
+from incident_commander.oncall.health import LOST_ALERTS_TOPIC
 from incident_commander.oncall.health import NAME as NOTIFICATIONS
-from incident_commander.web.setup.checks import NO_POLICY, build_gap_health_row, build_source_health_rows
+from incident_commander.web.setup.checks import build_gap_health_row, build_source_health_rows
 from incident_commander.web.setup.corrections import list_unconfirmed_claims
 from incident_commander.web.setup.coverage import HOW_TO_ADD_SERVICES, UNREADABLE
 
 from ..on_call.overview import parse_channel_service
 from ..operations import Operations
+from .fixes import build_fixes_step
 from .model import ModelView, build_model_step_view
+from .step import ChecklistStep, Configured, State
+from .systems import SystemKind, build_systems_step, list_system_kinds
+from .team import build_team_step
 
-State = Literal["todo", "done", "problem"]
-REQUIRED = ("alerts", "metrics", "notifications")
+STEP_NAMES = ("alerts", "team", "systems", "fixes")
 _MAX_FAILURES = 3
 """How many failed readings the services step shows. One outage often causes many similar failures."""
 
@@ -32,25 +35,8 @@ _SENDERS = {
 _READ_ONLY = {
     "metrics": ("prometheus_url", "topology_file"),
     "notifications": ("notify_urls", "notify_file"),
-    "infrastructure": ("kubernetes_file", "resources_file", "aws_regions"),
-    "actions": ("policy_file",),
+    "fixes": ("policy_file",),
 }
-
-
-class Configured(Value):
-    """A setting that the page cannot change, and where it is set. `value` is empty if the setting is a secret."""
-
-    origin: str
-    value: str = ""
-
-
-class ChecklistStep(Value):
-    """The status of one step, with the state of its sources and its read-only settings."""
-
-    state: State = "todo"
-    status: str = ""
-    rows: tuple[HealthRow, ...] = ()
-    configured: tuple[Configured, ...] = ()
 
 
 class ChannelRow(Value):
@@ -65,8 +51,9 @@ class SetupView(Value):
     """The data that the Setup page shows before any test is run.
 
     Attributes:
-        done: How many of the required steps are done.
-        next_step: The first required step that is not done, or else the first step with a problem. It may be empty.
+        done: How many of the four steps are done.
+        next_step: The first step that is not done, or else the first part with a problem. It may be empty.
+        kinds: The connected systems. It is empty unless the viewer is an admin.
         channels_for_all: How many of the channels get every notification.
         prometheus_url: The saved Prometheus URL, which contains no credentials. It is empty if no URL is saved.
         prometheus_credentials: The kind of the saved credentials; empty if there are none.
@@ -76,13 +63,15 @@ class SetupView(Value):
     """
 
     alerts: ChecklistStep = ChecklistStep()
+    team: ChecklistStep = ChecklistStep()
+    systems: ChecklistStep = ChecklistStep()
+    fixes: ChecklistStep = ChecklistStep()
     metrics: ChecklistStep = ChecklistStep()
     services: ChecklistStep = ChecklistStep()
     notifications: ChecklistStep = ChecklistStep()
-    infrastructure: ChecklistStep = ChecklistStep()
-    actions: ChecklistStep = ChecklistStep()
     ai: ChecklistStep = ChecklistStep()
     model: ModelView = ModelView()
+    kinds: tuple[SystemKind, ...] = ()
     done: int = 0
     next_step: str = ""
     channels: tuple[ChannelRow, ...] = ()
@@ -94,24 +83,19 @@ class SetupView(Value):
     alerts_need_secret: bool = False
 
 
-async def build_setup_view(operations: Operations) -> SetupView:
+async def build_setup_view(operations: Operations, *, is_for_admin: bool = False) -> SetupView:
     """Read the status of each setup step. The result contains no secrets."""
     setup = operations.setup
     settings, saved = setup.settings, setup.connections.saved
-    without_metrics = "the built-in checks cannot find root causes or propose fixes"
-    if setup.connections.environment.clusters:
-        without_metrics = "only causes that are visible in your Kubernetes clusters are found and fixed"
-    steps = {
+    kinds = await list_system_kinds(setup)
+    steps = await _read_parts(operations)
+    sources = build_source_health_rows([source.get_state() for source in setup.connections.sources.infrastructure])
+    steps |= {
         "alerts": await _alerts(operations),
-        "metrics": _of_sources(await setup.metrics_rows(), f"No metrics are connected, so {without_metrics}."),
-        "services": _services(operations),
-        "notifications": await _notifications(operations),
-        "infrastructure": _infrastructure(operations),
-        "actions": _actions(operations),
-        "ai": _ai(operations),
+        "team": await build_team_step(operations, steps["notifications"]),
+        "systems": build_systems_step(kinds, sources, steps["metrics"], is_for_admin=is_for_admin),
+        "fixes": await build_fixes_step(operations),
     }
-    for part, row in setup.connections.problems().items():
-        steps[part] = steps[part].updated({"state": "problem", "status": row.detail})
     for name, fields in _READ_ONLY.items():
         configured = tuple(_describe_setting(settings, each) for each in fields if getattr(settings, each))
         steps[name] = steps[name].updated({"configured": configured})
@@ -119,15 +103,16 @@ async def build_setup_view(operations: Operations) -> SetupView:
         _describe_setting(settings, name) for name in ("ai", "ai_text_in_messages") if settings.is_given(name)
     )
     steps["ai"] = steps["ai"].updated({"configured": given})
-    unfinished = [name for name in REQUIRED if steps[name].state != "done"]
+    unfinished = [name for name in STEP_NAMES if steps[name].state != "done"]
     unfinished += (name for name, step in steps.items() if step.state == "problem")
     prometheus = saved.prometheus
     credentials = prometheus and ("bearer token" if prometheus.token else "password" if prometheus.basic_auth else "")
     return SetupView().updated(
         {
             **steps,
+            "kinds": kinds if is_for_admin else (),
             "model": await asyncio.to_thread(build_model_step_view, setup),
-            "done": sum(steps[name].state == "done" for name in REQUIRED),
+            "done": sum(steps[name].state == "done" for name in STEP_NAMES),
             "next_step": next(iter(unfinished), ""),
             "channels": _channels(operations),
             "channels_for_all": len(operations.notifications.routing.always),
@@ -140,9 +125,26 @@ async def build_setup_view(operations: Operations) -> SetupView:
     )
 
 
+async def _read_parts(operations: Operations) -> dict[str, ChecklistStep]:
+    """Return the status of everything that is not a numbered step."""
+    parts = {
+        "metrics": _of_sources(await operations.setup.metrics_rows(), "No metrics are connected."),
+        "services": _services(operations),
+        "notifications": await _notifications(operations),
+        "ai": _ai(operations),
+    }
+    for name, row in operations.setup.connections.problems().items():
+        part = "notifications" if name == "routes" else name
+        parts[part] = parts[part].updated({"state": "problem", "status": row.detail})
+    return parts
+
+
 async def _alerts(operations: Operations) -> ChecklistStep:
     async with operations.database.read() as unit:
         newest = await unit.senders.newest(but=TEST_SOURCE)
+    if await operations.notifications.has_warned_since(LOST_ALERTS_TOPIC, newest.heard_at if newest else None):
+        status = "The last alerts were refused. The server's log says why. Correct the sender, and send an alert again."
+        return ChecklistStep(state="problem", status=status)
     if newest is None:
         return ChecklistStep(status="No alert has arrived from your monitoring yet.")
     source, age = newest.id.partition(" ")[0], (operations.database.now() - newest.heard_at).total_seconds()
@@ -196,26 +198,6 @@ def _channels(operations: Operations) -> tuple[ChannelRow, ...]:
         services = dict.fromkeys(parse_channel_service(channel.removeprefix(f"{name}: ")) for channel in channels)
         rows.append(ChannelRow(name=name, detail=f"{', '.join(services) or 'No channel'}, from {origin}"))
     return tuple(rows)
-
-
-def _infrastructure(operations: Operations) -> ChecklistStep:
-    rows = build_source_health_rows([each.get_state() for each in operations.setup.connections.sources.infrastructure])
-    if not rows and operations.setup.settings.resources_file is not None:
-        return ChecklistStep(state="done", status="The resources file is loaded.")
-    return _of_sources(rows, "No Kubernetes cluster, AWS account or host is connected.")
-
-
-def _actions(operations: Operations) -> ChecklistStep:
-    if off := operations.setup.settings.switched_off("policy_file"):
-        return ChecklistStep(
-            state="problem", status=f"No action can run, because the policy cannot be used: {off.reason}"
-        )
-    if operations.setup.settings.policy_file is None:
-        return ChecklistStep(status=NO_POLICY.detail)
-    if operations.setup.connections.environment.executor is None:
-        status = "The policy is loaded. Actions can run once a cluster or AWS account allows changes."
-        return ChecklistStep(state="done", status=status)
-    return ChecklistStep(state="done", status="The policy is loaded and applies to every action.")
 
 
 def _ai(operations: Operations) -> ChecklistStep:

@@ -36,7 +36,7 @@ async def check_account_readiness(identity: Identity, policy: Policy, who: Opera
     async with identity.accounts.database.read() as unit:
         session = await unit.accounts.credential(who.proof, datetime.now(UTC))
     life = session.expires_at - session.created_at if session else timedelta.max
-    named, is_open = _policy_approvers(policy)
+    named, is_open = list_policy_approvers(policy)
     if who.rights.has_somewhere("approve") and (is_open or who.name in named):
         able, approval = [who.name], _own_right(who, has_named_approvers=bool(named))
     else:
@@ -71,10 +71,10 @@ async def _approvers(identity: Identity, who: Operator, named_by_policy: Sequenc
     return sorted({name for names in lists for name in names})
 
 
-def _policy_approvers(policy: Policy) -> tuple[list[str], bool]:
+def list_policy_approvers(policy: Policy) -> tuple[list[str], bool]:
     """Return everybody whom the policy names as an approver, and whether it also lets others approve some plans."""
     if isinstance(policy, PersonForIrreversible):
-        return _policy_approvers(policy.wrapped)
+        return list_policy_approvers(policy.wrapped)
     if not isinstance(policy, FilePolicy):
         return [], True
     lists = [rule.approvers or policy.approvers for rule in policy.rules if rule.decision != "deny"]

@@ -1,16 +1,22 @@
 """The kinds of systems that can be connected on the Setup page, each with its connected systems."""
 
 import asyncio
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from itertools import chain
 from typing import Literal
 
 from incident_commander.core.base import Value
 from incident_commander.core.health import HealthRow
 from incident_commander.core.settings import Settings
-from incident_commander.core.texts.messages import format_as_sentence
+from incident_commander.core.texts.messages import format_as_sentence, format_shortened_list
+from incident_commander.core.texts.wording import join_with_and
 from incident_commander.platforms.connecting import ConnectedSystem, Connector
 from incident_commander.web.setup.service import Setup
 from incident_commander.web.setup.systems import SystemTest, load_connectors, read_system_tests
+
+from .step import ChecklistStep
+
+MAX_NAMES_SHOWN = 3
 
 
 class SystemRow(Value):
@@ -40,7 +46,7 @@ class SystemKind(Value):
 
 
 async def list_system_kinds(setup: Setup) -> tuple[SystemKind, ...]:
-    """Return each kind with its systems, without using the network. Only admins may see the result."""
+    """Return each kind with its systems, without using the network. Only admins may see their details."""
     async with setup.sections.database.read() as unit:
         tests = await read_system_tests(unit)
     kinds = []
@@ -49,6 +55,35 @@ async def list_system_kinds(setup: Setup) -> tuple[SystemKind, ...]:
         kind = await asyncio.to_thread(_describe_kind, platform, connector, setup.connections.settings, of_platform)
         kinds.append(kind.updated({"locked": await setup.sections.explain_locked(*connector.sections)}))
     return tuple(kinds)
+
+
+def build_systems_step(
+    kinds: Sequence[SystemKind], sources: Sequence[HealthRow], metrics: ChecklistStep, *, is_for_admin: bool
+) -> ChecklistStep:
+    """Return the step's status. It is done when a system has answered a test or a real request.
+
+    Args:
+        sources: The state of the hosts, clusters and accounts after their last use on this worker.
+    """
+    systems = list(chain.from_iterable(kind.systems for kind in kinds))
+    failing = tuple(row for row in sources if row.state in ("down", "degraded"))
+    failed = [system.name for system in systems if system.result == "failed"]
+    failed += [kind.title for kind in kinds if kind.problem]
+    if names := failed or [row.name for row in failing]:
+        if not is_for_admin:
+            return ChecklistStep(state="problem", status="There is a problem with a connected system.")
+        status = f"There is a problem with {format_shortened_list(names, MAX_NAMES_SHOWN)}."
+        return ChecklistStep(state="problem", status=status, rows=failing)
+    if metrics.state == "problem":
+        return ChecklistStep(state="problem", status=metrics.status)
+    if any(system.result == "answered" for system in systems) or any(row.result == "ok" for row in sources):
+        titles = join_with_and([kind.title for kind in kinds if kind.systems])
+        return ChecklistStep(state="done", status=f"Connected: {titles}." if titles else "Your systems have answered.")
+    if metrics.state == "done":
+        return ChecklistStep(state="done", status=metrics.status)
+    if systems or sources:
+        return ChecklistStep(status="No connected system has been tested yet.")
+    return ChecklistStep(status="No system is connected yet.")
 
 
 def _describe_kind(

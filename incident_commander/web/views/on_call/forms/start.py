@@ -48,13 +48,22 @@ START_FIELDS = [
     build_email_field("email-backup", "Backup's email address"),
     FormField(name="url-backup", label="Backup's URL (if not listed above)", example=URL_EXAMPLE),
     build_heading_field("Who may sign in and approve fixes?"),
-    FormField(name="invite", label="Invite each person to an account, so that they can sign in", kind="checkbox"),
+    FormField(
+        name="invite", label="Invite each person to an account, so that they can sign in", kind="checkbox", value="on"
+    ),
     *(
         FormField(name=f"approves-{row}", label=f"If invited, person {row} may approve", kind="checkbox", value="on")
         for row in _ROWS
     ),
     FormField(name="approves-backup", label="If invited, the backup may approve", kind="checkbox", value="on"),
 ]
+FIRST_PERSON_FIELDS = 5
+"""The number of fields up to and including the first person's. All later ones are optional or have a default."""
+
+
+def build_start_fields(admin: str) -> list[FormField]:
+    """Return the fields of the form, in which the admin who fills it in is the first person."""
+    return [field.updated({"value": admin}) if field.name == "name-1" else field for field in START_FIELDS]
 
 
 def build_starter_form(draft: RoutesDraft, _: str) -> Form:
@@ -82,11 +91,12 @@ def _is_filled(answers: SubmittedValues, row: int | str) -> bool:
 def _add_person(draft: RoutesDraft, answers: SubmittedValues, row: int | str) -> str:
     name, url = draft.new_name(answers[f"name-{row}"]), answers[f"url-{row}"]
     addresses = parse_entered_addresses(name, answers[f"phone-{row}"], answers[f"email-{row}"])
-    if not addresses and not url:
+    account = draft.account_for(name, may_approve=bool(answers[f"approves-{row}"])) if answers["invite"] else ""
+    # An existing account can have channels of its own. If it has none, the preview says so.
+    if not addresses and not url and (not account or account in draft.invited):
         raise RoutingError(
             f"enter a phone number, an email address or a channel URL for {name}, so that they can be paged"
         )
-    account = draft.account_for(name, may_approve=bool(answers[f"approves-{row}"])) if answers["invite"] else ""
     draft.section("people")[name] = build_new_contacts(addresses, url, answers["order"]) | {"account": account}
     return name
 
