@@ -65,7 +65,7 @@ def explain_unfit_address(url: str) -> str:
     """Return why phones cannot rely on an address, with the remedy, or an empty string if nothing is wrong with it."""
     host = parse_url_host(url)
     if not url:
-        return "IC_PUBLIC_URL is not set, so the links in pages open only on the server itself. Set it to an HTTPS address."
+        return "IC_PUBLIC_URL is not set, so links open only on the server itself. Set it to an HTTPS address."
     if is_loopback(host):
         return f"{url} opens only on the server itself. Set IC_PUBLIC_URL to a public HTTPS address."
     if not url.lower().startswith("https://"):
@@ -81,9 +81,12 @@ async def _fetch_proof(database: Database, settings: Settings) -> HealthRow:
     # With IC_BACKEND_URL, the address serves only files, so it cannot answer the challenge.
     asked = f"{url}/" if settings.backend_url else f"{url}{PROOF_PATH}?challenge={challenge}"
     try:
-        async with guard_http_call(MAX_WAIT_SECONDS), create_http_client() as client:
-            async with client.stream("GET", asked) as response:
-                body = await read_limited_body(response, MAX_ANSWER_BYTES, truncate=True)
+        async with (
+            guard_http_call(MAX_WAIT_SECONDS),
+            create_http_client() as client,
+            client.stream("GET", asked) as response,
+        ):
+            body = await read_limited_body(response, MAX_ANSWER_BYTES, truncate=True)
     except HttpFailed as failure:
         return HealthRow(name=_NAME, state="down", detail=_explain_failure(url, failure))
     if settings.backend_url and response.is_success:

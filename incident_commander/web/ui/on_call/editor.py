@@ -91,7 +91,7 @@ def render_first_setup() -> rx.Component:
 
 
 def render_first_form(*, is_short: bool = False) -> rx.Component:
-    """Render the form for the first rotation, and its preview. A short form shows one person, and the rest on request."""
+    """Render the form for the first rotation, and its preview. A short form folds all but the first person."""
     fields, revision = OnCallState.first_fields, OnCallState.revision
     if is_short:
         later = rx.foreach(fields[FIRST_PERSON_FIELDS:], lambda field: _field(field, False))
