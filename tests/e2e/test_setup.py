@@ -54,9 +54,10 @@ def connect_a_model(page):
 
 
 def open_step(page, name):
-    page.locator(f".settings-parts a[href$='#{name}']").click()
-    expect(page.locator(f"#{name} .step-body")).to_be_visible()
-    expect(page.locator(".step-body:visible")).to_have_count(1)
+    """Go to a step or to a part of one, as a link from another page does."""
+    page.evaluate("name => location.hash = name", name)
+    expect(page.locator(f"#{name} .step-body").first).to_be_visible()
+    expect(page.locator(".step > details[open]")).to_have_count(1)
 
 
 def correct_a_service(page):
@@ -78,7 +79,7 @@ def test_a_newcomer_gets_a_first_real_notification(fresh, axe, tmp_path):
     page.on("websocket", lambda socket: socket.on("framereceived", lambda frame: frames.append(str(frame))))
     page.reload()
     page.context.grant_permissions(["clipboard-read", "clipboard-write"])
-    expect(page.locator("#setup-progress")).to_have_text("Required steps completed: 0 of 3.")
+    expect(page.locator("#setup-progress")).to_have_text("Steps completed: 0 of 4.")
 
     hint = page.locator("#become-admin p code").first.inner_text()
     (token,) = re.findall(rf"^{hint}\s+(\S+)", (tmp_path / "server.log").read_text(), re.MULTILINE)
@@ -90,6 +91,10 @@ def test_a_newcomer_gets_a_first_real_notification(fresh, axe, tmp_path):
     alerts.get_by_role("button", name="Send a test alert").click()
     expect(alerts.get_by_role("link", name="View the incident")).to_be_visible()
     expect(alerts).to_contain_text("No alert has arrived")
+
+    for released, step in {"infrastructure": "systems", "actions": "fixes"}.items():
+        page.evaluate("name => location.hash = name", released)
+        expect(page.locator(f"#{step} #{released}")).to_be_visible()
 
     connect_a_model(page)
 
@@ -124,7 +129,7 @@ def test_a_newcomer_gets_a_first_real_notification(fresh, axe, tmp_path):
             expect(metrics).to_contain_text(re.compile(r"Prometheus is saved\. Found \d services?: checkout"))
             expect(metrics.get_by_label("Prometheus URL")).to_have_value(monitoring.url)
             wait_until(lambda: "MemoryHigh" in str(receiver.posted("/s3cret")), 60, "the first real notification")
-            expect(page.locator("#setup-progress")).to_have_text("Required steps completed: 3 of 3.")
+            expect(page.locator("#setup-progress")).to_have_text("Steps completed: 2 of 4.")
             correct_a_service(page)
             assert axe(page) == []
             page.get_by_role("button", name="Undo: checkout calls orders-db").click()

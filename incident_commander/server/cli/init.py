@@ -273,8 +273,15 @@ def _print_when_used(*, is_new: bool) -> None:
 
 
 def _print_next_steps(settings: Settings, folder: Path, written: Sequence[StarterFile]) -> None:
+    typer.echo(
+        f"\nContinue at {settings.resolved_public_url()}{SETUP_PATH}. There you add your team and your phone, connect "
+        "hosts, AWS or Kubernetes, allow fixes and run the drill."
+    )
     if written:
-        typer.echo("To use the files, review them, add these lines to .env and restart the server:\n")
+        typer.echo(
+            "\nThe files are optional, and the browser cannot edit a section that a file defines. To use them, review "
+            "them, add these lines to .env and restart the server:\n"
+        )
         for each in written:
             path = json.dumps(str((folder / each.name).resolve()), ensure_ascii=False)
             typer.echo(f"{get_setting_variable(each.setting)}={path}")
@@ -283,7 +290,6 @@ def _print_next_steps(settings: Settings, folder: Path, written: Sequence[Starte
     origin = settings.backend_url.rstrip("/") or settings.resolved_public_url()
     typer.echo("\nTo send alerts, merge this into alertmanager.yml and reload Alertmanager:\n")
     typer.echo(build_alertmanager_snippet(origin, with_secret=bool(settings.alert_secrets)))
-    typer.echo(f"\nThe status of each step is at {settings.resolved_public_url()}{SETUP_PATH}.")
 
 
 def _printable(text: str) -> str:

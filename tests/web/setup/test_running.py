@@ -120,14 +120,10 @@ async def test_each_step_reports_what_is_there(tmp_path, receiver):
         decided = await setup.test_actions("checkout")
         assert (decided.keys(), decided["deny"]) == ({"needs_approval", "deny"}, ["pause", *OPT_IN])
         view = await build_setup_view(serving.operations)
-        assert (view.alerts.state, view.notifications.state, view.actions.state, view.done) == (
-            "todo",
-            "done",
-            "done",
-            1,
-        )
+        # Neither a test alert, nor a shared channel, nor a policy without a system finishes a step.
+        assert (view.notifications.state, view.fixes.state, view.done) == ("done", "todo", 0)
         assert view.next_step == "alerts"
-        assert view.actions.configured[0].value == str(policy)
+        assert view.fixes.configured[0].value == str(policy)
 
 
 @pytest.mark.usefixtures("processes")
