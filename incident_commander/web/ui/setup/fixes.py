@@ -4,6 +4,7 @@ import reflex as rx
 
 from ..components.operator import render_text_field
 from ..components.panels import render_expandable
+from .drill import render_drill
 from .parts import IS_ADMIN, render_setup_step, render_step_result, render_step_test_form
 
 
@@ -19,4 +20,5 @@ def render_fixes_step() -> rx.Component:
         "fixes",
         "Every fix is off until you allow it. Set one to Ask me, and then run the drill.",
         rx.el.div(rx.cond(IS_ADMIN, policy_test), id="actions"),
+        render_drill(),
     )

@@ -2,6 +2,7 @@
 
 from ..operations import Operations
 from ..real_actions import check_real_actions
+from .drill import describe_drill
 from .step import ChecklistStep
 
 
@@ -9,6 +10,14 @@ async def build_fixes_step(operations: Operations) -> ChecklistStep:
     """Return the step's status."""
     if off := operations.setup.connections.settings.switched_off("policy_file"):
         return ChecklistStep(state="problem", status=f"No fix can run, because the policy cannot be used: {off.reason}")
-    if blocked := (await check_real_actions(operations)).blocked:
-        return ChecklistStep(status=f"No fix can run yet. {blocked}")
-    return ChecklistStep(status="Fixes are allowed. Run the drill to test them.")
+    blocked, drill = (await check_real_actions(operations)).blocked, await operations.drills.read_latest()
+    has_passed = drill is not None and drill.has_passed
+    if blocked and has_passed:
+        return ChecklistStep(state="problem", status=f"The drill passed, but no fix can run now. {blocked}")
+    if blocked:
+        return ChecklistStep(status="No fix can run yet.")
+    if drill is None or drill.phase == "cancelled":
+        return ChecklistStep(status="A fix is allowed. Run the drill to test it.")
+    if has_passed:
+        return ChecklistStep(state="done", status=describe_drill(drill))
+    return ChecklistStep(state="todo" if drill.is_running else "problem", status=describe_drill(drill))
