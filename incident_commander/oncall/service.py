@@ -215,8 +215,9 @@ class Notifications:
         await self._notice(unit, subject, body, "critical", list_first_channels(list_admin_recipients(self.routing)))
 
     async def inform_admins(self, unit: Unit, subject: str, body: str) -> None:
-        """Queue a message that wakes nobody, in the caller's transaction, for the admins' own channels too."""
-        await self._notice(unit, subject, body, "low", list_first_channels(list_admin_recipients(self.routing)))
+        """Queue a non-paging message for the admins and for the channels that get every notification."""
+        admins = list_first_channels(list_admin_recipients(self.routing))
+        await self._inform(unit, (*admins, *self.routing.always), subject, body, "low")
 
     async def _notice(self, unit: Unit, subject: str, body: str, severity: Severity, also: Iterable[str] = ()) -> None:
         """Queue a message for the route of an alert without a service, or for all routes if that one is muted."""

@@ -11,6 +11,7 @@ from pydantic import SecretStr
 from pydantic.fields import FieldInfo
 
 from incident_commander.core.configuration.installed import read_installed_settings
+from incident_commander.core.files.sections import SECTIONS
 from incident_commander.core.settings import RECORDINGS, Settings, get_setting_variable
 
 from ..operating.preflight import describe_ignored_settings
@@ -26,9 +27,9 @@ the folder where you start it. Restart the server after a change.
 
 - Write lists and objects as JSON, for example `IC_AWS_REGIONS='["eu-west-1"]'`.
 - An empty value is the same as an unset variable. A misspelt `IC_` variable causes a warning with the correct name.
-- You can also save Prometheus, a language model and notification channels on the [Setup page](../how-to/setup.md). A
-    variable takes precedence over a saved value.
-- [File formats](file-formats.md) describes the files that settings refer to.
+- A variable takes precedence over what is saved on the [Setup page](../how-to/setup.md) or with `config apply`.
+    **Settings > System health** shows where each value comes from.
+- [File formats](file-formats.md) describes the files that settings refer to. A changed file needs no restart.
 
 `incident-commander settings` prints the current values, and `incident-commander doctor` tests them.
 """
@@ -118,6 +119,7 @@ def _describe_saved_settings(current: Settings) -> dict[str, str]:
         "prometheus_basic_auth": prometheus and prometheus.basic_auth,
         "notify_urls": saved.channels,
     }
+    values |= {section.setting: current.find_file(name) for name, section in SECTIONS.items()}
     if (model := saved.model) is not None:
         values |= {"ai_base_url": model.url, "ai_api_key": model.key}
     shown = {"ai": model.provider, "ai_model": model.model, "ai_region": model.region} if model else {}

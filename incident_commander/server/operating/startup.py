@@ -55,7 +55,6 @@ def exit_if_settings_were_missed(settings: Settings) -> None:
     """End the process if it started without the saved settings, because they may restrict who can see incidents."""
     if settings.applied is None and load_saved_variables(settings):
         _log.critical("the saved settings could not be read at the start, so the server exits; start it again")
-        logging.shutdown()
         os._exit(1)  # An exception would only be retried, and this process cannot change its settings.
 
 

@@ -11,6 +11,7 @@ from ..hosting.links import render_server_link
 from ..ops.frame import render_live_content, render_page_title
 from ..ops.state import LiveState
 from .frame import render_settings_frame
+from .origins import render_origins_panel
 
 
 def render_system_page() -> rx.Component:
@@ -29,6 +30,7 @@ def render_system_page() -> rx.Component:
     content = render_live_content(
         render_page_title("System health"),
         render_panel("Components", render_health_rows(LiveState.health), name="health"),
+        render_origins_panel(),
         render_columns([people], [api]),
     )
     return render_settings_frame(PATHS["system"], content)

@@ -1,0 +1,141 @@
+"""Who may change the saved sections, and what a change leaves behind."""
+
+import asyncio
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+
+import pytest
+from sqlalchemy import text
+from starlette.requests import HTTPConnection
+
+from incident_commander.core.access import Operator
+from incident_commander.core.configuration.editor import SectionChange
+from incident_commander.core.configuration.permission import SignInNotFresh, has_fresh_sign_in
+from incident_commander.core.configuration.saved_variables import write_saved_variables
+from incident_commander.core.entries import NotSaved
+from incident_commander.core.event import INSTALLATION
+from incident_commander.core.settings import Settings
+from incident_commander.core.store import upgrade_schema
+from incident_commander.core.store.dialect import create_migration_engine
+from incident_commander.web.views.setup.origins import SAVED, list_value_origins
+
+from .team import team_in
+
+ANA = Operator("Ana", "")
+
+
+def signed_in(minutes_ago=0):
+    return replace(ANA, signed_in_at=datetime.now(UTC) - timedelta(minutes=minutes_ago))
+
+
+def allow(service, decision="needs_approval", **options):
+    def edit(policy):
+        rule = {"id": service, "decision": decision, "actions": ["restart"], "services": [service]}
+        policy.update(name="ours", rules=[*policy.get("rules", []), rule])
+
+    return SectionChange(f"allowed restarts of {service}", {"policy": edit}, **options)
+
+
+async def list_changes(team):
+    async with team.commander.database.read() as unit:
+        events = await unit.ledger.of_incident(INSTALLATION)
+    return [(event.actor, event.payload["change"]) for event in events if event.kind == "settings.changed"]
+
+
+def list_queued_messages(team):
+    with create_migration_engine(team.commander.settings.resolved_database_url()).connect() as connection:
+        return [str(tuple(row)) for row in connection.execute(text("SELECT * FROM outbox"))]
+
+
+async def test_more_access_needs_a_fresh_sign_in_and_is_recorded_and_announced(tmp_path):
+    async with team_in(tmp_path, notify_urls=["json://127.0.0.1:9/admins"]) as team:
+        editor = team.commander.operations.setup.sections
+        for stale in (ANA, signed_in(minutes_ago=16)):
+            with pytest.raises(SignInNotFresh):
+                await editor.save(stale, allow("cart"))
+        await editor.save(ANA, allow("search", "deny", widens=False))
+        assert list_queued_messages(team) == []
+
+        await editor.save(signed_in(), allow("cart"))
+        assert await list_changes(team) == [("Ana", "allowed restarts of search"), ("Ana", "allowed restarts of cart")]
+        (announcement,) = list_queued_messages(team)
+        assert "Ana allowed restarts of cart." in announcement
+
+
+async def test_a_session_and_the_operator_token_are_fresh_but_a_personal_token_is_not(tmp_path):
+    async with team_in(tmp_path) as team:
+        admin = await team.member("admin")
+        asked = {"label": "ci", "scopes": ["read", "administer"]}
+        token = (await admin.post("/api/account/tokens", json=asked)).raise_for_status().json()["token"]
+
+        async def is_fresh(client):
+            headers = [(name.lower(), value) for name, value in client.build_request("POST", "/").headers.raw]
+            who = await team.commander.permission.identity.of(HTTPConnection({"type": "http", "headers": headers}))
+            assert who.rights.has("administer")
+            return has_fresh_sign_in(who)
+
+        clients = (admin, team.operator, team.visitor(Authorization=f"Bearer {token}"))
+        assert [await is_fresh(client) for client in clients] == [True, True, False]
+
+
+async def test_an_invalid_or_interrupted_change_saves_nothing(tmp_path):
+    async def fail(unit):
+        raise ConnectionError
+
+    async with team_in(tmp_path) as team:
+        editor = team.commander.operations.setup.sections
+        with pytest.raises(NotSaved, match=r"the saved policy: rules\.0\.decision"):
+            await editor.save(signed_in(), allow("cart", "maybe", keys={"read": "secret"}))
+        with pytest.raises(ConnectionError):
+            await editor.save(signed_in(), allow("cart", also=fail))
+        saved = await editor.read()
+        assert (saved.revision, saved.texts, saved.keys, await list_changes(team)) == (0, {}, {}, [])
+
+
+async def test_changes_of_several_admins_at_once_are_all_kept(tmp_path):
+    async with team_in(tmp_path) as team:
+        editor = team.commander.operations.setup.sections
+        await asyncio.gather(*(editor.save(signed_in(), allow(service)) for service in "abc"))
+        assert sorted(rule["id"] for rule in (await editor.read()).parse("policy")["rules"]) == ["a", "b", "c"]
+
+
+async def test_a_section_that_a_file_defines_cannot_be_changed_and_settings_names_the_file(tmp_path, monkeypatch):
+    async with team_in(tmp_path) as team:
+        await team.commander.operations.setup.sections.save(signed_in(), allow("cart"))
+        assert (await list_value_origins(team.commander.operations))[0].origin == SAVED
+    (policy := tmp_path / "policy.toml").write_text('name = "from git"')
+    monkeypatch.setenv("IC_POLICY_FILE", str(policy))
+    async with team_in(tmp_path, loki_token="hunter2", ai_base_url="http://127.0.0.1/?key=hunter2") as team:
+        with pytest.raises(NotSaved, match="set by IC_POLICY_FILE in the environment"):
+            await team.commander.operations.setup.sections.save(signed_in(), allow("search"))
+        async with team.commander.database.write() as unit:
+            await write_saved_variables(team.commander.database, unit, {"anonymous": "none"})
+        origins = {row.name: row for row in await list_value_origins(team.commander.operations)}
+    assert (origins["Policy"].origin, origins["Policy"].value) == ("IC_POLICY_FILE in the environment", str(policy))
+    assert "takes precedence" in origins["Policy"].note
+    assert "waits for a restart" in origins["IC_ANONYMOUS"].note
+    assert "IC_LOKI_TOKEN" in origins
+    assert "hunter2" not in str(origins)
+
+
+async def test_an_upgraded_installation_keeps_its_fixes_in_files_until_the_operator_decides(tmp_path):
+    upgrade_schema(Settings(data_dir=tmp_path).resolved_database_url(), "0019")
+    async with team_in(tmp_path) as team:
+        editor = team.commander.operations.setup.sections
+        with pytest.raises(NotSaved, match="set IC_BROWSER_EDITING=all"):
+            await editor.save(signed_in(), allow("cart"))
+        assert await editor.explain_locked("status") == ""
+    async with team_in(tmp_path, browser_editing="all") as team:
+        await team.commander.operations.setup.sections.save(signed_in(), allow("cart"))
+        assert len(await list_changes(team)) == 1
+
+
+async def test_one_setting_turns_all_editing_off_but_leaves_the_kill_switch(tmp_path):
+    async with team_in(tmp_path, browser_editing="off") as team:
+        with pytest.raises(NotSaved, match="only on the server"):
+            await team.commander.operations.setup.sections.save(signed_in(), allow("cart", widens=False))
+        for path in ("/api/on-call/routes", "/api/trust/restart", "/api/risks/sources"):
+            refused = await team.operator.put(path, json={})
+            assert (refused.status_code, "IC_BROWSER_EDITING" in refused.text) == (403, True)
+        stopped = await team.operator.put("/api/kill-switch", json={"on": True, "reason": "a bad night"})
+        assert stopped.is_success, stopped.text
