@@ -1,5 +1,6 @@
 """Serves the card on which a notified person can acknowledge an incident from a link, without signing in."""
 
+from collections.abc import Awaitable
 from contextlib import suppress
 from dataclasses import replace
 from typing import Annotated
@@ -101,27 +102,15 @@ def build_acknowledge_router(services: ApiServices, notifications: Notifications
         review: bool = False,
         seen: int | None = None,
         all_teams: bool = False,
-    ) -> HTMLResponse:
+    ) -> str:
+        if is_drill_id(incident_id):
+            drills, reader = services.operations.drills, await reader_of(request)
+            return await render_drill_link(drills, request, reader, incident_id, token, review=review)
         people = (*(routing.file.people if routing.file else ()), *routing.directory.unlisted)
-        confirms = request.method == "POST"
-        try:
-            if is_drill_id(incident_id):
-                drills, reader = services.operations.drills, await reader_of(request)
-                page = await render_drill_link(drills, request, reader, incident_id, token, review=review)
-                return await build_card_response(database, page)
-            person = notifications.links.person(incident_id, token, people, database.now())
-            if confirms:
-                await acknowledge(incident_id, person, seen, all_teams)
-            page, status = await card(request, incident_id, person, confirmed=confirms, review=review), 200
-        except BadLink as error:
-            onward = CardChoice("Open incident", build_incident_url(notifications.page, incident_id))
-            page, status = render_refusal_page("This link cannot be used", str(error), onward), 403
-        except UnknownIncident:
-            page, status = (
-                render_refusal_page("This incident no longer exists", "There is nothing to acknowledge."),
-                404,
-            )
-        return await build_card_response(database, page, status)
+        person = notifications.links.person(incident_id, token, people, database.now())
+        if confirms := request.method == "POST":
+            await acknowledge(incident_id, person, seen, all_teams)
+        return await card(request, incident_id, person, confirmed=confirms, review=review)
 
     @router.get(ROUTE, summary="Show the incident of an acknowledgement link; changes nothing")
     async def show(
@@ -130,7 +119,8 @@ def build_acknowledge_router(services: ApiServices, notifications: Notifications
         token: str,
         review: Annotated[bool, Query(description="Show the approval request to a signed-in approver.")] = False,
     ) -> HTMLResponse:
-        return await answer(request, IncidentId(incident_id), token, review=review)
+        page = answer(request, IncidentId(incident_id), token, review=review)
+        return await _respond(services, notifications, IncidentId(incident_id), page)
 
     @router.post(ROUTE, summary="Acknowledge an incident as the person for whom the link was made")
     async def confirm(
@@ -140,9 +130,25 @@ def build_acknowledge_router(services: ApiServices, notifications: Notifications
         seen: Annotated[int | None, Query(ge=0, description="The ledger's last event when the page was shown.")] = None,
         all_teams: Annotated[bool, Query(description="Whether to stop the pages of other teams too.")] = False,
     ) -> HTMLResponse:
-        return await answer(request, IncidentId(incident_id), token, seen=seen, all_teams=all_teams)
+        page = answer(request, IncidentId(incident_id), token, seen=seen, all_teams=all_teams)
+        return await _respond(services, notifications, IncidentId(incident_id), page)
 
     return router
+
+
+async def _respond(
+    services: ApiServices, notifications: Notifications, incident_id: IncidentId, rendering: Awaitable[str]
+) -> HTMLResponse:
+    """Return a card, or the page that says why its link cannot be used."""
+    try:
+        page, status = await rendering, 200
+    except BadLink as error:
+        onward = CardChoice("Open incident", build_incident_url(notifications.page, incident_id))
+        choices = () if is_drill_id(incident_id) else (onward,)
+        page, status = render_refusal_page("This link cannot be used", str(error), *choices), 403
+    except UnknownIncident:
+        page, status = render_refusal_page("This incident no longer exists", "There is nothing to acknowledge."), 404
+    return await build_card_response(services.database, page, status)
 
 
 def _share(paging: PagingPlan, responder: Responder, *, all_teams: bool) -> Share:

@@ -80,14 +80,19 @@ def failure_of(drill):
     return drill.failed_link, drill.get_link(drill.failed_link).detail
 
 
-@asynccontextmanager
-async def drilling(folder, receiver, policy=POLICY, **settings):
-    """Start a worker whose configuration is in files. Ben is on call, and must never be paged."""
+def write_team_files(folder, receiver, policy=POLICY):
+    """Write the routes and the policy, and return their settings. Ben is on call, and must never be paged."""
     webhook = receiver.url.replace("http://", "json://")
     people = "".join(f'[people.{name}]\nnotify = ["{webhook}/{name.lower()}"]\n' for name in ("Ada", "Ben"))
     (folder / "routes.toml").write_text(f'{people}[[routes]]\nnotify = ["Ben"]\n')
     (folder / "policy.toml").write_text(policy)
-    files = {"notify_file": folder / "routes.toml", "policy_file": folder / "policy.toml"}
+    return {"notify_file": folder / "routes.toml", "policy_file": folder / "policy.toml"}
+
+
+@asynccontextmanager
+async def drilling(folder, receiver, policy=POLICY, **settings):
+    """Start a worker whose configuration is in files."""
+    files = write_team_files(folder, receiver, policy)
     given = {"operator_token": TOKEN, "public_url": PUBLIC_URL, **files, **settings}
     configured = Settings(data_dir=folder, database_url=f"sqlite+aiosqlite:///{folder}/drill.db", **given)
     await asyncio.to_thread(upgrade_schema, configured.resolved_database_url())
