@@ -19,7 +19,8 @@ from uuid import UUID, uuid5
 
 from incident_commander.core.base import JsonObject, Value
 from incident_commander.core.fixes.execution import Execution
-from incident_commander.core.fixes.plan import Action, Argument, Ended, Receipt
+from incident_commander.core.fixes.plan import Action, Argument, Ended, Plan, Receipt
+from incident_commander.core.fixes.policy import FixPlace
 from incident_commander.core.ports import ActionFailed, CallFailed, Clock, Listing, OutcomeUnknown
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.store import Database
@@ -129,6 +130,10 @@ class JournalExecutor(ABC):
     @abstractmethod
     async def explain_not_live(self, action: Action) -> str:
         """Name the setting that would make an offered action really run, or return an empty string if it does."""
+
+    def list_places(self, plan: Plan) -> tuple[FixPlace, ...]:
+        """Return the rows of the table of allowed fixes that a plan's action belongs to, without using the network."""
+        return ()
 
     @abstractmethod
     def owns(self, resource: str) -> bool:

@@ -12,7 +12,8 @@ from incident_commander.core.extensions.contracts import Controller
 from incident_commander.core.extensions.loading import Connected, load_plugins
 from incident_commander.core.extensions.plugin import Plugin, PluginFailed
 from incident_commander.core.fixes.execution import Execution
-from incident_commander.core.fixes.plan import Action, ActionName
+from incident_commander.core.fixes.plan import Action, ActionName, Plan
+from incident_commander.core.fixes.policy import FixPlace
 from incident_commander.core.ports import ActionFailed, Clock, OutcomeUnknown
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database
@@ -38,6 +39,16 @@ def create_plugin_executors(
         for each in load_plugins("action_executors", settings)
         if isinstance(each.value, Connected)
     )
+
+
+def build_plugin_place(plugin: str, service: str) -> FixPlace:
+    """Return a plugin's service as the table of allowed fixes names it."""
+    return FixPlace(f"plugin {plugin}", service)
+
+
+def explain_plugin_dry_run(plugin: str, action: ActionName, live: Collection[ActionName]) -> str:
+    """Name the setting that would make a plugin's action really run, or return an empty string if it does."""
+    return "" if action in live else f"Add {action} to the entry of {plugin} in IC_PLUGIN_LIVE_ACTIONS."
 
 
 def require_json_state(state: object) -> JsonObject:
@@ -74,9 +85,11 @@ class PluginExecutor(JournalExecutor):
         return not action.hosts and (action.name, action.listed_target) in self._connected.offers
 
     async def explain_not_live(self, action: Action) -> str:
-        if action.name in self._live:
-            return ""
-        return f"Add {action.name} to the entry of {self._plugin.name} in IC_PLUGIN_LIVE_ACTIONS."
+        return explain_plugin_dry_run(self._plugin.name, action.name, self._live)
+
+    def list_places(self, plan: Plan) -> tuple[FixPlace, ...]:
+        is_offered = plan.action is not None and self.offers(plan.action)
+        return (build_plugin_place(self._plugin.name, plan.listed_targets[0]),) if is_offered else ()
 
     def owns(self, resource: str) -> bool:
         return resource.startswith(self._prefix)

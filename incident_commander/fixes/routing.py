@@ -2,7 +2,8 @@
 
 from dataclasses import dataclass
 
-from incident_commander.core.fixes.plan import Action, Receipt
+from incident_commander.core.fixes.plan import Action, Plan, Receipt
+from incident_commander.core.fixes.policy import FixPlace
 from incident_commander.core.ports import Listing
 from incident_commander.core.store import Database
 
@@ -25,6 +26,9 @@ class RoutingExecutor:
 
     async def explain_not_live(self, action: Action) -> str:
         return await self.choose_executor(action).explain_not_live(action)
+
+    def list_places(self, plan: Plan) -> tuple[FixPlace, ...]:
+        return self.choose_executor(plan.action).list_places(plan) if plan.action else ()
 
     def irreversible(self, action: Action) -> bool:
         return self.choose_executor(action).irreversible(action)

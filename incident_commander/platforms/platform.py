@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from incident_commander.core.ports import Clock, Environment
     from incident_commander.core.settings import Settings
     from incident_commander.core.store import Database
+    from incident_commander.fixes.allowed.targets import FixableSystems
     from incident_commander.fixes.catalogue import Catalogue
     from incident_commander.fixes.journal import JournalExecutor
     from incident_commander.telemetry.sources import Sources
@@ -60,6 +61,10 @@ class Platform(CollectedPlatform, RecordedPlatform, DiagnosedPlatform, Investiga
     @abstractmethod
     def load_drill_systems(self) -> type[DrillSystems]:
         """Import the class that lets a drill test the platform's systems, and return it."""
+
+    def load_fixable_systems(self, settings: Settings) -> FixableSystems | None:
+        """Return what lists the platform's rows in the table of allowed fixes, or None if no system is configured."""
+        return None
 
     def add_action_ports(self, environment: Environment, settings: Settings) -> Environment:
         """Add the ports that planning and verifying the platform's actions need, apart from the executor."""

@@ -76,7 +76,7 @@ def create_live_environment(
     executor = executor_of(settings, catalogue, database, live.clock)
     if executor is None:
         return live, None
-    policy = PersonForIrreversible(live.policy, catalogue, executor.irreversible)
+    policy = PersonForIrreversible(live.policy, catalogue, executor.irreversible, executor.list_places)
     for platform in list_platforms(Platform):
         live = platform.add_action_ports(live, settings)
     live = replace(live, offers=executor.offers, explain_not_live=executor.explain_not_live, listing=executor.listing)

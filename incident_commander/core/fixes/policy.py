@@ -10,6 +10,30 @@ from ..base import IncidentId, ServiceName, UtcDatetime, Value
 from ..telemetry import Topology
 from .plan import Action, ActionName
 
+FixLevel = Literal["off", "ask", "automatic"]
+FIX_LEVELS: tuple[FixLevel, ...] = ("off", "ask", "automatic")
+"""The levels of the table of allowed fixes, from the strictest to the most permissive."""
+FIX_LEVEL_WORDS: dict[FixLevel, str] = {"off": "Off", "ask": "Ask me", "automatic": "Automatic"}
+
+
+@dataclass(frozen=True, slots=True)
+class FixPlace:
+    """A service on one system, under the names that the policy's table of allowed fixes uses.
+
+    Attributes:
+        is_discovered: Whether it was found by its tag, so that no wildcard of a rule was written for it.
+        other_systems: The systems that may have the service instead, if that is known only when the action runs.
+    """
+
+    system: str
+    service: str
+    is_discovered: bool = False
+    other_systems: tuple[str, ...] = ()
+
+    @property
+    def systems(self) -> tuple[str, ...]:
+        return (self.system, *self.other_systems)
+
 
 class PastAction(Value):
     """An action that was authorised and sent to the executor. `undoes` is true if it rolled back an earlier action."""
@@ -30,11 +54,13 @@ class Circumstances:
         topology: The call graph of the services, or None if it is unknown.
         history: Earlier actions in the same environment, including all actions taken for this incident and recent
             actions taken for other incidents.
+        places: Where the action would run. It is empty if nothing is set up to run it on real systems.
     """
 
     now: datetime
     topology: Topology | None = None
     history: Sequence[PastAction] = ()
+    places: Sequence[FixPlace] = ()
 
 
 class Notice(Value):

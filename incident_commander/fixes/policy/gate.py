@@ -25,7 +25,7 @@ model's disagreement can stop only the first step, because a fix that has starte
 from collections.abc import Awaitable, Callable, Sequence
 from datetime import datetime
 from functools import partial
-from typing import Literal, Protocol
+from typing import Literal, NamedTuple, Protocol
 
 from incident_commander.core.fixes.action_classes import find_action_class
 from incident_commander.core.fixes.ballot import Certificate
@@ -53,6 +53,7 @@ from .authority import (
 )
 from .kill_switch import describe_kill_switch_block
 from .register import GateTransaction, Register
+from .trust import TrustState
 
 Verifier = Callable[[Certificate, Plan, Incident], None]
 """A function that raises an exception unless the certificate proves a quorum for exactly this plan and incident."""
@@ -75,6 +76,13 @@ class Site(Protocol):
 
     @property
     def executor(self) -> Executor | None: ...
+
+
+class GateFacts(NamedTuple):
+    """What the gate reads from its register about the agents' use of one action."""
+
+    trust: TrustState
+    in_trial_mode: bool
 
 
 class GateRefused(Exception):
@@ -183,7 +191,7 @@ class Gate:
             raise NothingToDo("the plan is to do nothing, so there is nothing to execute")
         topology = await _known_topology(site, step.action)
         proof = self._certified(plan, certificate, incident)
-        self._bounded(step, step.action, topology)
+        _check_bounds(self._catalogue, step, step.action, topology)
         executor = _executor(site)
         async with self._register.writing() as entry:
             await _check_issued(entry, proof)
@@ -222,7 +230,7 @@ class Gate:
         if step.undo is None:
             raise NothingToDo("the fix has no undo; a person must decide what to do")
         proof = self._certified(plan, certificate, incident)
-        self._bounded(step, step.undo, None)
+        _check_bounds(self._catalogue, step, step.undo, None)
         executor = _executor(site)
         async with self._register.writing() as entry:
             await _check_issued(entry, proof)
@@ -253,21 +261,6 @@ class Gate:
                 raise Uncertified(f"the certificate for plan {digest} is not valid: {error}") from error
         return certificate
 
-    def _bounded(self, plan: Plan, action: Action, topology: Topology | None) -> None:
-        kind = _kind(action, topology)
-        is_workload = self._catalogue[action.name].any_workload and any(check.workload for check in plan.checks)
-        # A cure identifies its resource, and a host lists what it allows, so the kind of service does not matter.
-        is_any_kind = (
-            is_workload or plan.cure is not None or find_action_class(action.name, action.hosts).is_allowed_by_target
-        )
-        self._catalogue.check(action, None if kind == "unknown" or is_any_kind else kind)
-        if self._catalogue[action.name].cure_only and (
-            plan.cure is None
-            or plan.action
-            != self._catalogue.build_restore_action(action.target, plan.cure).updated({"listed_as": action.listed_as})
-        ):
-            raise OutOfBounds(f"{action.name} runs only with the values that the diagnosis found")
-
     async def _decided(
         self,
         entry: GateTransaction,
@@ -287,26 +280,17 @@ class Gate:
         now = await site.clock.now()
         history = await entry.history(incident, compute_rate_window_start(self._catalogue, now), without)
         history += tuple(build_past_action(action, incident, now) for action in earlier_steps)
-        by_policy = site.policy.authorise(incident, plan, Circumstances(now, topology, history))
+        circumstances = Circumstances(now, topology, history)
+        by_policy = site.policy.authorise(incident, plan, circumstances)
         if plan.action is None:
             return by_policy
-        try:
-            self._bounded(plan, plan.action, topology)
-        except OutOfBounds as error:
-            return Authorisation(decision="deny", rule=RATES_RULE, reason=str(error))
-        if chooser == "model":
-            by_policy = restrict_model_proposals(by_policy, plan.action, self._catalogue)
-        permitted = apply_rate_limits(by_policy, self._catalogue[plan.action.name], plan.action, history, now)
         if chooser != "agents":
-            return permitted
-        kind = _kind(plan.action, topology)
-        permitted = restrict_stateful_actions(permitted, self._catalogue[plan.action.name], plan.action, kind)
-        standing = await entry.read_trust(plan.action.name, incident.traits.world)
-        permitted = authorise_plan(permitted, plan, incident, standing, self._catalogue)
-        permitted = restrict_risk_fixes(permitted, incident, by_policy.names_risks)
-        if incident.traits.world == "live" and await entry.in_trial_mode(now):
-            permitted = restrict_in_trial_mode(permitted)
-        return permitted
+            return _apply_catalogue(by_policy, plan, circumstances, self._catalogue, chooser)
+        world = incident.traits.world
+        facts = GateFacts(
+            await entry.read_trust(plan.action.name, world), world == "live" and await entry.in_trial_mode(now)
+        )
+        return restrict_policy_decision(by_policy, incident, plan, circumstances, self._catalogue, facts)
 
     async def _run(self, executor: Executor, action: Action, idempotency_key: str) -> Receipt:
         try:
@@ -317,6 +301,63 @@ class Gate:
         if receipt.ended == "dry_run":  # Nothing ran, so it counts towards no limit or cool-down.
             await self._register.forget(idempotency_key)
         return receipt
+
+
+def restrict_policy_decision(
+    by_policy: Authorisation,
+    incident: Incident,
+    plan: Plan,
+    circumstances: Circumstances,
+    catalogue: Catalogue,
+    facts: GateFacts,
+) -> Authorisation:
+    """Return what the gate decides about one step of the agents' plan, given the policy's decision."""
+    (action,) = plan.actions
+    permitted = _apply_catalogue(by_policy, plan, circumstances, catalogue, "agents")
+    if _explain_out_of_bounds(catalogue, plan, circumstances.topology):
+        return permitted
+    permitted = restrict_stateful_actions(
+        permitted, catalogue[action.name], action, _kind(action, circumstances.topology)
+    )
+    permitted = authorise_plan(permitted, plan, incident, facts.trust, catalogue)
+    permitted = restrict_risk_fixes(permitted, incident, by_policy.names_risks)
+    return restrict_in_trial_mode(permitted) if facts.in_trial_mode else permitted
+
+
+def _apply_catalogue(
+    by_policy: Authorisation, plan: Plan, circumstances: Circumstances, catalogue: Catalogue, chooser: _Chooser
+) -> Authorisation:
+    """Apply the catalogue's bounds and rate limits to the policy's decision about one step."""
+    (action,) = plan.actions
+    if reason := _explain_out_of_bounds(catalogue, plan, circumstances.topology):
+        return Authorisation(decision="deny", rule=RATES_RULE, reason=reason)
+    if chooser == "model":
+        by_policy = restrict_model_proposals(by_policy, action, catalogue)
+    return apply_rate_limits(by_policy, catalogue[action.name], action, circumstances.history, circumstances.now)
+
+
+def _explain_out_of_bounds(catalogue: Catalogue, plan: Plan, topology: Topology | None) -> str:
+    try:
+        _check_bounds(catalogue, plan, plan.actions[0], topology)
+    except OutOfBounds as error:
+        return str(error)
+    return ""
+
+
+def _check_bounds(catalogue: Catalogue, plan: Plan, action: Action, topology: Topology | None) -> None:
+    kind = _kind(action, topology)
+    is_workload = catalogue[action.name].any_workload and any(check.workload for check in plan.checks)
+    # A cure identifies its resource, and a host lists what it allows, so the kind of service does not matter.
+    is_any_kind = (
+        is_workload or plan.cure is not None or find_action_class(action.name, action.hosts).is_allowed_by_target
+    )
+    catalogue.check(action, None if kind == "unknown" or is_any_kind else kind)
+    if catalogue[action.name].cure_only and (
+        plan.cure is None
+        or plan.action
+        != catalogue.build_restore_action(action.target, plan.cure).updated({"listed_as": action.listed_as})
+    ):
+        raise OutOfBounds(f"{action.name} runs only with the values that the diagnosis found")
 
 
 async def _decide_step(

@@ -1,10 +1,11 @@
 """A policy that always requires a person's approval for actions that cannot be undone."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from dataclasses import replace
 from datetime import datetime
 
 from incident_commander.core.fixes.plan import Action, Authorisation, Plan
-from incident_commander.core.fixes.policy import Circumstances, Notice
+from incident_commander.core.fixes.policy import Circumstances, FixPlace, Notice
 from incident_commander.core.incident import Incident
 from incident_commander.core.ports import ActionFailed, Policy
 
@@ -19,9 +20,17 @@ class PersonForIrreversible:
         stays: A function that returns whether an action is irreversible in this environment, even though the catalogue
             defines an undo for it. It raises ActionFailed if the action cannot be run in this environment at all.
             By default, only the catalogue decides.
+        locate: A function that returns where a plan would run, which the wrapped policy is told.
     """
 
-    def __init__(self, policy: Policy, catalogue: Catalogue, stays: Callable[[Action], bool] = lambda _: False) -> None:
+    def __init__(
+        self,
+        policy: Policy,
+        catalogue: Catalogue,
+        stays: Callable[[Action], bool] = lambda _: False,
+        locate: Callable[[Plan], Sequence[FixPlace]] = lambda _: (),
+    ) -> None:
+        self.locate = locate
         self._policy = policy
         self._catalogue = catalogue
         self._stays = stays
@@ -42,7 +51,7 @@ class PersonForIrreversible:
 
         An action is denied if it is outside the catalogue's bounds, or if no resource is configured for it.
         """
-        decided = self._policy.authorise(incident, plan, circumstances)
+        decided = self._policy.authorise(incident, plan, replace(circumstances, places=self.locate(plan)))
         if plan.action is None or decided.decision == "deny":
             return decided
         try:

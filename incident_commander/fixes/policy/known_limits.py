@@ -17,7 +17,15 @@ def is_ruled_out(policy: Policy, incident: Incident, name: ActionName) -> bool:
     if not isinstance(policy, FilePolicy):
         return isinstance(policy, DenyAll)
     rules = [rule for rule in policy.rules if name in rule.actions and rule.incidents in (incident.traits.world, "any")]
-    return all(rule.decision == "deny" for rule in rules) or any(map(_always_denies, rules))
+    granting = (rule for rule in policy.granting_rules if rule.incidents in (incident.traits.world, "any"))
+    return not any(name in rule.actions for rule in granting) or any(map(_always_denies, rules))
+
+
+def find_written_policy(policy: Policy) -> FilePolicy | None:
+    """Return the policy that an admin has written or saved, or None if there is none."""
+    if isinstance(policy, PersonForIrreversible):
+        return find_written_policy(policy.wrapped)
+    return policy if isinstance(policy, FilePolicy) else None
 
 
 def is_irreversible(policy: Policy, action: Action) -> bool:

@@ -1,20 +1,26 @@
 """Decides whether a plan may run on its target now, and who may approve it. Plans are refused by default."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from datetime import datetime
 from typing import Self
 
 from pydantic import Field, model_validator
 
 from incident_commander.core.base import Value
-from incident_commander.core.fixes.plan import Action, Authorisation, Plan
-from incident_commander.core.fixes.policy import Circumstances, Notice
+from incident_commander.core.fixes.plan import Action, ActionName, Authorisation, Plan
+from incident_commander.core.fixes.policy import FIX_LEVEL_WORDS, FIX_LEVELS, Circumstances, FixLevel, FixPlace, Notice
 from incident_commander.core.incident import Incident
 from incident_commander.core.telemetry import Topology
 from incident_commander.core.texts.wording import format_utc_date_time
 
 from .rules import DECISIONS, Freeze, Limits, Maintenance, Rule, find_related_target_names
 
+NO_MATCHING_RULE = "default"
+"""The rule name that is reported if nothing in the policy allows a plan."""
+TABLE_RULE = "Allowed fixes"
+"""The rule name that is reported if the table of allowed fixes determines the decision."""
+OFF_RULE = "fix-is-off"
+"""The rule name that is reported if a fix is Off in that table, although a rule may match it."""
 _NOTHING = Authorisation(decision="allow", rule="do-nothing", reason="Taking no action needs no permission.")
 
 
@@ -26,6 +32,8 @@ class FilePolicy(Value):
 
     Attributes:
         approvers: The people who may approve a plan if no rule lists approvers. None means any operator.
+        fixes: The table of allowed fixes, by system, service and action. Its names are no patterns. A level counts as
+            one more rule, which holds only during the hours and for the verdicts of the rules for the same fix.
     """
 
     name: str = Field(min_length=1)
@@ -34,6 +42,7 @@ class FilePolicy(Value):
     rules: tuple[Rule, ...] = ()
     freezes: tuple[Freeze, ...] = ()
     maintenance: tuple[Maintenance, ...] = ()
+    fixes: dict[str, dict[str, dict[ActionName, FixLevel]]] = {}
 
     @model_validator(mode="after")
     def _distinct(self) -> Self:
@@ -43,6 +52,19 @@ class FilePolicy(Value):
         if twice is not None:
             raise ValueError(f"the id {twice!r} is used twice; give every rule, freeze and window its own id")
         return self
+
+    @property
+    def granting_rules(self) -> tuple[Rule, ...]:
+        """The rules that allow some action, including one for each level that the table uses."""
+        rows = [levels for services in self.fixes.values() for levels in services.values()]
+        cells = {cell for levels in rows for cell in levels.items()}
+        of_table = (_build_table_rule(action, level) for action, level in sorted(cells) if level != "off")
+        return (*(rule for rule in self.rules if rule.decision != "deny"), *of_table)
+
+    def find_level(self, place: FixPlace, action: ActionName) -> FixLevel | None:
+        """Return the level that the table has for a fix, if it has one."""
+        levels = (self.fixes.get(system, {}).get(place.service, {}).get(action) for system in place.systems)
+        return min(filter(None, levels), key=FIX_LEVELS.index, default=None)
 
     def notices(self, now: datetime) -> tuple[Notice, ...]:
         found = [freeze.at(now) for freeze in self.freezes] + [window.at(now) for window in self.maintenance]
@@ -59,9 +81,11 @@ class FilePolicy(Value):
                 freeze.id, f"Changes are frozen until {format_utc_date_time(freeze.until)} UTC ({freeze.reason})."
             )
         spoken = [(rule, rule.speaks_of(incident, action, circumstances)) for rule in self.rules]
-        if not any(speaks for _, speaks in spoken):
-            return self._unspoken(action, unsure=[rule for rule, speaks in spoken if speaks is None])
+        if refusal := self._refuse_ungranted(incident, action, circumstances, spoken):
+            return refusal
+        levels = {self.find_level(place, action.name) for place in circumstances.places}
         speaking = [rule for rule, speaks in spoken if speaks is not False]
+        speaking += (_build_table_rule(action.name, level) for level in levels if level)
         strictest = max(speaking, key=lambda rule: DECISIONS.index(rule.decision))
         if strictest.decision == "deny":
             return _build_denial(
@@ -84,6 +108,36 @@ class FilePolicy(Value):
             granted = granted.updated({"decision": "needs_approval", "reason": reason})
         return granted.updated({"names_risks": any(rule.risks and speaks for rule, speaks in spoken)})
 
+    def _refuse_ungranted(
+        self,
+        incident: Incident,
+        action: Action,
+        circumstances: Circumstances,
+        spoken: Sequence[tuple[Rule, bool | None]],
+    ) -> Authorisation | None:
+        """Return a refusal unless a rule or the table decides about the action everywhere that it would run."""
+        matching = [rule for rule, speaks in spoken if speaks]
+        unsure = [rule for rule, speaks in spoken if speaks is None]
+        for place in circumstances.places:
+            level = self.find_level(place, action.name)
+            if level is not None and level != "off":
+                if not self._is_within_conditions(incident, action, circumstances):
+                    return self._unspoken(action, unsure=[])
+            elif level == "off" or _is_left_off(place, action, matching):
+                reason = f"Under Allowed fixes, {action.name} is Off for {place.service} ({place.system})."
+                return _build_denial(OFF_RULE, reason)
+            elif not matching:
+                return self._unspoken(action, unsure)
+        return None if matching or circumstances.places else self._unspoken(action, unsure)
+
+    def _is_within_conditions(self, incident: Incident, action: Action, circumstances: Circumstances) -> bool:
+        """Return whether the hours and the verdict fit one of the rules that allow a fix, if there are such rules."""
+        covering = [
+            (rule, rule.covers(incident, action, circumstances)) for rule in self.rules if rule.decision != "deny"
+        ]
+        rules = [rule for rule, covers in covering if covers] or [rule for rule, covers in covering if covers is None]
+        return not rules or any(rule.is_in_force(incident, circumstances.now) for rule in rules)
+
     def _not_allowed_before(self, incident: Incident, action: Action, circumstances: Circumstances) -> str:
         """Return the original service of the target's alerts, if no rule allows the action under such a name."""
         originals = incident.original_names(action.target)
@@ -105,7 +159,7 @@ class FilePolicy(Value):
             else ""
         )
         return _build_denial(
-            "default",
+            NO_MATCHING_RULE,
             f"No rule in the policy {self.name!r} allows {action.name} on {action.listed_target} at this time."
             f"{unknown} Add a rule to allow it.",
         )
@@ -131,12 +185,11 @@ class FilePolicy(Value):
                 approvers=approvers,
             )
         does = "allows this action" if strictest.decision == "allow" else "requires approval"
-        return Authorisation(
-            decision=strictest.decision,
-            rule=strictest.id,
-            reason=f"The rule {strictest.id!r} in the policy {self.name!r} {does}.",
-            approvers=approvers,
-        )
+        reason = f"The rule {strictest.id!r} in the policy {self.name!r} {does}."
+        if strictest not in self.rules:
+            level = FIX_LEVEL_WORDS["automatic" if strictest.decision == "allow" else "ask"]
+            reason = f"Under Allowed fixes, this fix is set to {level}."
+        return Authorisation(decision=strictest.decision, rule=strictest.id, reason=reason, approvers=approvers)
 
 
 class DenyAll:
@@ -153,6 +206,18 @@ class DenyAll:
             "no-policy",
             "No policy is configured, so no action can run on real systems. Set IC_POLICY_FILE to allow actions.",
         )
+
+
+def _build_table_rule(action: ActionName, level: FixLevel) -> Rule:
+    return Rule(id=TABLE_RULE, decision="allow" if level == "automatic" else "needs_approval", actions=(action,))
+
+
+def _is_left_off(place: FixPlace, action: Action, matching: Sequence[Rule]) -> bool:
+    """Return whether a fix that has no level needs one. No wildcard was written for a discovered resource."""
+    if not place.is_discovered:
+        return False
+    names = (place.service, action.listed_target)
+    return not any(rule.decision == "deny" or any(map(rule.names_exactly, names)) for rule in matching)
 
 
 def _maintenance_window(

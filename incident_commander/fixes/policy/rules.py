@@ -4,6 +4,7 @@ from collections.abc import Sequence, Set
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from fnmatch import fnmatchcase
+from glob import escape
 from typing import Literal, Self
 
 from pydantic import Field, model_validator
@@ -64,12 +65,23 @@ class Rule(Value):
 
     def speaks_of(self, incident: Incident, action: Action, circumstances: Circumstances) -> bool | None:
         """Return whether the rule's conditions are met, or None if that depends on unknown facts about the target."""
+        return self.is_in_force(incident, circumstances.now) and self.covers(incident, action, circumstances)
+
+    def is_in_force(self, incident: Incident, now: datetime) -> bool:
+        """Return whether the conditions on the hours and the verdict are met."""
+        is_in_hours = self.hours is None or any(now in hours for hours in self.hours)
+        return is_in_hours and (self.verdicts is None or incident.verdict in self.verdicts)
+
+    def names_exactly(self, service: str) -> bool:
+        """Return whether the rule has the name of a service without a wildcard."""
+        return escape(service) in self.services
+
+    def covers(self, incident: Incident, action: Action, circumstances: Circumstances) -> bool | None:
+        """Answer as `speaks_of` does, but for any hour and any verdict."""
         if not (
             self.incidents in (incident.traits.world, "any")
             and action.name in self.actions
-            and (self.verdicts is None or incident.verdict in self.verdicts)
             and (not self.risks or incident.risk is not None)
-            and (self.hours is None or any(circumstances.now in hours for hours in self.hours))
         ):
             return False
         topology = circumstances.topology or Topology()

@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from incident_commander.diagnosis.defects.detected import DetectedDefect
     from incident_commander.diagnosis.platform import DiagnosedIncident
     from incident_commander.fixes.actions.platform_fixes import PlatformFixes
+    from incident_commander.fixes.allowed.targets import FixableSystems
     from incident_commander.fixes.catalogue import Catalogue
     from incident_commander.fixes.journal import JournalExecutor
     from incident_commander.incidents.collecting.platform import Collect, CollectedTelemetry
@@ -114,6 +115,13 @@ class AwsPlatform(Platform):
         from .drill import AwsDrillSystems
 
         return AwsDrillSystems
+
+    def load_fixable_systems(self, settings: Settings) -> FixableSystems | None:
+        if settings.find_file("resources") is None:
+            return None
+        from .fixable import FixableResources
+
+        return FixableResources(_load_resources(settings), settings.runbook_secrets.keys())
 
     def create_executor(
         self, settings: Settings, catalogue: Catalogue, database: Database, clock: Clock

@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from incident_commander.diagnosis.observations import IncidentPeriod, Observation
     from incident_commander.diagnosis.platform import DiagnosedIncident
     from incident_commander.fixes.actions.platform_fixes import PlatformFixes
+    from incident_commander.fixes.allowed.targets import FixableSystems
     from incident_commander.fixes.catalogue import Catalogue
     from incident_commander.fixes.journal import JournalExecutor
     from incident_commander.incidents.collecting.platform import Collect, CollectedTelemetry
@@ -31,7 +32,7 @@ if TYPE_CHECKING:
     from ..connecting import Connector
     from ..drilling import DrillSystems
     from .client.client import Fleet
-    from .client.hosts_file import Ec2Selection
+    from .client.hosts_file import Ec2Selection, HostsFile
 
 
 class HostsPlatform(Platform):
@@ -95,6 +96,13 @@ class HostsPlatform(Platform):
 
         return HostDrillSystems
 
+    def load_fixable_systems(self, settings: Settings) -> FixableSystems | None:
+        if (file := _load_file(settings)) is None:
+            return None
+        from .fixable import FixableHosts
+
+        return FixableHosts(file)
+
     def create_executor(
         self, settings: Settings, catalogue: Catalogue, database: Database, clock: Clock
     ) -> JournalExecutor | None:
@@ -102,7 +110,7 @@ class HostsPlatform(Platform):
             return None
         from .actions.executor import HostExecutor
 
-        return HostExecutor(fleet, catalogue, database, clock)
+        return HostExecutor(fleet, catalogue, database, clock, file=_load_file(settings))
 
     def add_action_ports(self, environment: Environment, settings: Settings) -> Environment:
         if (fleet := _load_fleet(settings)) is None:
@@ -145,6 +153,14 @@ def _load_fleet(settings: Settings) -> Fleet | None:
     from .client.fleet import load_fleet
 
     return load_fleet(settings)
+
+
+def _load_file(settings: Settings) -> HostsFile | None:
+    if (file := settings.find_file("hosts")) is None:
+        return None
+    from .client.hosts_file import load_hosts_file
+
+    return load_hosts_file(file)
 
 
 def _load_ec2_selections(settings: Settings) -> Sequence[Ec2Selection]:

@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from incident_commander.diagnosis.defects.detected import DetectedDefect
     from incident_commander.diagnosis.platform import DiagnosedIncident
     from incident_commander.fixes.actions.platform_fixes import PlatformFixes
+    from incident_commander.fixes.allowed.targets import FixableSystems
     from incident_commander.fixes.catalogue import Catalogue
     from incident_commander.fixes.journal import JournalExecutor
     from incident_commander.incidents.collecting.platform import Collect, CollectedTelemetry
@@ -96,6 +97,13 @@ class KubernetesPlatform(Platform):
         from .drill import ClusterDrillSystems
 
         return ClusterDrillSystems
+
+    def load_fixable_systems(self, settings: Settings) -> FixableSystems | None:
+        if not (clusters := _load_clusters(settings)):
+            return None
+        from .fixable import FixableClusters
+
+        return FixableClusters(clusters)
 
     def create_executor(
         self, settings: Settings, catalogue: Catalogue, database: Database, clock: Clock

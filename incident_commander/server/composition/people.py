@@ -28,6 +28,7 @@ from incident_commander.oncall.duty.absences.service import Absences
 from incident_commander.oncall.duty.overrides import Overrides
 from incident_commander.oncall.personal.service import PersonalChannels
 from incident_commander.oncall.service import Notifications
+from incident_commander.web.setup.allowed_fixes import AllowedFixes
 from incident_commander.web.setup.changes import SettingsEditor
 from incident_commander.web.setup.drill.service import Drills
 from incident_commander.web.setup.service import Setup
@@ -128,6 +129,7 @@ def build_operations(
             sections,
         ),
         drills=Drills(database, connections, notifications, base.catalogue, stages.gate),
+        allowed_fixes=AllowedFixes(connections, sections, base.catalogue, stages.trust, base.parts.why_no_actions),
         health=partial(build_health_rows, settings, database, *parts, response.exports, broken_parts, base.parts.rows),
         public_keys=base.voters.public_keys,
         rule=base.quorum,

@@ -77,6 +77,7 @@ def create_reflex_app(
             "/investigate.css",
             "/on-call.css",
             "/settings.css",
+            "/allowed-fixes.css",
             "/setup.css",
             "/drill.css",
             "/memory.css",

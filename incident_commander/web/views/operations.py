@@ -47,6 +47,7 @@ from incident_commander.oncall.personal.service import PersonalChannels
 from incident_commander.oncall.service import Notifications
 from incident_commander.oncall.trial_mode.switch import TrialModeSwitch
 
+from ..setup.allowed_fixes import AllowedFixes
 from ..setup.drill.service import Drills
 from ..setup.service import Setup
 from .incident.conversations import Conversations
@@ -89,6 +90,7 @@ class Operations:
     overrides: Overrides
     absences: Absences
     setup: Setup
+    allowed_fixes: AllowedFixes
     drills: Drills
     health: Callable[[], Awaitable[tuple[HealthRow, ...]]]
     public_keys: Callable[[], Mapping[Voter, str]]

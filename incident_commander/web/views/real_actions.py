@@ -32,4 +32,4 @@ async def check_real_actions(operations: Operations) -> RealActions:
 def _allows_any(policy: Policy) -> bool:
     if isinstance(policy, PersonForIrreversible):
         return _allows_any(policy.wrapped)
-    return isinstance(policy, FilePolicy) and any(rule.decision != "deny" for rule in policy.rules)
+    return isinstance(policy, FilePolicy) and bool(policy.granting_rules)

@@ -10,7 +10,9 @@ from pydantic import SecretStr
 from incident_commander.core.aws.sdk import AwsError
 from incident_commander.core.aws.sdk.accounts import AwsClients, WrongAccount
 from incident_commander.core.fixes.execution import Execution
-from incident_commander.core.fixes.plan import Action, ActionName, Ended, Receipt
+from incident_commander.core.fixes.live_actions import explain_missing_live
+from incident_commander.core.fixes.plan import Action, ActionName, Ended, Plan, Receipt
+from incident_commander.core.fixes.policy import FixPlace
 from incident_commander.core.ports import ActionFailed, Clock, OutcomeUnknown
 from incident_commander.core.store import Database
 from incident_commander.fixes.catalogue import Catalogue
@@ -82,7 +84,11 @@ class AwsExecutor(JournalExecutor):
         return self._resources.lists(action)
 
     async def explain_not_live(self, action: Action) -> str:
-        return "" if self._live(action.name) else f"Add {action.name} to `live` in IC_RESOURCES_FILE."
+        return self._explain_dry_run(action)
+
+    def list_places(self, plan: Plan) -> tuple[FixPlace, ...]:
+        resources = self._resources.for_action(plan.action) if plan.action else ()
+        return tuple(dict.fromkeys(map(self._resources.build_place, resources)))
 
     def owns(self, resource: str) -> bool:
         return not resource.startswith(("kubernetes ", "plugin ", "host "))
@@ -104,6 +110,10 @@ class AwsExecutor(JournalExecutor):
     async def close(self) -> None:
         self._accounts.close()
         await self._http.aclose()
+
+    def _explain_dry_run(self, action: Action) -> str:
+        live, only_for = [action.name] if self._live(action.name) else [], self._resources.live_only_for
+        return explain_missing_live(action.name, [action.listed_target], live, only_for, "IC_RESOURCES_FILE")
 
     def _lock_name(self, action: Action, known: Execution | None) -> str:
         if known is not None:
@@ -135,7 +145,7 @@ class AwsExecutor(JournalExecutor):
             if isinstance(task, AwsOperation) and undone is None:
                 account, part = self._resources.account_of(resource), str(action.arguments.get("resource", ""))
                 await require_tag(self._accounts.of(account), account, resource, part)
-                if self._live(action.name):
+                if not self._explain_dry_run(action):
                     await task.rehearse(call)
         except AwsError as error:
             raise ActionFailed(f"nothing was changed, because the current state could not be read: {error}") from error
@@ -148,7 +158,7 @@ class AwsExecutor(JournalExecutor):
             f"{json.dumps(call.parameters, sort_keys=True)}. It needs {', '.join(task.permissions) or 'nothing'}. "
             f"To run it for real, add {action.name!r} to 'live' in the resources file, and restart the server"
         )
-        return Prepared(resource.id, task, start, goal, "" if self._live(action.name) else said)
+        return Prepared(resource.id, task, start, goal, said if self._explain_dry_run(action) else "")
 
     async def _finish(self, execution: Execution, task: RunningOperation, ended: Ended, detail: str) -> Receipt:
         if isinstance(task, AwsOperation) and (refused := task.aws.refused_session_name):

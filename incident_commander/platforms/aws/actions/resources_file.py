@@ -21,7 +21,9 @@ from incident_commander.core.base import ServiceName, Value
 from incident_commander.core.diagnosis.findings import DefectFix
 from incident_commander.core.files.file_copy import FileSource
 from incident_commander.core.files.toml import TomlFile
+from incident_commander.core.fixes.live_actions import LiveOnlyFor, explain_missing_live
 from incident_commander.core.fixes.plan import Action, ActionName
+from incident_commander.core.fixes.policy import FixPlace
 from incident_commander.fixes.actions.kind import get_action_kind, get_named_kind
 from incident_commander.fixes.settings import AwsSetting, find_restorable_setting, list_changeable_settings
 from incident_commander.platforms.errors import PlatformFileError
@@ -51,6 +53,7 @@ class ResourcesFile(Value):
 
     accounts: dict[str, AwsAccount] = {}
     live: tuple[ActionName, ...] = ()
+    live_only_for: LiveOnlyFor = {}
     names: dict[str, ServiceName] = {}
     resources: tuple[AnyResource, ...] = ()
 
@@ -138,6 +141,17 @@ class ResourcesFile(Value):
         own = (each for each in unnamed if each.service == action.listed_target and action.name in each.does)
         names_setting = get_action_kind(action).names_setting
         return tuple(resource for resource in own if not names_setting or self._has_setting(resource, action))
+
+    def build_place(self, resource: AnyResource) -> FixPlace:
+        """Return a resource's row in the table of allowed fixes."""
+        if isinstance(resource, RunbookWebhook):
+            return FixPlace("webhooks", resource.service)
+        account = self.account_of(resource)
+        return FixPlace(f"AWS {account.id} {account.region}", resource.service, resource.is_discovered)
+
+    def explain_not_live(self, action: ActionName, service: ServiceName) -> str:
+        """Name the line that would make an action real for a service, or return an empty string if it is."""
+        return explain_missing_live(action, [service], self.live, self.live_only_for, "IC_RESOURCES_FILE")
 
     def types_of(self, service: ServiceName) -> frozenset[str]:
         return frozenset(each.type for each in self.resources if each.service == service)

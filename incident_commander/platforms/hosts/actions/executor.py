@@ -1,13 +1,16 @@
 """Runs journaled actions on the hosts of the hosts file."""
 
+from collections.abc import Iterable
 from datetime import timedelta
 
 from incident_commander.core.fixes.action_names import HOST_ACTIONS
 from incident_commander.core.fixes.execution import Execution
-from incident_commander.core.fixes.plan import Action, Ended, Receipt
+from incident_commander.core.fixes.live_actions import explain_missing_live
+from incident_commander.core.fixes.plan import Action, Ended, Plan, Receipt
+from incident_commander.core.fixes.policy import FixPlace
 from incident_commander.core.ports import ActionFailed, CallFailed, Clock
 from incident_commander.core.store import Database
-from incident_commander.core.texts.wording import add_full_stop, describe_action, join_with_and
+from incident_commander.core.texts.wording import add_full_stop, describe_action, join_sentences, join_with_and
 from incident_commander.fixes.catalogue import Catalogue
 from incident_commander.fixes.journal import (
     POLL,
@@ -19,9 +22,11 @@ from incident_commander.fixes.journal import (
 )
 from incident_commander.fixes.policy.kill_switch import describe_kill_switch_block, read_kill_switch
 
-from ..client.client import Fleet
+from ..client.client import Fleet, ListedHost
 from ..client.failures import REPLACE_LOST_KEY
+from ..client.hosts_file import HostsFile
 from ..fixes import HostFixes
+from ..places import build_host_place, build_live_name, name_step_subject
 from .operation import HostRollout, Statuses
 
 _PREFIX = "host "
@@ -33,10 +38,18 @@ class HostExecutor(JournalExecutor):
     acts_on_hosts = True
 
     def __init__(
-        self, fleet: Fleet, catalogue: Catalogue, database: Database, clock: Clock, poll: timedelta = POLL
+        self,
+        fleet: Fleet,
+        catalogue: Catalogue,
+        database: Database,
+        clock: Clock,
+        poll: timedelta = POLL,
+        *,
+        file: HostsFile | None = None,
     ) -> None:
         super().__init__(catalogue, database, clock, poll)
         self._fleet = fleet
+        self._file = file or HostsFile()
 
     def offers(self, action: Action) -> bool:
         """Return whether the action names its hosts. Each host decides for itself when the action runs."""
@@ -49,9 +62,15 @@ class HostExecutor(JournalExecutor):
             settings.append(f"This server has no key for actions, so {REPLACE_LOST_KEY}.")
         elif without_key := [host.name for host in hosts if not host.can_act]:
             settings.append(f"Set `act_key`, or `act` in AWS, for {join_with_and(without_key)} in IC_HOSTS_FILE.")
-        if any(action.name not in host.live for host in hosts):
-            settings.append(f"Add {action.name} to `live` in IC_HOSTS_FILE.")
-        return " ".join(settings)
+        return join_sentences(*settings, self._explain_dry_run(action, hosts))
+
+    def list_places(self, plan: Plan) -> tuple[FixPlace, ...]:
+        if (action := plan.action) is None or not self.offers(action):
+            return ()
+        places = (
+            build_host_place(self._file, step.host, name_step_subject(action.name, step)) for step in action.hosts
+        )
+        return tuple(dict.fromkeys(places))
 
     def owns(self, resource: str) -> bool:
         return resource.startswith(_PREFIX)
@@ -62,6 +81,16 @@ class HostExecutor(JournalExecutor):
 
     async def close(self) -> None:
         """Do nothing, because each request to a probe has a connection of its own."""
+
+    def _explain_dry_run(self, action: Action, hosts: Iterable[ListedHost]) -> str:
+        for host in hosts:
+            subjects = (name_step_subject(action.name, step) for step in action.hosts if step.host == host.name)
+            names = dict.fromkeys(build_live_name(host, subject) for subject in subjects)
+            if missing := explain_missing_live(
+                action.name, names, host.live, self._file.live_only_for, "IC_HOSTS_FILE"
+            ):
+                return missing
+        return ""
 
     def _require_offered(self, action: Action) -> None:
         if not self.offers(action):
@@ -77,7 +106,7 @@ class HostExecutor(JournalExecutor):
         self._require_offered(action)
         task = self._create_rollout(action)
         try:
-            is_live = all(action.name in host.live for host in await task.hosts())
+            is_live = not self._explain_dry_run(action, await task.hosts())
             start = await task.observed(token, None)
             await task.rehearse(start, token)
         except CallFailed as error:

@@ -126,7 +126,14 @@ class Ec2Hosts:
         )
         probe = ProbeClient(transport)
         return ListedHost(
-            instance.name, probe, instance.aliases, "Systems Manager", can_act, self._live, is_batched=True
+            instance.name,
+            probe,
+            instance.aliases,
+            "Systems Manager",
+            can_act,
+            self._live,
+            is_batched=True,
+            account=self._selection.account.id,
         )
 
     def _gap(self, cause: str, remedy: str) -> Incomplete[ListedHost]:

@@ -11,6 +11,7 @@ from incident_commander.core.base import Value
 from incident_commander.core.files.file_copy import FileSource
 from incident_commander.core.files.toml import TomlFile
 from incident_commander.core.fixes.action_names import HostActionName
+from incident_commander.core.fixes.live_actions import LiveOnlyFor
 from incident_commander.platforms.errors import PlatformFileError
 
 from .keys import derive_public_key, parse_public_key
@@ -96,6 +97,7 @@ class HostsFile(Value):
     """The contents of the hosts file."""
 
     live: tuple[HostActionName, ...] = ()
+    live_only_for: LiveOnlyFor = {}
     ssh: SshLogin | None = None
     hosts: dict[Address, SshHost] = {}
     ec2: tuple[Ec2Selection, ...] = ()

@@ -141,7 +141,7 @@ def _start_expiry(request: _Request) -> None:
 
 
 def _outline(report: HostReport) -> HostReport:
-    """Return only the parts of a report that names and calls come from, because one is kept for every host."""
+    """Return only the parts of a report that names, calls and fixes come from, because one is kept for every host."""
     times = {name: getattr(report, name) for name in ("now", "sampled_at", "first_sampled_at")}
     return HostReport(
         **times,
@@ -150,4 +150,5 @@ def _outline(report: HostReport) -> HostReport:
         services=tuple(each.model_copy(update={"samples": ()}) for each in report.services),
         listeners=report.listeners,
         connections=report.connections,
+        host_policy=report.host_policy,
     )

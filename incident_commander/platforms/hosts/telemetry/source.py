@@ -144,6 +144,15 @@ class HostsSource:
         """Learn the services of the hosts that have not been asked for the longest time."""
         await self._ask_oldest(MAX_REFRESHED_HOSTS + MAX_BATCHED_HOSTS, MIN_REFRESH_SECONDS)
 
+    async def survey(
+        self, topology: Topology, gaps: list[Gap], *, anew: bool
+    ) -> list[tuple[ListedHost, HostState, Gap | None]]:
+        """Refresh some hosts, and return each with the outline of its last report and its last failure."""
+        await self._ask_oldest(MAX_REFRESHED_HOSTS + MAX_BATCHED_HOSTS, 0.0 if anew else MIN_REFRESH_SECONDS)
+        listed = await self.list_hosts(gaps)
+        known = await self._add_hosts(topology, listed)
+        return [(host, known.hosts[name], self._reports.gaps.get(name)) for name, host in listed.items()]
+
     def get_state(self) -> SourceState:
         """Return the last known state, without contacting a host."""
         return self._last.state
@@ -189,9 +198,7 @@ class HostsSource:
         if problems := [*listing_gaps, *failures]:
             self._last.note("degraded" if answering else "down", summarise_gaps(problems))
         elif not listed:
-            self._last.note(
-                "degraded", "no host is listed or has the tags; check Setup or IC_HOSTS_FILE"
-            )
+            self._last.note("degraded", "no host is listed or has the tags; check Setup or IC_HOSTS_FILE")
         elif asked:
             waiting = len(listed.keys() - asked.keys())
             rest = f"; {waiting} not asked yet" if waiting else ""

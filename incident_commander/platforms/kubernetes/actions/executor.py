@@ -7,7 +7,8 @@ from typing import Any
 
 from incident_commander.core.base import JsonObject
 from incident_commander.core.fixes.execution import Execution
-from incident_commander.core.fixes.plan import Action, Ended, Receipt
+from incident_commander.core.fixes.plan import Action, Ended, Plan, Receipt
+from incident_commander.core.fixes.policy import FixPlace
 from incident_commander.core.kubernetes import Object
 from incident_commander.core.ports import ActionFailed, Clock, OutcomeUnknown
 from incident_commander.core.store import Database
@@ -56,8 +57,19 @@ class KubernetesExecutor(JournalExecutor):
         return any(each.cluster.act_in and action.name in each.cluster.actions for each in self._clusters.values())
 
     async def explain_not_live(self, action: Action) -> str:
-        is_live = any(action.name in kube.cluster.live for kube in self._clusters.values())
-        return "" if is_live else f"Turn {action.name} on in Setup, or add it to `live` in IC_KUBERNETES_FILE."
+        clusters = [kube.cluster for kube in self._clusters.values() if action.name in kube.cluster.live]
+        if not clusters:
+            return f"Turn {action.name} on in Setup, or add it to `live` in IC_KUBERNETES_FILE."
+        missing = [cluster.explain_not_live(action.name, action.target) for cluster in clusters]
+        return missing[0] if all(missing) else ""
+
+    def list_places(self, plan: Plan) -> tuple[FixPlace, ...]:
+        """Return the cluster that the plan's checks watch. Without such a check, it may be any of the clusters."""
+        if (action := plan.action) is None or not self.offers(action):
+            return ()
+        watched = [check.workload.cluster for check in plan.checks if check.workload and check.service == action.target]
+        first, *others = map(name_cluster_system, watched[:1] or self._clusters)
+        return (FixPlace(first, action.target, other_systems=tuple(others)),)
 
     def owns(self, resource: str) -> bool:
         return resource.startswith("kubernetes ")
@@ -90,7 +102,11 @@ class KubernetesExecutor(JournalExecutor):
             f"To run it for real, turn {action.name} on in Setup, or add it to 'live' in IC_KUBERNETES_FILE"
         )
         return Prepared(
-            task.target.id, task, start, goal, "" if action.name in task.target.kube.cluster.live else dry_run
+            task.target.id,
+            task,
+            start,
+            goal,
+            dry_run if task.target.kube.cluster.explain_not_live(action.name, action.target) else "",
         )
 
     def _task_of(self, execution: Execution) -> KubernetesOperation[Any]:
@@ -125,6 +141,11 @@ class KubernetesExecutor(JournalExecutor):
         except KubeError as error:
             return "half_done", f"the rollback failed: {error}"
         return "refused", "the restart was rolled back: the workload has its previous template again"
+
+
+def name_cluster_system(cluster: str) -> str:
+    """Return what the table of allowed fixes calls a cluster."""
+    return f"cluster {cluster}"
 
 
 def _operation(action: Action, target: KubernetesTarget) -> KubernetesOperation[Any]:

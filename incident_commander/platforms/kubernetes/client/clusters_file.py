@@ -13,6 +13,7 @@ from incident_commander.core.files.file_copy import FileSource
 from incident_commander.core.files.toml import TomlFile
 from incident_commander.core.fixes.action_classes import find_action_class
 from incident_commander.core.fixes.action_names import ClusterActionName
+from incident_commander.core.fixes.live_actions import LiveOnlyFor, explain_missing_live
 from incident_commander.core.kubernetes import KINDS, Kind, map_workload_to_service
 from incident_commander.core.kubernetes.kinds import KNOWN_KINDS
 from incident_commander.core.kubernetes.state import ChangeLimits
@@ -56,6 +57,7 @@ class ClusterSettings(Value):
     act_in: tuple[Namespace, ...] = ()
     actions: tuple[ClusterActionName, ...] = ("rollback", "restart", "scale_out")
     live: tuple[ClusterActionName, ...] = ()
+    live_only_for: LiveOnlyFor = {}
     max_replicas: int = Field(default=ChangeLimits().max_replicas, ge=1)
     max_memory_mib: int = Field(default=ChangeLimits().max_memory_mib, ge=1)
     max_cpu_millicores: int = Field(default=ChangeLimits().max_cpu_millicores, ge=1)
@@ -144,6 +146,10 @@ class ClusterSettings(Value):
     def kinds(self) -> dict[str, Kind]:
         """The built-in kinds of object that are read."""
         return KNOWN_KINDS if self.change_limits.namespaces else KINDS
+
+    def explain_not_live(self, action: str, service: ServiceName) -> str:
+        """Name the line that would make an action real for a service, or return an empty string if it is."""
+        return explain_missing_live(action, [service], self.live, self.live_only_for, "IC_KUBERNETES_FILE")
 
     def service(self, namespace: str, workload: str) -> ServiceName:
         """Return a workload's service name, which is the workload name unless a pattern in `names` matches."""

@@ -14,6 +14,7 @@ from incident_commander.core.texts import wording as text
 from incident_commander.core.utilities.time_slices import iterate_in_time_slices
 from incident_commander.fixes.journal import JournalExecutor
 from incident_commander.fixes.policy.gate import Gate
+from incident_commander.fixes.policy.policy import NO_MATCHING_RULE, OFF_RULE
 from incident_commander.fixes.rehearsal import MAX_REFUSAL_LENGTH, MAX_REHEARSAL_SECONDS
 from incident_commander.fixes.routing import RoutingExecutor
 from incident_commander.platforms.drilling import DrillSystems
@@ -22,7 +23,7 @@ from incident_commander.platforms.errors import PlatformFileError
 log = logging.getLogger(__name__)
 
 _EXPECTED_FAILURES = (ActionFailed, CallFailed, PlatformFileError)
-_UNMENTIONED = ("default", "no-policy")
+_UNMENTIONED = (NO_MATCHING_RULE, "no-policy", OFF_RULE)
 """The rules that the policy reports for a fix that is Off."""
 
 

@@ -27,7 +27,7 @@ from ..components.operator import (
     render_reason_field,
     render_submit_button,
 )
-from ..components.panels import render_empty_state, render_muted_text, render_panel, render_rows
+from ..components.panels import render_empty_state, render_folded_panel, render_muted_text, render_panel, render_rows
 from ..reflex_internals import create_row_list_var
 from .controls_state import KILL_SWITCH, ControlState
 from .state import LiveState
@@ -102,12 +102,12 @@ def _throw(turn: str, label: str, kind: str) -> rx.Component:
 
 def render_trust_levels() -> rx.Component:
     """Render the trust level and history of each class of actions, and the form for setting the level."""
-    return render_panel(
-        "What the agents may do",
+    return render_folded_panel(
+        "Track record",
         render_muted_text(
-            "At Observe, the agents only record a fix. At Advise, they recommend it. At Ask first, they run it after "
-            "an approval. Your policy must also allow it. Repeated successes raise the level, and one failure or "
-            "rollback lowers it."
+            "Each kind of fix has a trust level, which limits it for all services. At Observe, the agents only record "
+            "it. At Advise, they recommend it. At Ask first, they run it after an approval. Repeated successes raise "
+            "the level, and one failure or rollback lowers it."
         ),
         render_rows(create_row_list_var(LiveState.trust), _class, render_empty_state("Loading."), class_name="trust"),
         render_operator_controls(
@@ -132,6 +132,7 @@ def render_trust_levels() -> rx.Component:
         ),
         render_control_outcome("trust"),
         name="trust",
+        note="How far each kind of fix is trusted",
     )
 
 

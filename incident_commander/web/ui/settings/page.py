@@ -10,6 +10,7 @@ from ..ops import controls
 from ..ops.ai import render_ai_panel
 from ..ops.frame import render_live_content, render_page_title
 from ..ops.state import LiveState
+from .allowed_fixes import render_allowed_fixes
 from .backtest import render_dry_runs
 from .frame import render_settings_frame
 from .memory import render_memory_panels
@@ -28,10 +29,14 @@ def render_settings_page() -> rx.Component:
             ("agents", render_agents_tab()),
             ("memory", render_memory_panels()),
             ("ai", render_ai_panel()),
-            controls.render_trust_levels(),
+            _render_fixes(),
         ),
     )
     return render_settings_frame(f"{PATHS['settings']}?tab=" + LiveState.tab, content)
+
+
+def _render_fixes() -> rx.Component:
+    return rx.fragment(render_allowed_fixes(), rx.cond(LiveState.trust, controls.render_trust_levels()))
 
 
 def _render_whether_fixes_run() -> rx.Component:

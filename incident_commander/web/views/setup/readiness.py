@@ -77,5 +77,5 @@ def list_policy_approvers(policy: Policy) -> tuple[list[str], bool]:
         return list_policy_approvers(policy.wrapped)
     if not isinstance(policy, FilePolicy):
         return [], True
-    lists = [rule.approvers or policy.approvers for rule in policy.rules if rule.decision != "deny"]
+    lists = [rule.approvers or policy.approvers for rule in policy.granting_rules]
     return sorted({name for names in lists for name in names or ()}), not lists or None in lists

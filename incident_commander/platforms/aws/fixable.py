@@ -1,0 +1,107 @@
+"""Lists the fixes of the AWS resources, webhooks and runbooks."""
+
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import replace
+from functools import partial
+
+from incident_commander.core.configuration.stored import SectionDocument
+from incident_commander.core.entries import NotSaved
+from incident_commander.core.fixes.live_actions import add_live_action
+from incident_commander.core.fixes.plan import ActionName
+from incident_commander.core.fixes.policy import FixPlace
+from incident_commander.core.ports import Environment
+from incident_commander.core.telemetry import Topology
+from incident_commander.core.texts.wording import format_identifier, join_sentences
+from incident_commander.core.utilities.grouping import group_by
+from incident_commander.fixes.allowed.targets import FixableSystems, FixBlocker, FixSurvey, FixTarget, FixUse
+from incident_commander.fixes.catalogue import load_catalogue
+
+from .actions.operation import CHANGE_RESOURCE
+from .actions.resources import AnyResource
+from .actions.resources_file import ResourcesFile
+from .actions.tagged.checks import check_iam_permission
+from .actions.tagged.listing import AwsListing
+from .actions.webhook import RunbookWebhook
+
+
+class FixableResources(FixableSystems):
+    """The resources of a resources file. `secrets` are the names in IC_RUNBOOK_SECRETS."""
+
+    section = "resources"
+
+    def __init__(self, file: ResourcesFile, secrets: Collection[str]) -> None:
+        self._file = file
+        self._secrets = secrets
+
+    async def survey(self, environment: Environment, topology: Topology, *, anew: bool) -> FixSurvey:
+        unread = {}
+        if isinstance(listing := environment.listing, AwsListing):
+            await listing.refresh()
+            self._file = listing.resources
+            unread = {skipped.reason: skipped.reason for skipped in listing.skipped}
+        rows = group_by(self._file.resources, partial(_build_row_place, self._file))
+        return FixSurvey(tuple(map(self._build_target, rows.values())), unread)
+
+    async def check_permission(self, target: FixTarget, action: ActionName) -> FixBlocker | None:
+        for resource in _list_resources(self._file, target):
+            if action in resource.does:
+                verdict = await check_iam_permission(self._file, action, resource, load_catalogue())
+                return FixBlocker(label="IAM refuses", sentence=verdict.detail) if verdict.state == "denied" else None
+        return None
+
+    def explain_not_live(self, target: FixTarget, action: ActionName) -> str:
+        own, unlisted = _list_resources(self._file, target), ""
+        if own and not target.uses[action].is_discovered and not any(action in resource.does for resource in own):
+            unlisted = f"Add {action} to the `actions` of the resource of {target.service} in IC_RESOURCES_FILE."
+        return join_sentences(unlisted, self._file.explain_not_live(action, target.service))
+
+    def make_live(self, document: SectionDocument, target: FixTarget, action: ActionName) -> None:
+        if not document.get("accounts") and not document.get("resources"):
+            raise NotSaved(f"Nothing was saved, because {target.place.system} is no longer connected.")
+        file = ResourcesFile.model_validate(document)
+        own = [] if target.uses[action].is_discovered else _list_resources(file, target)
+        for resource, entry in zip(file.resources, document.get("resources", ()), strict=True):
+            if resource in own and action in _list_actions(resource) and action not in resource.does:
+                entry["actions"] = [*resource.does, action]
+        add_live_action(document, action, target.live_names)
+
+    def _build_target(self, resources: Sequence[AnyResource]) -> FixTarget:
+        first, uses = resources[0], dict[ActionName, FixUse]()
+        for resource in resources:
+            for action in _list_actions(resource):
+                uses.setdefault(action, self._build_use(resource))
+        place = _build_row_place(self._file, first)
+        if isinstance(first, RunbookWebhook):
+            return FixTarget("Webhooks", first.service, "your own webhook", place, uses, (first.service,))
+        types = ", ".join(dict.fromkeys(format_identifier(resource.type) for resource in resources))
+        return FixTarget("AWS", first.service, f"{types} in {place.system}", place, uses, (first.service,))
+
+    def _build_use(self, resource: AnyResource) -> FixUse:
+        name = next((runbook.name for runbook in self._file.runbooks if runbook is resource), "")
+        return FixUse(
+            tuple(self._list_blockers(resource)),
+            {"name": name} if name else {},
+            is_for_any_kind=not isinstance(resource, RunbookWebhook),
+            is_discovered=resource.is_discovered,
+        )
+
+    def _list_blockers(self, resource: AnyResource) -> Iterator[FixBlocker]:
+        if isinstance(resource, RunbookWebhook) and resource.secret not in self._secrets:
+            sentence = f"The webhook's secret is missing. Add {resource.secret!r} to IC_RUNBOOK_SECRETS."
+            yield FixBlocker(label="No key", sentence=sentence)
+
+
+def _build_row_place(file: ResourcesFile, resource: AnyResource) -> FixPlace:
+    """Return a resource's row, which the listed and the discovered resources of a service share."""
+    return replace(file.build_place(resource), is_discovered=False)
+
+
+def _list_resources(file: ResourcesFile, target: FixTarget) -> list[AnyResource]:
+    same_name = (resource for resource in file.resources if resource.service == target.service)
+    return [resource for resource in same_name if _build_row_place(file, resource) == target.place]
+
+
+def _list_actions(resource: AnyResource) -> tuple[ActionName, ...]:
+    """Return the actions that a resource is used for, and the one that an admin must turn on by name."""
+    can_opt_in = CHANGE_RESOURCE in resource.supports and CHANGE_RESOURCE not in resource.does
+    return (*resource.does, CHANGE_RESOURCE) if can_opt_in and not resource.is_discovered else resource.does

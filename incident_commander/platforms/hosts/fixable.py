@@ -1,0 +1,148 @@
+"""Lists the fixes that each host could run for its services, and those that its policy file does not allow."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from typing import cast
+
+from incident_commander.core.base import ServiceName
+from incident_commander.core.configuration.stored import SectionDocument
+from incident_commander.core.discovery.host_programs import has_role
+from incident_commander.core.entries import NotSaved
+from incident_commander.core.fixes.action_names import HOST_ACTIONS
+from incident_commander.core.fixes.live_actions import add_live_action, explain_missing_live
+from incident_commander.core.fixes.plan import Action, ActionName, HostStep
+from incident_commander.core.hosts import PROBE_POLICY_FILE, HostReport, HostService, HostState
+from incident_commander.core.ports import Environment
+from incident_commander.core.telemetry import Gap, Topology
+from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.core.texts.wording import format_clause_as_sentence, format_count
+from incident_commander.core.utilities.grouping import group_by
+from incident_commander.fixes.allowed.targets import FixableSystems, FixBlocker, FixSurvey, FixTarget, FixUse
+
+from .client.client import ListedHost
+from .client.hosts_file import HostsFile
+from .fixes import HostFixes
+from .places import EC2_SYSTEM, MACHINE, build_host_place, build_live_name
+from .probe.policy import HOST_SECTION_ACTIONS
+from .telemetry.source import MAX_NAMED_HOSTS, HostsSource
+
+_SERVICE_ACTIONS = tuple(name for name in HOST_ACTIONS if name not in (*HOST_SECTION_ACTIONS, "runbook"))
+_MACHINE_KEYS = {"stop_process": "`users`", "move_file": "`folders` and `move_to`", "truncate_file": "`folders`"}
+"""The keys of `[host]` that say what each action may touch."""
+_REFUSED = "Host refuses"
+
+
+@dataclass(frozen=True, slots=True)
+class _Subject:
+    """A service on one host, or the host itself. `allows` says for each action whether the host would run it."""
+
+    host: ListedHost
+    name: str
+    service: ServiceName
+    allows: dict[ActionName, bool]
+
+    @property
+    def step(self) -> HostStep:
+        return HostStep(host=self.host.name, unit=self.host.name if self.name == MACHINE else self.name)
+
+
+class FixableHosts(FixableSystems):
+    """The hosts of a hosts file."""
+
+    section = "hosts"
+
+    def __init__(self, file: HostsFile) -> None:
+        self._file = file
+
+    async def survey(self, environment: Environment, topology: Topology, *, anew: bool) -> FixSurvey:
+        if environment.hosts is None:
+            return FixSurvey()
+        gaps: list[Gap] = []
+        hosts = await cast(HostsSource, environment.hosts).survey(topology, gaps, anew=anew)
+        unread = {EC2_SYSTEM: _describe_gap(gaps[0])} if gaps else {}
+        subjects: list[_Subject] = []
+        for host, state, gap in hosts:
+            if state.report is not None:
+                subjects += _list_subjects(host, state, state.report)
+            if gap or state.report is None:
+                waiting = f"The host {host.name} has not been asked for its services yet."
+                unread[build_host_place(self._file, host.name, MACHINE).system] = _describe_gap(gap) if gap else waiting
+        rows = group_by(subjects, lambda subject: build_host_place(self._file, subject.host.name, subject.name))
+        return FixSurvey(tuple(map(self._build_target, rows.values())), unread)
+
+    def explain_not_live(self, target: FixTarget, action: ActionName) -> str:
+        file = self._file
+        return explain_missing_live(action, target.live_names, file.live, file.live_only_for, "IC_HOSTS_FILE")
+
+    def make_live(self, document: SectionDocument, target: FixTarget, action: ActionName) -> None:
+        if not document.get("hosts") and not document.get("ec2"):
+            raise NotSaved(f"Nothing was saved, because {target.where} is no longer connected.")
+        add_live_action(document, action, target.live_names)
+
+    def _build_target(self, subjects: Sequence[_Subject]) -> FixTarget:
+        first = subjects[0]
+        place = build_host_place(self._file, first.host.name, first.name)
+        where = format_count(len(subjects), "EC2 instance") if first.host.account else first.host.name
+        if first.name == MACHINE:
+            group, where = "Hosts", f"all processes and files of {where}"
+        else:
+            group, where = (
+                "Services on hosts",
+                f"on {where}" if first.name == first.service else f"{first.name} on {where}",
+            )
+        actions = dict.fromkeys(action for subject in subjects for action in subject.allows)
+        uses = {action: FixUse(tuple(_list_blockers(action, subjects)), hosts=(first.step,)) for action in actions}
+        live_names = tuple(dict.fromkeys(build_live_name(subject.host, subject.name) for subject in subjects))
+        return FixTarget(group, first.service, where, place, uses, live_names, is_machine=first.name == MACHINE)
+
+
+def _list_subjects(host: ListedHost, state: HostState, report: HostReport) -> Iterator[_Subject]:
+    for unit in report.services:
+        if _is_worth_listing(unit, state, report):
+            allows = {action: unit.is_allowed(action) for action in _SERVICE_ACTIONS}
+            runbook = {"runbook": True} if unit.runbooks else {}
+            yield _Subject(host, unit.name, state.service_named(unit.name) or ServiceName(unit.name), allows | runbook)
+    if report.host_policy is not None:
+        allowed = report.host_policy.allow
+        yield _Subject(host, MACHINE, state.component, {action: action in allowed for action in HOST_SECTION_ACTIONS})
+
+
+def _is_worth_listing(unit: HostService, state: HostState, report: HostReport) -> bool:
+    """Return whether the host's file has the service, or whether it serves requests and is no part of the system."""
+    if unit.is_listed or unit.runbooks:
+        return True
+    is_listening = any(listener.service == unit.name for listener in report.listeners)
+    return is_listening and state.service_named(unit.name) is not None and not has_role(unit.name, "system")
+
+
+def _list_blockers(action: ActionName, subjects: Sequence[_Subject]) -> Iterator[FixBlocker]:
+    """Name what a fix lacks. The instances of a service may differ, so one that would run it is enough."""
+    if not any(subject.allows.get(action) for subject in subjects):
+        yield FixBlocker(label=_REFUSED, sentence=_explain_refusal(action, subjects))
+    if not any(subject.host.can_act for subject in subjects):
+        if subjects[0].host.account:
+            remedy = "Connect the account again with an acting role, or set `act` in IC_HOSTS_FILE."
+        else:
+            remedy = "Replace the keys under Setup and connect the host again, or set `act_key` in IC_HOSTS_FILE."
+        yield FixBlocker(label="No key", sentence=f"The server has no key with which to change this host. {remedy}")
+
+
+def _explain_refusal(action: ActionName, subjects: Sequence[_Subject]) -> str:
+    first = subjects[0]
+    if first.name == MACHINE:
+        hosts = format_shortened_list([subject.host.name for subject in subjects], MAX_NAMED_HOSTS)
+        remedy = (
+            f"Add {action} to `allow`, and set {_MACHINE_KEYS[action]}, under [host] in {PROBE_POLICY_FILE} on {hosts}."
+        )
+    else:
+        steps = tuple(subject.step for subject in subjects[:MAX_NAMED_HOSTS])
+        remedy = (
+            HostFixes()
+            .list_actions()[action]
+            .explain_not_allowed(Action(name=action, target=first.service, hosts=steps))
+        )
+    return f"Only root on the host can allow this fix. {remedy}"
+
+
+def _describe_gap(gap: Gap) -> str:
+    return f"{format_clause_as_sentence(gap.reason)} {format_clause_as_sentence(gap.remedy)}"
