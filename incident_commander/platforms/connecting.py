@@ -5,7 +5,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Literal
 
-from incident_commander.core.base import Value
+from incident_commander.core.aws.permission import IamStatement
+from incident_commander.core.base import JsonObject, Value
 from incident_commander.core.configuration.editor import SectionChange
 from incident_commander.core.files.sections import SectionName
 from incident_commander.core.health import HealthRow
@@ -39,6 +40,21 @@ class ConnectionStep(Value):
     command: str = ""
     file_name: str = ""
     file_text: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class AwsStackPart:
+    """What another platform adds to the CloudFormation template for an AWS account.
+
+    Attributes:
+        reading, acting: The statements that it needs in each of the two roles.
+        step: What the admin does once the template is deployed. Its command is one of the `aws` program.
+    """
+
+    resources: JsonObject
+    reading: tuple[IamStatement, ...]
+    acting: tuple[IamStatement, ...]
+    step: ConnectionStep
 
 
 class ConnectionQuestion(Value):
@@ -91,6 +107,7 @@ class Connector(ABC):
         option_fields: What the instructions depend on. Their answers are also given to `test`.
         connection_fields: What the admin enters after following the instructions.
         can_replace_keys: Whether `make_keys` is offered again for keys that exist.
+        discovers: Whether the telemetry discovers what may be fixed, so that a test also refreshes the telemetry.
     """
 
     title: str
@@ -98,6 +115,7 @@ class Connector(ABC):
     option_fields: tuple[ConnectionField, ...] = ()
     connection_fields: tuple[ConnectionField, ...]
     can_replace_keys = False
+    discovers = False
 
     def make_keys(self, settings: Settings, *, replaces: bool = False) -> SectionChange | None:
         """Return the change that stores what the instructions need, such as keys, or None if nothing is missing."""
@@ -121,7 +139,7 @@ class Connector(ABC):
 
     @abstractmethod
     def disconnect(self, name: str) -> SectionChange:
-        """Return the change that removes a saved system."""
+        """Return the change that removes a saved system. Its edits of sections that a file defines are left out."""
 
     def build_download(self, settings: Settings, name: str) -> str | None:
         """Return the file that anybody may fetch from `/api/connect/PLATFORM/NAME`, or None if there is none."""

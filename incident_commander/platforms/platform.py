@@ -17,7 +17,7 @@ from incident_commander.llm.investigation.platform import InvestigatedPlatform
 from incident_commander.telemetry.platform import RecordedPlatform
 
 if TYPE_CHECKING:
-    from incident_commander.core.aws.permission import IamStatement
+    from incident_commander.core.aws.permission import IamStatement, Where
     from incident_commander.core.aws.sdk import AwsAccount
     from incident_commander.core.base import ServiceName
     from incident_commander.core.health import HealthRow
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from incident_commander.telemetry.sources import Sources
 
     from .commands import DiagnoseOptions, DoctorOptions, PlatformReport
-    from .connecting import Connector
+    from .connecting import AwsStackPart, Connector
     from .drilling import DrillSystems
 
 
@@ -98,6 +98,10 @@ class Platform(CollectedPlatform, RecordedPlatform, DiagnosedPlatform, Investiga
             roles: The ARNs of the identity's roles, or only None for this process's own identity.
             account: The name that selected these roles. It is empty for this process's own identity.
         """
+
+    def build_aws_stack_part(self, where: Where, tags: Mapping[str, str], server_url: str) -> AwsStackPart | None:
+        """Return what the template for an AWS account needs to reach the platform's systems that have some tags."""
+        return None
 
     def list_lookup_statements(self, needed: Sequence[IamStatement]) -> Sequence[IamStatement]:
         """Return the optional permissions that let a model look up more, for an identity with these permissions."""

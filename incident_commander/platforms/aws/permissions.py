@@ -9,6 +9,7 @@ from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.telemetry.prometheus.sigv4 import Signing
 
 from .actions import ResourcesFile, build_action_statements
+from .actions.tagged.checks import build_simulation_statement
 from .telemetry.lookups.permissions import build_lookup_statement
 from .telemetry.permissions import READING, READING_APIS
 
@@ -25,6 +26,8 @@ def build_aws_statements(
             continue
         if account.role in roles and account.read:
             statements += (READING, READING_APIS)
+        if account.role in roles and account.acting_role:
+            statements.append(build_simulation_statement(account.acting_role))
         if account.for_actions.role in roles:
             statements += build_action_statements(resources, name, load_catalogue())
         if account.role in roles and selected and account.tag is None:

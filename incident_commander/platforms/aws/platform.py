@@ -35,6 +35,7 @@ if TYPE_CHECKING:
     from incident_commander.telemetry.sources import Sources
 
     from ..commands import DiagnoseOptions, DoctorOptions, PlatformReport
+    from ..connecting import Connector
     from ..drilling import DrillSystems
     from .actions import ResourcesFile
 
@@ -105,6 +106,11 @@ class AwsPlatform(Platform):
         from .sources import add_configured_accounts
 
         return add_configured_accounts(sources, settings)
+
+    def load_connector(self) -> Connector:
+        from .connecting.connector import AwsConnector
+
+        return AwsConnector()
 
     def load_fixes(self) -> PlatformFixes:
         from .fixes import AwsFixes

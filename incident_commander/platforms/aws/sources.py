@@ -21,7 +21,7 @@ from .telemetry.names import AwsServiceNames
 def add_configured_accounts(sources: Sources, settings: Settings) -> Sources:
     """Add the configured AWS accounts and regions to the telemetry sources."""
     stated = frozenset(service.name for service in get_file_topology(sources).services)
-    return add_aws_sources(sources, _create_sources(settings, stated=stated))
+    return add_aws_sources(sources, create_account_sources(settings, stated=stated))
 
 
 async def choose_aws_sources(settings: Settings, handlers: Handlers | None = None) -> tuple[AwsSource, ...]:
@@ -31,14 +31,14 @@ async def choose_aws_sources(settings: Settings, handlers: Handlers | None = Non
         AwsError: No region is set.
     """
     is_configured = settings.find_file("resources") is not None or settings.aws_regions
-    if is_configured and (places := _create_sources(settings, handlers)):
+    if is_configured and (places := create_account_sources(settings, handlers)):
         return places
     aws = Aws(settings.ai_region or None)
     try:
         region = (await aws.place("cloudwatch")).region
     finally:
         aws.close()
-    return _create_sources(settings.model_copy(update={"aws_regions": [region]}), handlers)
+    return create_account_sources(settings.model_copy(update={"aws_regions": [region]}), handlers)
 
 
 def add_aws_sources(sources: Sources, aws: Sequence[AwsSource]) -> Sources:
@@ -59,7 +59,7 @@ def add_aws_sources(sources: Sources, aws: Sequence[AwsSource]) -> Sources:
     )
 
 
-def _create_sources(
+def create_account_sources(
     settings: Settings, handlers: Handlers | None = None, stated: frozenset[str] = frozenset()
 ) -> tuple[AwsSource, ...]:
     """Return the AWS accounts and regions to read, as listed in the resources file and IC_AWS_REGIONS.

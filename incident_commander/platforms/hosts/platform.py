@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence, Set
+from collections.abc import Iterable, Mapping, Sequence, Set
 from dataclasses import replace
 from datetime import datetime
 from typing import TYPE_CHECKING
@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from ..platform import Platform
 
 if TYPE_CHECKING:
-    from incident_commander.core.aws.permission import IamStatement
+    from incident_commander.core.aws.permission import IamStatement, Where
     from incident_commander.core.aws.sdk import AwsAccount
     from incident_commander.core.health import HealthRow
     from incident_commander.core.ports import Clock, Environment
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from incident_commander.llm.investigation.readers import Readers
     from incident_commander.telemetry.sources import Sources
 
-    from ..connecting import Connector
+    from ..connecting import AwsStackPart, Connector
     from ..drilling import DrillSystems
     from .client.client import Fleet
     from .client.hosts_file import Ec2Selection, HostsFile
@@ -135,6 +135,11 @@ class HostsPlatform(Platform):
         accounts = [selection.account for selection in _load_ec2_selections(settings)]
         acting = [(f"{account.id}/acting", account.for_actions) for account in accounts if account.acting_role]
         return [*((account.id, account) for account in accounts), *acting]
+
+    def build_aws_stack_part(self, where: Where, tags: Mapping[str, str], server_url: str) -> AwsStackPart:
+        from .connecting.stack_part import build_stack_part
+
+        return build_stack_part(where, tags, server_url)
 
     def list_iam_statements(self, settings: Settings, roles: Set[str | None], account: str) -> Sequence[IamStatement]:
         from .client.ssm_documents import build_probe_statements

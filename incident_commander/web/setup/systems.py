@@ -12,6 +12,7 @@ from incident_commander.core.base import UtcDatetime
 from incident_commander.core.configuration.editor import SectionChange, SectionEditor
 from incident_commander.core.entries import NotSaved
 from incident_commander.core.extensions.entry_points import load_built_in_entry_points
+from incident_commander.core.files.sections import SECTIONS
 from incident_commander.core.health import HealthRow
 from incident_commander.core.store import Unit
 from incident_commander.core.store.keys import ValueKey
@@ -121,12 +122,21 @@ class SystemConnections:
         connector = await self._find_owner(platform, name)
         rows = await connector.check(self.connections.settings, name)
         await self._record(platform, name, rows)
+        if connector.discovers:
+            await self.connections.refresh()
+            await self.connections.reload()
         return rows
 
     async def disconnect(self, platform: str, name: str) -> None:
         """Remove a saved system, and the result of its last test."""
         connector = await self._find_owner(platform, name)
-        await self._save(replace(connector.disconnect(name), widens=False))
+        change, settings = connector.disconnect(name), self.sections.settings
+        edits = {
+            section: edit
+            for section, edit in change.edits.items()
+            if section in connector.sections or not settings.is_set(SECTIONS[section].setting)
+        }
+        await self._save(replace(change, edits=edits, widens=False))
         await self._record(platform, name, None)
 
     async def replace_keys(self, platform: str) -> None:

@@ -8,6 +8,7 @@ from pydantic import AfterValidator, Field, model_validator
 
 from incident_commander.core.base import Value
 
+REGION_PATTERN = r"[a-z]{2,4}(-[a-z]+)+-\d"
 _ROLE = re.compile(r"arn:[a-z-]+:iam::(\d{12}):role/\S+")
 _TAG = re.compile(r"[\w.:/+@-]{1,128}=[\w.:/=+@-]{1,256}", re.ASCII)
 """A tag without the wildcards of EC2's filters, IAM's policy variables, and anything that a shell would interpret."""
@@ -34,7 +35,7 @@ class AwsAccount(Value):
     """
 
     id: str = Field(pattern=r"^\d{12}$")
-    region: str = Field(pattern=r"^[a-z]{2,4}(-[a-z]+)+-\d$")
+    region: str = Field(pattern=f"^{REGION_PATTERN}$")
     role: str | None = None
     external_id: str | None = None
     read: bool = True

@@ -1,7 +1,7 @@
 """Defines the two Systems Manager documents that run the probe, and the IAM permissions for sending them."""
 
 import hashlib
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 
 from incident_commander.core.aws.permission import IamStatement, Where
 from incident_commander.core.base import JsonObject
@@ -49,6 +49,7 @@ def build_ssm_documents_template() -> JsonObject:
             "Properties": {
                 "Name": name,
                 "DocumentType": "Command",
+                "DocumentFormat": "JSON",
                 "TargetType": "/AWS::EC2::Instance",
                 "UpdateMethod": "NewVersion",
                 "Content": document(mode),
@@ -63,6 +64,11 @@ def build_probe_statements(selection: Ec2Selection) -> Iterator[IamStatement]:
     """Yield the IAM statements that allow only the probe's documents, and only on the selected instances."""
     where = Where(region=selection.account.region, account=selection.account.id)
     modes: tuple[Mode, ...] = ("read", "act") if selection.act else ("read",)
+    return allow_probe_documents(where, selection.tags, modes)
+
+
+def allow_probe_documents(where: Where, selected: Mapping[str, str], modes: Sequence[Mode]) -> Iterator[IamStatement]:
+    """Yield the IAM statements for sending some of the documents to the instances that have the selected tags."""
     prefix = where.fill("arn:{partition}:ssm:{region}:{account}:document/")
     documents = tuple(prefix + DOCUMENT_NAMES[mode] for mode in modes)
     # IAM cannot limit these calls to some resources.
@@ -70,7 +76,7 @@ def build_probe_statements(selection: Ec2Selection) -> Iterator[IamStatement]:
     yield IamStatement(sid="FindHostsAndReadAnswers", actions=reads)
     yield IamStatement(sid="SendProbeDocuments", actions=("ssm:SendCommand",), resources=documents)
     # Each set of tags needs a statement with an ID of its own.
-    tags = sorted(selection.tags.items())
+    tags = sorted(selected.items())
     yield IamStatement(
         sid=f"SendToTaggedHosts{hashlib.sha256(repr(tags).encode()).hexdigest()[:8]}",
         actions=("ssm:SendCommand",),

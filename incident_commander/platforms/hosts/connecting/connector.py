@@ -34,6 +34,7 @@ from .findings import describe_new_host, list_report_warnings
 from .host_keys import fetch_host_key, find_ssh_server, format_fingerprint, require_ssh_programs
 from .instructions import SCRIPT_NAME, build_install_steps
 from .naming import choose_host_name, find_host_at, list_saved_addresses, list_taken_names, require_other_host
+from .stack_part import EC2_SCRIPT_NAME, build_ec2_script
 
 
 class HostConnector(Connector):
@@ -72,6 +73,8 @@ class HostConnector(Connector):
         return build_install_steps(await asyncio.to_thread(_build_script, context.settings), context.server_url)
 
     def build_download(self, settings: Settings, name: str) -> str | None:
+        if name == EC2_SCRIPT_NAME:
+            return build_ec2_script()
         if name != SCRIPT_NAME or find_made_keys(settings).read is None:
             return None
         return _build_script(settings)

@@ -6,7 +6,7 @@ from typing import Literal
 
 from pydantic import BaseModel, Field
 
-from incident_commander.core.aws.permission import Where
+from incident_commander.core.aws.permission import IamStatement, Where
 from incident_commander.core.aws.sdk import Aws, AwsAccount, AwsCallLimits, AwsError, Pascal
 from incident_commander.core.base import Value
 from incident_commander.core.fixes.plan import ActionName
@@ -56,6 +56,11 @@ class _Evaluation(Pascal):
 
 class _Simulation(Pascal):
     evaluation_results: tuple[_Evaluation, ...] = Field(min_length=1)
+
+
+def build_simulation_statement(role: str) -> IamStatement:
+    """Return the statement with which the reading role may ask what the role with an ARN is allowed to do."""
+    return IamStatement(sid="SimulateFixes", actions=("iam:SimulatePrincipalPolicy",), resources=(role,))
 
 
 async def require_tag(aws: Aws, account: AwsAccount, resource: ActionResource, part: str = "") -> None:

@@ -1,0 +1,1 @@
+"""Connects an AWS account that an admin enters in the browser."""

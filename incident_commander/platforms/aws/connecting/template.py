@@ -1,0 +1,133 @@
+"""Builds the CloudFormation template that creates the roles, from the statements that `doctor --iam` prints."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Literal
+
+from pydantic import JsonValue
+
+from incident_commander.core.aws.permission import IamStatement, Where, build_iam_policy, merge_iam_statements
+from incident_commander.core.base import JsonObject
+from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.platforms.connecting import AwsStackPart
+
+from ..actions.permissions import PASS_ROLE, build_tagged_statements
+from ..actions.tagged.checks import TASK_ROLES_PARAMETER, build_simulation_statement
+from ..telemetry.permissions import READING, READING_APIS
+
+IDENTITY_PARAMETER = "ServerIdentity"
+RoleKind = Literal["Read", "Act"]
+
+
+class _StackPlace(Where):
+    @property
+    def partition(self) -> str:
+        return "${AWS::Partition}"
+
+
+STACK_PLACE: Where = _StackPlace(region="${AWS::Region}", account="${AWS::AccountId}")
+"""The account and the region in which the template is deployed."""
+
+
+@dataclass(frozen=True, slots=True)
+class StackOptions:
+    """What a template depends on.
+
+    Attributes:
+        identity: The ARN of the server's own user or role.
+        instances: What reaches the tagged EC2 instances, or None if they are left out.
+    """
+
+    identity: str
+    external_id: str
+    tags: Mapping[str, str]
+    can_act: bool
+    instances: AwsStackPart | None = None
+
+
+def format_role_name(region: str, kind: RoleKind) -> str:
+    """Return the name of one of the roles. It has the region, because each region has its own stack."""
+    return f"IncidentCommander-{region}-{kind}"
+
+
+def build_stack_template(options: StackOptions) -> JsonObject:
+    """Return the template. Its only output is the ARN of the reading role."""
+    part = options.instances
+    reading = [READING, READING_APIS, *(part.reading if part else ())]
+    roles = [_format_role_arn(kind) for kind in ("Read", "Act")]
+    reading.append(build_simulation_statement(roles[options.can_act]))
+    parameters: JsonObject = {
+        IDENTITY_PARAMETER: {
+            "Type": "String",
+            "Default": options.identity,
+            "AllowedPattern": r"arn:[a-z-]+:iam::\d{12}:(role|user)/[^*\s]+",
+            "Description": "The role or user that Incident Commander runs as, including its path if it has one.",
+        }
+    }
+    resources: JsonObject = {"ReadingRole": _build_role("Read", options, reading), **(part.resources if part else {})}
+    template: JsonObject = {
+        "AWSTemplateFormatVersion": "2010-09-09",
+        "Description": "The roles with which Incident Commander reads this region and fixes what is tagged.",
+        "Parameters": parameters,
+    }
+    if options.can_act:
+        acting = build_tagged_statements(options.tags, STACK_PLACE, load_catalogue())
+        resources["ActingRole"] = _build_role("Act", options, [*acting, *(part.acting if part else ())])
+        resources["PassTaskRoles"] = _build_passing_policy()
+        parameters[TASK_ROLES_PARAMETER] = {
+            "Type": "String",
+            "Default": "",
+            "AllowedPattern": r"|arn:[^,\s]+(,arn:[^,\s]+)*",
+            "Description": "To allow rollbacks on ECS, the ARNs of the task and execution roles, separated by commas.",
+        }
+        template["Conditions"] = {"HasTaskRoles": {"Fn::Not": [{"Fn::Equals": [{"Ref": TASK_ROLES_PARAMETER}, ""]}]}}
+    output: JsonObject = {
+        "Description": "Paste this into Incident Commander.",
+        "Value": {"Fn::GetAtt": ["ReadingRole", "Arn"]},
+    }
+    return template | {"Resources": resources, "Outputs": {"RoleArn": output}}
+
+
+def _format_role_arn(kind: RoleKind) -> str:
+    return STACK_PLACE.fill("arn:{partition}:iam::{account}:role/") + format_role_name(STACK_PLACE.region, kind)
+
+
+def _build_role(kind: RoleKind, options: StackOptions, statements: Sequence[IamStatement]) -> JsonObject:
+    trust: JsonObject = {
+        "Effect": "Allow",
+        "Principal": {"AWS": {"Ref": IDENTITY_PARAMETER}},
+        "Action": "sts:AssumeRole",
+        "Condition": {"StringEquals": {"sts:ExternalId": options.external_id}},
+    }
+    policy = _substitute(build_iam_policy(merge_iam_statements(statements)))
+    properties: JsonObject = {
+        "RoleName": _substitute(format_role_name(STACK_PLACE.region, kind)),
+        "AssumeRolePolicyDocument": {"Version": "2012-10-17", "Statement": [trust]},
+        "Policies": [{"PolicyName": kind, "PolicyDocument": policy}],
+    }
+    return {"Type": "AWS::IAM::Role", "Properties": properties}
+
+
+def _build_passing_policy() -> JsonObject:
+    """Return the policy for rollbacks on ECS. A tag cannot limit `iam:PassRole`, so the admin names the roles."""
+    statement: JsonObject = {
+        "Effect": "Allow",
+        "Action": PASS_ROLE,
+        "Resource": {"Fn::Split": [",", {"Ref": TASK_ROLES_PARAMETER}]},
+        "Condition": {"StringEquals": {"iam:PassedToService": "ecs-tasks.amazonaws.com"}},
+    }
+    properties: JsonObject = {
+        "PolicyName": "PassTaskRoles",
+        "Roles": [{"Ref": "ActingRole"}],
+        "PolicyDocument": {"Version": "2012-10-17", "Statement": [statement]},
+    }
+    return {"Type": "AWS::IAM::Policy", "Condition": "HasTaskRoles", "Properties": properties}
+
+
+def _substitute(value: JsonValue) -> JsonValue:
+    """Return a value in which CloudFormation fills in the account, the region and the partition."""
+    if isinstance(value, dict):
+        return {key: _substitute(item) for key, item in value.items()}
+    if isinstance(value, list):
+        return [_substitute(item) for item in value]
+    return {"Fn::Sub": value} if isinstance(value, str) and "${AWS::" in value else value
