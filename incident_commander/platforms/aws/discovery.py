@@ -172,7 +172,7 @@ def discover_resources(
     account: AwsAccount, inventory: AwsInventory, earlier: AccountDiscovery, now: datetime
 ) -> AccountDiscovery | None:
     """Return the tagged resources of an inventory, or None if their tags could not be read."""
-    if inventory.survey is None or not inventory.has_tags:
+    if inventory.survey is None or inventory.tags_gap is not None:
         return None
     finder = _Finder(account, inventory, {old.tagged.arn: old for old in (*earlier.former, *earlier.resources)}, now)
     discovered: list[DiscoveredResource] = []

@@ -78,6 +78,7 @@ async def test_from_the_template_to_a_fix_and_its_undo(world, shop, database):
     stacks = world.client("cloudformation")
     stacks.create_stack(StackName=world.name, TemplateBody=steps[0].file_text, Capabilities=["CAPABILITY_NAMED_IAM"])
     assert stacks.describe_stacks(StackName=world.name)["Stacks"][0]["Outputs"][0]["OutputValue"] == ROLE
+    stacks.delete_stack(StackName=world.name)  # moto cannot list any tags while a stack has Systems Manager documents.
 
     tested = await CONNECTOR.test(context_of(), shop.answers)
     assert f"is on 1 resource that can be fixed: {world.name}-cart. No running EC2" in tested.result

@@ -23,7 +23,7 @@ def template():
 
 
 def list_writes(template, role):
-    (policy,) = template["Resources"][role]["Properties"]["Policies"]
+    policy = template["Resources"][role]["Properties"]["Policies"][0]
     for statement in policy["PolicyDocument"]["Statement"]:
         for action in statement["Action"]:
             if action not in READING.actions and not action.partition(":")[2].startswith(("Describe", "List", "G")):

@@ -47,9 +47,13 @@ async def survey_account(settings: Settings, file: ResourcesFile, name: str) -> 
     account, label = file.accounts[name], f"aws {name}"
     inventory = await _read_inventory(settings, account)
     discovery = await asyncio.to_thread(discover_resources, account, inventory, AccountDiscovery(), get_utc_now())
-    gaps = [f"{gap.reason}. To fix this, {gap.remedy}." for gap in (*inventory.gaps, *inventory.state_gaps)]
+    gaps = [
+        f"A read has failed: {gap.reason}. To fix this, {gap.remedy}."
+        for gap in (*inventory.gaps, *inventory.state_gaps)
+    ]
     if discovery is None:
-        raise NotSaved(f"The role cannot read the account's tags. {' '.join(gaps[:2])} Deploy the template again.")
+        gap = inventory.tags_gap or inventory.gaps[0]
+        raise NotSaved(f"A read that discovery needs has failed: {gap.reason}. To fix this, {gap.remedy}.")
     combined, skipped = add_discovered_resources(file, {name: discovery})
     tagged = {entry.tagged.arn: entry.service for entry in combined.resources if entry.tagged}
     details = [*gaps[:MAX_SHOWN], *(resource.reason for resource in skipped[:MAX_SHOWN])]

@@ -6,6 +6,7 @@ from typing import Literal
 
 from pydantic import JsonValue
 
+from incident_commander.core.aws.arn import parse_arn
 from incident_commander.core.aws.permission import IamStatement, Where, build_iam_policy, merge_iam_statements
 from incident_commander.core.base import JsonObject
 from incident_commander.fixes.catalogue import load_catalogue
@@ -73,14 +74,12 @@ def build_stack_template(options: StackOptions) -> JsonObject:
     if options.can_act:
         acting = build_tagged_statements(options.tags, STACK_PLACE, load_catalogue())
         resources["ActingRole"] = _build_role("Act", options, [*acting, *(part.acting if part else ())])
-        resources["PassTaskRoles"] = _build_passing_policy()
         parameters[TASK_ROLES_PARAMETER] = {
             "Type": "String",
-            "Default": "",
-            "AllowedPattern": r"|arn:[^,\s]+(,arn:[^,\s]+)*",
+            "Default": f"arn:{parse_arn(options.identity).partition}:iam::000000000000:role/none",
+            "AllowedPattern": r"arn:[^,\s]+(,arn:[^,\s]+)*",
             "Description": "To allow rollbacks on ECS, the ARNs of the task and execution roles, separated by commas.",
         }
-        template["Conditions"] = {"HasTaskRoles": {"Fn::Not": [{"Fn::Equals": [{"Ref": TASK_ROLES_PARAMETER}, ""]}]}}
     output: JsonObject = {
         "Description": "Paste this into Incident Commander.",
         "Value": {"Fn::GetAtt": ["ReadingRole", "Arn"]},
@@ -100,10 +99,13 @@ def _build_role(kind: RoleKind, options: StackOptions, statements: Sequence[IamS
         "Condition": {"StringEquals": {"sts:ExternalId": options.external_id}},
     }
     policy = _substitute(build_iam_policy(merge_iam_statements(statements)))
+    policies: list[JsonValue] = [{"PolicyName": kind, "PolicyDocument": policy}]
+    if kind == "Act":
+        policies.append(_build_passing_policy())
     properties: JsonObject = {
         "RoleName": _substitute(format_role_name(STACK_PLACE.region, kind)),
         "AssumeRolePolicyDocument": {"Version": "2012-10-17", "Statement": [trust]},
-        "Policies": [{"PolicyName": kind, "PolicyDocument": policy}],
+        "Policies": policies,
     }
     return {"Type": "AWS::IAM::Role", "Properties": properties}
 
@@ -116,12 +118,7 @@ def _build_passing_policy() -> JsonObject:
         "Resource": {"Fn::Split": [",", {"Ref": TASK_ROLES_PARAMETER}]},
         "Condition": {"StringEquals": {"iam:PassedToService": "ecs-tasks.amazonaws.com"}},
     }
-    properties: JsonObject = {
-        "PolicyName": "PassTaskRoles",
-        "Roles": [{"Ref": "ActingRole"}],
-        "PolicyDocument": {"Version": "2012-10-17", "Statement": [statement]},
-    }
-    return {"Type": "AWS::IAM::Policy", "Condition": "HasTaskRoles", "Properties": properties}
+    return {"PolicyName": "PassTaskRoles", "PolicyDocument": {"Version": "2012-10-17", "Statement": [statement]}}
 
 
 def _substitute(value: JsonValue) -> JsonValue:

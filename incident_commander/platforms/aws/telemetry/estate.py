@@ -90,7 +90,7 @@ class AwsInventory:
 
     Attributes:
         tagged: The tags of every tagged resource, keyed by ARN.
-        has_tags: Whether the tags could be read.
+        tags_gap: Why the tags could not be read, which `gaps` has too.
         gaps: What could not be read. These gaps are reported with the topology.
         state: All resources as typed objects, with the references between them.
         survey: The documents that `state` was made from, or None if the account could not be read.
@@ -107,7 +107,7 @@ class AwsInventory:
     databases: tuple[DbInstance, ...] = ()
     caches: tuple[CacheCluster, ...] = ()
     tagged: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
-    has_tags: bool = False
+    tags_gap: Gap | None = None
     gaps: tuple[Gap, ...] = ()
     state: AccountSnapshot = field(default_factory=lambda: AccountSnapshot("", "", get_utc_now()))
     survey: AccountSurvey | None = None

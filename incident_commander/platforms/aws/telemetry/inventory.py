@@ -101,14 +101,14 @@ class InventoryCache:
         except AwsError as error:  # then nothing else can be read either
             return AwsInventory(names=AwsServiceNames(given=self._given), gaps=(place.gap("topology", error),))
         gaps: list[Gap] = []
-        unread: set[str] = set()
+        unread: dict[str, Gap] = {}
 
         async def part(read: Callable[[], Awaitable[tuple[T, ...]]], what: str) -> tuple[T, ...]:
             try:
                 return await read()
             except AwsError as error:
                 gaps.append(place.gap("topology", error, what))
-                unread.add(what)
+                unread[what] = gaps[-1]
                 return ()
 
         began_at = get_utc_now()
@@ -143,9 +143,7 @@ class InventoryCache:
         managers = await asyncio.to_thread(find_resource_managers, state, tags, stacked)
         calls.note_errors(survey.entries.values())
         state_gaps = tuple(calls.gaps("account"))
-        found = replace(
-            found, unexpected_answers=tuple(calls.unexpected_answers.values()), has_tags=_TAGS not in unread
-        )
+        found = replace(found, unexpected_answers=tuple(calls.unexpected_answers.values()), tags_gap=unread.get(_TAGS))
         found = replace(found, names=names, state=state, survey=survey, state_gaps=state_gaps, managers=managers)
         if self.record is not None and self.earlier.database is not None:
             await self.record(self.earlier.database, found)
