@@ -1,15 +1,17 @@
 """Defines what a drill needs from a platform, apart from its executor's dry run."""
 
 from abc import ABC, abstractmethod
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import ClassVar
 
+from incident_commander.core.base import ServiceName
 from incident_commander.core.fixes.drill import LinkResult
-from incident_commander.core.fixes.plan import Action
+from incident_commander.core.fixes.plan import Action, ActionName
 from incident_commander.core.ports import Environment
 from incident_commander.core.settings import Settings
-from incident_commander.fixes.catalogue import Catalogue
+from incident_commander.fixes.catalogue import Catalogue, OutOfBounds
 from incident_commander.fixes.journal import JournalExecutor
 
 
@@ -29,7 +31,15 @@ class DrillSystems(ABC):
 
     noun: ClassVar[str]
     executor_class: ClassVar[type[JournalExecutor]]
-    rehearsed_fixes: ClassVar[str]
+    rehearsed_fixes: ClassVar[str] = "a fix such as Restart or Scale out"
+
+    def build_actions(self, names: Iterable[ActionName], service: ServiceName) -> list[Action]:
+        """Return the actions with these names, except those whose arguments come from a diagnosis."""
+        actions = []
+        for name in names:
+            with suppress(OutOfBounds):
+                actions.append(self.catalogue.action(name, service))
+        return actions
 
     @abstractmethod
     def list_names(self) -> Sequence[str]:
@@ -37,7 +47,7 @@ class DrillSystems(ABC):
 
     @abstractmethod
     async def list_actions(self, system: str) -> Sequence[Action]:
-        """Return the fixes that can be rehearsed on a healthy system, the most suitable one first."""
+        """Return the fixes that can be rehearsed on a healthy system. Among restarts, earlier ones are preferred."""
 
     @abstractmethod
     async def reach(self, system: str, action: Action) -> str:

@@ -1,6 +1,6 @@
 """Lets a drill rehearse a fix of an AWS resource, or of a webhook, which is asked only for a status."""
 
-from contextlib import closing, suppress
+from contextlib import closing
 from uuid import uuid4
 
 from incident_commander.core.aws.sdk.accounts import AwsClients, WrongAccount
@@ -8,7 +8,6 @@ from incident_commander.core.fixes.drill import LinkResult
 from incident_commander.core.fixes.plan import Action
 from incident_commander.core.ports import ActionFailed
 from incident_commander.core.utilities.http import create_http_client
-from incident_commander.fixes.catalogue import OutOfBounds
 
 from ..drilling import DrillSystems
 from .actions.executor import AwsExecutor
@@ -20,14 +19,11 @@ from .actions.webhook import RunbookWebhook, RunWebhook
 
 _WEBHOOKS = "your webhooks"
 """Stands for the webhooks of the resources file, which belong to no account."""
-_PREFERRED = ("restart", "scale_out")
-"""The fixes that a healthy resource is most likely to be ready for."""
 
 
 class AwsDrillSystems(DrillSystems):
     noun = "AWS"
     executor_class = AwsExecutor
-    rehearsed_fixes = "a fix such as Restart or Scale out"
 
     def list_names(self) -> list[str]:
         accounts = list(self._resources.accounts)
@@ -36,12 +32,10 @@ class AwsDrillSystems(DrillSystems):
     async def list_actions(self, system: str) -> list[Action]:
         if self.environment.listing is not None:
             await self.environment.listing.refresh()
-        actions = []
+        actions: list[Action] = []
         for resource in self._list_resources(system):
-            for name in resource.does:
-                with suppress(OutOfBounds):  # Its arguments come from a diagnosis.
-                    actions.append(self.catalogue.action(name, resource.service))
-        return sorted(filter(self._resources.lists, actions), key=lambda action: action.name not in _PREFERRED)
+            actions += filter(self._resources.lists, self.build_actions(resource.does, resource.service))
+        return actions
 
     async def reach(self, system: str, action: Action) -> str:
         resource = self._find_resource(action)

@@ -92,7 +92,7 @@ class KubernetesExecutor(JournalExecutor):
                 task = self._task_of(undone)
                 start, goal = await task.observed(token, None), undone.start
             else:
-                task = _operation(action, await target_of(action, self._clusters.values()))
+                task = _operation(action, await find_action_target(action, self._clusters.values()))
                 start, goal = await task.plan_change(action)
             await task.rehearse(goal, token)
         except KubeError as error:
@@ -152,7 +152,7 @@ def _operation(action: Action, target: KubernetesTarget) -> KubernetesOperation[
     return KubernetesFixes().list_actions()[action.name].create_operation(action, target)
 
 
-async def target_of(action: Action, clusters: Iterable[Kube]) -> KubernetesTarget:
+async def find_action_target(action: Action, clusters: Iterable[Kube]) -> KubernetesTarget:
     """Return the service's workload, its autoscaler, or one of its nodes.
 
     Raises:

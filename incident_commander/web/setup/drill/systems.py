@@ -12,6 +12,7 @@ from incident_commander.core.fixes.policy import Circumstances
 from incident_commander.core.ports import ActionFailed, CallFailed, Environment, SourceUnavailable
 from incident_commander.core.texts import wording as text
 from incident_commander.core.utilities.time_slices import iterate_in_time_slices
+from incident_commander.fixes.actions.kind import get_action_kind
 from incident_commander.fixes.journal import JournalExecutor
 from incident_commander.fixes.policy.gate import Gate
 from incident_commander.fixes.policy.policy import NO_MATCHING_RULE, OFF_RULE
@@ -41,6 +42,8 @@ class DrilledSystem:
                 actions = await self.systems.list_actions(self.name)
         except Exception as error:  # noqa: BLE001 - whatever went wrong is the result
             return drill.end({"system": self._describe_failure(error)})
+        # A healthy service is always ready for a restart, but it may already be at the limit of another fix.
+        actions = sorted(actions, key=lambda action: not get_action_kind(action).restarts_processes)
         environment, refusal = self.systems.environment, ""
         for plan in await self._list_mentioned_plans(drill, actions):
             decided = await gate.decide(drill.build_incident(plan), plan, environment)
