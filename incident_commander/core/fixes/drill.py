@@ -27,6 +27,15 @@ LINK_TITLES: dict[LinkName, str] = {
     "permission": "The system would allow the fix",
 }
 """The links of the chain, in order."""
+_FAILURES: dict[LinkName, str] = {
+    "fix": "no fix is allowed",
+    "page": "the page was not delivered",
+    "link": "the link in the page was not opened",
+    "approval": "the paged person did not approve",
+    "policy": "the approval was not accepted",
+    "system": "the system was not reached",
+    "permission": "the system would not allow the fix",
+}
 
 
 class LinkResult(Value):
@@ -82,6 +91,11 @@ class Drill(Value):
     def failed_link(self) -> LinkName | None:
         """The first link that has failed, if any has."""
         return next((name for name in LINK_TITLES if self.get_link(name).state == "failed"), None)
+
+    @property
+    def failure(self) -> str:
+        """A clause that says what failed first. It is empty if nothing has."""
+        return _FAILURES[self.failed_link] if self.failed_link else ""
 
     @property
     def has_passed(self) -> bool:

@@ -5,6 +5,8 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from incident_commander.core.access import Operator
+from incident_commander.core.access.accounts import issue_credential
+from incident_commander.core.access.identity import build_accounts
 from incident_commander.core.event import INSTALLATION
 from incident_commander.core.fixes.drill import LINK_TITLES
 from incident_commander.core.oncall.trial_mode import TrialMode
@@ -22,6 +24,7 @@ from tests.platforms.hosts.actions.scripted_probe import ScriptedProbe
 
 from .drilling import ADA, PHONE, POLICY, drilling, failure_of
 
+TABLE = '[fixes."host web-1".appd]\nrestart = "{}"\n'
 FREEZE = '[[freezes]]\nid = "sale"\nreason = "the sale"\nstart = 2000-01-01T00:00:00Z\nend = 2999-01-01T00:00:00Z\n'
 
 
@@ -101,7 +104,7 @@ async def test_each_later_link_says_why_it_failed(install, probe):
         await site.start()
         await site.approve_on_card()
         await switch_fixes(site, off=True)
-        reason = "The kill switch is on (Ben: an audit). Resume fixes, and run the drill again."
+        reason = "The kill switch is on (Ben: an audit). Allow actions again, and repeat the drill."
         drill = await site.advance()
         assert failure_of(drill) == ("policy", reason)
         assert drill.get_link("system").state == "untested"
@@ -169,6 +172,19 @@ async def test_a_refused_page_is_not_retried_and_trial_mode_sends_none(install, 
         assert failure_of(await site.start())[1].startswith("Trial mode is on")
 
 
+async def test_a_fix_from_the_table_can_be_approved_only_with_a_role_for_its_service(install):
+    async with install(policy='name = "table"\n' + TABLE.format("ask")) as site:
+        drill, database = await site.start(), site.commander.database
+        accounts = build_accounts(site.commander.settings, database)
+        for service, status in (("other", 403), ("appd", 202)):
+            await accounts.accept(await accounts.invite(service, f"approver:{service}", "Ada"), "a made-up password")
+            async with database.write() as unit:
+                token = await issue_credential(unit, "token", service, timedelta(days=1), scopes=("read", "approve"))
+            answer = await site.answer(drill.id, drill.plan.digest, headers={"Authorization": f"Bearer {token}"})
+            assert answer.status_code == status
+        assert (await site.advance()).has_passed
+
+
 async def test_an_approval_on_a_laptop_does_not_claim_that_a_phone_was_tested(install):
     async with install(public_url="http://127.0.0.1:3000") as site:
         drill = await site.start()
@@ -184,6 +200,7 @@ async def test_an_approval_on_a_laptop_does_not_claim_that_a_phone_was_tested(in
     ("configured", "link", "reason"),
     [
         ({"policy": 'name = "empty"'}, "fix", "set Restart to Ask me"),
+        ({"policy": POLICY + TABLE.format("off")}, "fix", "set Restart to Ask me"),
         ({"policy": POLICY + FREEZE}, "fix", "Run the drill again after the freeze."),
         ({"live": "[]"}, "fix", "would only be a dry run"),
         ({"policy": f'{POLICY}approvers = ["Ben"]'}, "approval", "The policy lets only Ben approve"),

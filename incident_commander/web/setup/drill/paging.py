@@ -39,7 +39,7 @@ async def queue_drill_page(unit: Unit, drill: Drill, name: str, notifications: N
     host = urlsplit(link).hostname or ""
     opening = LinkResult(state="waiting")
     if is_local := is_loopback(host):
-        remedy = "Set IC_PUBLIC_URL to an HTTPS address that your phone can reach."
+        remedy = "Team and phone explains how to give this server a public address."
         opening = LinkResult(detail=f"The link points to {host}, which a phone cannot open. {remedy}")
     sending = LinkResult(state="waiting", detail=f"{person.name} is being paged.")
     paged = drill.updated({"person": person.name, "has_local_link": is_local})
@@ -57,7 +57,7 @@ async def add_delivery_result(unit: Unit, drill: Drill) -> Drill:
         return drill
     failures = " ".join(text.add_full_stop(f"It failed on {failure}") for failure in update.failures)
     if update.delivered_to:
-        accepted = f"It was accepted by {text.join_with_and(update.delivered_to)}."
+        accepted = f"It was sent to {text.join_with_and(update.delivered_to)}."
         return drill.with_links({"page": LinkResult.passed(text.join_sentences(accepted, failures))})
     remedy = "Correct the channel under Team and phone."
     return drill.with_links({"page": LinkResult.failed(text.join_sentences(failures, remedy))})

@@ -11,7 +11,7 @@ from incident_commander.core.access import Operator
 from incident_commander.core.base import IncidentId, Value
 from incident_commander.core.event import INSTALLATION
 from incident_commander.core.extensions.entry_points import load_built_in_entry_points
-from incident_commander.core.fixes.drill import DRILL_PREFIX, LINK_TITLES, NOT_SENT, Drill, LinkName, LinkResult
+from incident_commander.core.fixes.drill import DRILL_PREFIX, NOT_SENT, Drill, LinkName, LinkResult
 from incident_commander.core.fixes.manual import Order
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database, Unit
@@ -263,7 +263,7 @@ async def _store(unit: Unit, drill: Drill, by: str = "") -> None:
     if drill.phase == "cancelled":
         await _record(unit, drill, by, "cancelled a drill")
     else:
-        result = f'failed at "{LINK_TITLES[drill.failed_link]}"' if drill.failed_link else "passed"
+        result = f"failed because {drill.failure}" if drill.failure else "passed"
         await _record(unit, drill, by or drill.by, f"ran a drill, which {result}")
 
 

@@ -132,7 +132,7 @@ def explain_drill_refusal(decided: Authorisation, drill: Drill, environment: Env
         return ""
     remedy = ""
     if decided.rule == "kill-switch":
-        remedy = "Resume fixes, and run the drill again."
+        remedy = "Allow actions again, and repeat the drill."
     elif any(notice.id == decided.rule for notice in environment.policy.notices(drill.expires_at)):
         remedy = "Run the drill again after the freeze."
     return text.join_sentences(text.format_clause_as_sentence(decided.reason), remedy)

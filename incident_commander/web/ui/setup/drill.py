@@ -88,9 +88,9 @@ def render_drill() -> rx.Component:
             "that fix. Nothing changes."
         ),
         rx.el.div(rx.cond(drill.state != "", result), role="status"),
-        render_rows(drill.links, _render_link, ordered=True, class_name="drill-chain", aria_label="Links of the chain"),
         rx.cond(drill.state == "running", _render_running_controls(), _render_start_form()),
         render_control_outcome(_CONTROL),
+        render_rows(drill.links, _render_link, ordered=True, class_name="drill-chain", aria_label="Links of the chain"),
         WhenShown.create(on_shown=DrillState.look),
         Every.create(seconds=LOOK_SECONDS, on_tick=DrillState.look.temporal),  # type: ignore[attr-defined]
         id="drill",

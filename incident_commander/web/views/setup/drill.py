@@ -55,17 +55,16 @@ def build_drill_view(drill: Drill | None, *, is_signed_in: bool = True) -> Drill
 
 def describe_drill(drill: Drill) -> str:
     """Say how far a drill is, or how it ended."""
-    failure = f'failed at "{LINK_TITLES[drill.failed_link]}"' if drill.failed_link else ""
     if drill.phase == "cancelled":
         return "The drill was cancelled. Nothing was changed."
     if drill.phase == "approved":
         return "The drill is checking the fix on the system. Nothing will change."
-    if drill.phase == "waiting" and failure:
-        return f"The drill {failure}. An approver can still test the remaining links. Nothing will change."
+    if drill.phase == "waiting" and drill.failure:
+        return "The drill has found a problem. An approver can still test the other links. Nothing will change."
     if drill.phase == "waiting":
         return "The drill is waiting for an approval. Nothing will change."
-    if failure:
-        return f"The drill {failure}. Nothing was changed."
+    if drill.failure:
+        return f"The drill failed, because {drill.failure}. Nothing was changed."
     return text.join_sentences(
         "The drill passed. Nothing was changed.",
         "" if drill.has_tested_phone else "Approving on a phone was not tested.",
