@@ -399,6 +399,7 @@ class Environment:
         offers: A function that takes an action and returns whether this environment has a resource for it.
         explain_not_live: A function that names the setting which would make an offered action really run, or returns
             an empty string if it does. None if there are no dry runs.
+        is_policy_saved: Whether no file defines the policy, so that the table of allowed fixes can change it.
         rules: The sources that provide alert rules, in order of preference.
         details: The sources that can list all series of a service.
         clusters: The Kubernetes clusters.
@@ -450,6 +451,7 @@ class Environment:
     routine_logs: tuple[RoutineLogsPort, ...] = ()
     hosts: HostsPort | None = None
     explain_not_live: Callable[[Action], Awaitable[str]] | None = None
+    is_policy_saved: bool = False
     read_runbooks: Callable[[], Awaitable[tuple[ServiceRunbook, ...]]] | None = None
 
 

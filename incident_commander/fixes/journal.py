@@ -18,7 +18,9 @@ from typing import Literal, NamedTuple, Protocol
 from uuid import UUID, uuid5
 
 from incident_commander.core.base import JsonObject, Value
+from incident_commander.core.files.sections import SectionName
 from incident_commander.core.fixes.execution import Execution
+from incident_commander.core.fixes.live_actions import advise_turning_on
 from incident_commander.core.fixes.plan import Action, Argument, Ended, Plan, Receipt
 from incident_commander.core.fixes.policy import FixPlace
 from incident_commander.core.ports import ActionFailed, CallFailed, Clock, Listing, OutcomeUnknown
@@ -110,6 +112,12 @@ class JournalExecutor(ABC):
     Executors that know the target take precedence over such an executor.
     """
 
+    section: SectionName | None = None
+    """The section of the configuration that lists the executor's systems."""
+
+    is_saved = False
+    """Whether no file defines that section or the policy, so that the table of allowed fixes makes an action real."""
+
     acts_on_hosts = False
     """Whether the executor runs the actions that name their hosts. No other executor gets them."""
 
@@ -130,6 +138,10 @@ class JournalExecutor(ABC):
     @abstractmethod
     async def explain_not_live(self, action: Action) -> str:
         """Name the setting that would make an offered action really run, or return an empty string if it does."""
+
+    def _advise_live(self, action: Action, in_file: str) -> str:
+        """Return how to make an action real, given the remedy in a file. Both are empty if it is real."""
+        return advise_turning_on(action) if in_file and self.is_saved else in_file
 
     def list_places(self, plan: Plan) -> tuple[FixPlace, ...]:
         """Return the rows of the table of allowed fixes that a plan's action belongs to, without using the network."""

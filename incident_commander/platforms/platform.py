@@ -20,6 +20,8 @@ if TYPE_CHECKING:
     from incident_commander.core.aws.permission import IamStatement, Where
     from incident_commander.core.aws.sdk import AwsAccount
     from incident_commander.core.base import ServiceName
+    from incident_commander.core.configuration.stored import SectionDocument
+    from incident_commander.core.files.sections import SectionName
     from incident_commander.core.health import HealthRow
     from incident_commander.core.ports import Clock, Environment
     from incident_commander.core.settings import Settings
@@ -65,6 +67,10 @@ class Platform(CollectedPlatform, RecordedPlatform, DiagnosedPlatform, Investiga
     def load_fixable_systems(self, settings: Settings) -> FixableSystems | None:
         """Return what lists the platform's rows in the table of allowed fixes, or None if no system is configured."""
         return None
+
+    def identify_fixable_systems(self, name: SectionName, document: SectionDocument) -> Mapping[str, object]:
+        """Return the systems of a saved section by their names in that table, each with what identifies it."""
+        return {}
 
     def add_action_ports(self, environment: Environment, settings: Settings) -> Environment:
         """Add the ports that planning and verifying the platform's actions need, apart from the executor."""

@@ -9,8 +9,10 @@ from typing import TYPE_CHECKING, cast
 
 from incident_commander.alerts import Intake
 from incident_commander.core.base import ServiceName
+from incident_commander.core.configuration.permission import explain_file_precedence
 from incident_commander.core.extensions.entry_points import load_built_in_entry_points
 from incident_commander.core.extensions.platforms import list_platforms
+from incident_commander.core.files.sections import SectionName
 from incident_commander.core.ports import ChangesPort, Clock, Environment, Policy
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database
@@ -73,6 +75,7 @@ def create_live_environment(
     """
     policy = load_policy(file) if (file := settings.find_file("policy")) else without_file
     live = replace(sources.live(policy, WallClock(lambda: database.now())), plugins=settings.plugin_choice())
+    live = replace(live, is_policy_saved=_are_saved(settings, "policy"))
     executor = executor_of(settings, catalogue, database, live.clock)
     if executor is None:
         return live, None
@@ -98,7 +101,13 @@ def executor_of(
     executors = sorted(
         (*own, *create_plugin_executors(settings, catalogue, database, clock)), key=lambda e: e.any_target
     )
+    for executor in executors:
+        executor.is_saved = executor.section is not None and _are_saved(settings, "policy", executor.section)
     return RoutingExecutor(tuple(executors), database) if len(executors) > 1 else next(iter(executors), None)
+
+
+def _are_saved(settings: Settings, *names: SectionName) -> bool:
+    return not any(explain_file_precedence(settings, name) for name in names)
 
 
 def create_routing(settings: Settings, saved: SavedWithRoutes) -> Routing:

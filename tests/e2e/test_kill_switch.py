@@ -95,6 +95,8 @@ def test_a_reason_is_asked_for(released: Server, viewer: Viewer) -> None:
 def test_trust_is_set_by_hand_and_its_history_is_seen_by_everyone(server: Server, viewer: Viewer) -> None:
     acting, watching = viewer.open("/ops/settings"), viewer.open("/ops/settings")
     sign_in(acting)
+    for page in (acting, watching):
+        page.get_by_role("heading", name="Track record").click()
     trust = acting.locator("#trust")
     trust.get_by_text("Set a level", exact=True).click()
     for level, reason in (("observe", "we learn what it would do"), ("approve", "we saw enough")):

@@ -3,7 +3,7 @@
 from collections.abc import Collection, Iterable, Mapping
 from typing import Any
 
-from .action_names import ActionName
+from .plan import Action, ActionName
 
 LiveOnlyFor = dict[ActionName, tuple[str, ...]]
 """For some of the actions in `live`, the only services on which they really run."""
@@ -17,6 +17,11 @@ def explain_missing_live(
         return f"Add {action} to `live` in {file}."
     missing = [f'"{name}"' for name in names if action in only_for and name not in only_for[action]]
     return f"Add {', '.join(missing)} to `live_only_for.{action}` in {file}." if missing else ""
+
+
+def advise_turning_on(action: Action) -> str:
+    """Say where an admin allows an action, and makes it real, if the policy and its system are saved."""
+    return f"Turn on {action.name} for {action.target} under Allowed fixes."
 
 
 def add_live_action(table: dict[str, Any], action: ActionName, names: Iterable[str]) -> None:

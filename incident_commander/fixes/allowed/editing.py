@@ -20,3 +20,19 @@ def write_fix_level(policy: SectionDocument, place: FixPlace, action: ActionName
     for table, key in ((services, place.service), (systems, place.system), (policy, "fixes")):
         if not table[key]:
             del table[key]
+
+
+def forget_system_grants(policy: SectionDocument, system: str) -> None:
+    """Remove what the table has for a system, so that another system of that name does not inherit it."""
+    policy.get("fixes", {}).pop(system, None)
+    if system in policy.get("table_only", ()):
+        policy["table_only"].remove(system)
+    for key in ("fixes", "table_only"):
+        if key in policy and not policy[key]:
+            del policy[key]
+
+
+def restrict_system_to_table(policy: SectionDocument, system: str) -> None:
+    """Keep the rules that were written before a system was connected from allowing anything on it."""
+    if any(rule["decision"] != "deny" for rule in policy.get("rules", ())):
+        policy["table_only"] = sorted({*policy.get("table_only", ()), system})

@@ -21,6 +21,9 @@ TABLE_RULE = "Allowed fixes"
 """The rule name that is reported if the table of allowed fixes determines the decision."""
 OFF_RULE = "fix-is-off"
 """The rule name that is reported if a fix is Off in that table, although a rule may match it."""
+NO_POLICY_RULE = "no-policy"
+NOT_ALLOWED_RULES = (NO_MATCHING_RULE, OFF_RULE, NO_POLICY_RULE)
+"""The rule names that are reported for a fix that nobody has allowed, and that nothing forbids."""
 _NOTHING = Authorisation(decision="allow", rule="do-nothing", reason="Taking no action needs no permission.")
 
 
@@ -34,6 +37,7 @@ class FilePolicy(Value):
         approvers: The people who may approve a plan if no rule lists approvers. None means any operator.
         fixes: The table of allowed fixes, by system, service and action. Its names are no patterns. A level counts as
             one more rule, which holds only during the hours and for the verdicts of the rules for the same fix.
+        table_only: The systems on which a fix is off unless it has a level in the table.
     """
 
     name: str = Field(min_length=1)
@@ -43,6 +47,7 @@ class FilePolicy(Value):
     freezes: tuple[Freeze, ...] = ()
     maintenance: tuple[Maintenance, ...] = ()
     fixes: dict[str, dict[str, dict[ActionName, FixLevel]]] = {}
+    table_only: tuple[str, ...] = ()
 
     @model_validator(mode="after")
     def _distinct(self) -> Self:
@@ -123,12 +128,20 @@ class FilePolicy(Value):
             if level is not None and level != "off":
                 if not self._is_within_conditions(incident, action, circumstances):
                     return self._unspoken(action, unsure=[])
-            elif level == "off" or _is_left_off(place, action, matching):
-                reason = f"Under Allowed fixes, {action.name} is Off for {place.service} ({place.system})."
+            elif level == "off" or self._is_left_off(place, action, matching):
+                reason = f"Under Allowed fixes, this fix is Off for {place.service} ({place.system})."
                 return _build_denial(OFF_RULE, reason)
             elif not matching:
                 return self._unspoken(action, unsure)
         return None if matching or circumstances.places else self._unspoken(action, unsure)
+
+    def _is_left_off(self, place: FixPlace, action: Action, matching: Sequence[Rule]) -> bool:
+        """Return whether a fix needs a level, because no rule was written for its system or its discovered resource."""
+        if any(rule.decision == "deny" for rule in matching):
+            return False  # The denial is the better reason.
+        if not self.rules or any(system in self.table_only for system in place.systems):
+            return True
+        return place.is_discovered and not any(rule.names_exactly(action.listed_target) for rule in matching)
 
     def _is_within_conditions(self, incident: Incident, action: Action, circumstances: Circumstances) -> bool:
         """Return whether the hours and the verdict fit one of the rules that allow a fix, if there are such rules."""
@@ -203,21 +216,14 @@ class DenyAll:
         if plan.action is None:
             return _NOTHING
         return _build_denial(
-            "no-policy",
-            "No policy is configured, so no action can run on real systems. Set IC_POLICY_FILE to allow actions.",
+            NO_POLICY_RULE,
+            "No policy is configured, so no action can run on real systems. Turn a fix on under Allowed fixes, "
+            "or set IC_POLICY_FILE.",
         )
 
 
 def _build_table_rule(action: ActionName, level: FixLevel) -> Rule:
     return Rule(id=TABLE_RULE, decision="allow" if level == "automatic" else "needs_approval", actions=(action,))
-
-
-def _is_left_off(place: FixPlace, action: Action, matching: Sequence[Rule]) -> bool:
-    """Return whether a fix that has no level needs one. No wildcard was written for a discovered resource."""
-    if not place.is_discovered:
-        return False
-    names = (place.service, action.listed_target)
-    return not any(rule.decision == "deny" or any(map(rule.names_exactly, names)) for rule in matching)
 
 
 def _maintenance_window(

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from incident_commander.core.diagnosis.findings import Defect
+from incident_commander.core.fixes.live_actions import advise_turning_on
 from incident_commander.core.fixes.plan import NOT_SET_UP_RULE, Action, Authorisation, Plan, is_same_fix
 from incident_commander.core.fixes.policy import Circumstances, PastAction
 from incident_commander.core.fixes.possible_fixes import PossibleFix, PossibleFixes
@@ -27,11 +28,10 @@ from incident_commander.fixes.policy.authority import (
     compute_rate_window_start,
     join_step_decisions,
 )
+from incident_commander.fixes.policy.policy import NO_MATCHING_RULE, NOT_ALLOWED_RULES
 
 from ..workers import Workers
 
-_NO_MATCHING_RULE = "default"
-"""The rule name that a policy reports if none of its rules matches."""
 _SERVER_FILE = re.compile(r"IC_[A-Z]+_FILE")
 """The files that the server reads only when it starts. A host's probe reads its own file for each request."""
 
@@ -78,7 +78,8 @@ async def explain_dry_run(plan: Plan, environment: Environment) -> str:
     if plan.action is None or environment.explain_not_live is None or not environment.offers(plan.action):
         return ""
     settings = await environment.explain_not_live(plan.action)
-    return join_sentences(DRY_RUN, settings, _advise_restart(settings)) if "`live`" in settings else ""
+    is_dry_run = "`live" in settings or advise_turning_on(plan.action) in settings  # A missing key is no dry run.
+    return join_sentences(DRY_RUN, settings, _advise_restart(settings)) if is_dry_run else ""
 
 
 def refuse_without_executor(plan: Plan, environment: Environment) -> Authorisation | None:
@@ -104,13 +105,13 @@ def require_executor(decided: Authorisation, plan: Plan, environment: Environmen
 
 async def add_missing_settings(decided: Authorisation, plan: Plan, environment: Environment) -> Authorisation:
     """If no rule of the policy allows a plan, also name its other missing settings, so one restart is enough."""
-    if decided.decision != "deny" or decided.rule != _NO_MATCHING_RULE or plan.action is None:
+    if decided.decision != "deny" or decided.rule != NO_MATCHING_RULE or plan.action is None:
         return decided
     if environment.explain_not_live is None or not environment.offers(plan.action):
         return decided
     if not (by_executor := await environment.explain_not_live(plan.action)):
         return decided
-    settings = join_sentences(_advise_rule(plan.action), by_executor)
+    settings = _join_remedies(_advise_rule(plan.action, environment), by_executor)
     return decided.updated(
         {"reason": join_sentences(add_full_stop(decided.reason), settings, _advise_restart(settings))}
     )
@@ -157,7 +158,7 @@ class _Configuration:
                 by_executor = ""  # The platform has already named its own setting.
             elif not by_executor:
                 return None
-        settings = join_sentences(fix.blocked_by, by_executor, self._explain_denial(fix))
+        settings = _join_remedies(fix.blocked_by, by_executor, self._explain_denial(fix))
         return fix.updated({"blocked_by": join_sentences(settings, _advise_restart(settings))})
 
     def decide(self, plan: Plan, position: int) -> Authorisation:
@@ -174,12 +175,20 @@ class _Configuration:
         action, decided = fix.action, self.decide(fix.plan, 0)
         if decided.decision != "deny":
             return ""
-        if decided.rule == _NO_MATCHING_RULE:
-            return _advise_rule(action)
+        is_in_table = self.environment.is_policy_saved and decided.rule in NOT_ALLOWED_RULES
+        if is_in_table or decided.rule == NO_MATCHING_RULE:
+            return _advise_rule(action, self.environment)
         return decided.reason
 
 
-def _advise_rule(action: Action) -> str:
+def _join_remedies(*remedies: str) -> str:
+    """Join some remedies. Turning a fix on in the table can be the remedy of several."""
+    return join_sentences(*dict.fromkeys(remedies))
+
+
+def _advise_rule(action: Action, environment: Environment) -> str:
+    if environment.is_policy_saved:
+        return advise_turning_on(action)
     return f"Add a rule to IC_POLICY_FILE that allows {action.name} on {action.listed_target} at this time."
 
 

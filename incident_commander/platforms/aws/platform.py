@@ -17,6 +17,8 @@ if TYPE_CHECKING:
     from incident_commander.core.aws.permission import IamStatement
     from incident_commander.core.aws.sdk import AwsAccount
     from incident_commander.core.base import ServiceName
+    from incident_commander.core.configuration.stored import SectionDocument
+    from incident_commander.core.files.sections import SectionName
     from incident_commander.core.health import HealthRow
     from incident_commander.core.ports import Clock, Environment
     from incident_commander.core.settings import Settings
@@ -128,6 +130,14 @@ class AwsPlatform(Platform):
         from .fixable import FixableResources
 
         return FixableResources(_load_resources(settings), settings.runbook_secrets.keys())
+
+    def identify_fixable_systems(self, name: SectionName, document: SectionDocument) -> Mapping[str, object]:
+        if name != "resources":
+            return {}
+        from .actions.resources_file import name_account_system
+
+        accounts = document.get("accounts", {}).values()
+        return {name_account_system(account["id"], account["region"]): True for account in accounts}
 
     def create_executor(
         self, settings: Settings, catalogue: Catalogue, database: Database, clock: Clock

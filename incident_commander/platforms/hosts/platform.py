@@ -12,6 +12,8 @@ from ..platform import Platform
 if TYPE_CHECKING:
     from incident_commander.core.aws.permission import IamStatement, Where
     from incident_commander.core.aws.sdk import AwsAccount
+    from incident_commander.core.configuration.stored import SectionDocument
+    from incident_commander.core.files.sections import SectionName
     from incident_commander.core.health import HealthRow
     from incident_commander.core.ports import Clock, Environment
     from incident_commander.core.settings import Settings
@@ -102,6 +104,11 @@ class HostsPlatform(Platform):
         from .fixable import FixableHosts
 
         return FixableHosts(file)
+
+    def identify_fixable_systems(self, name: SectionName, document: SectionDocument) -> Mapping[str, object]:
+        from .places import identify_hosts
+
+        return identify_hosts(document) if name == "hosts" else {}
 
     def create_executor(
         self, settings: Settings, catalogue: Catalogue, database: Database, clock: Clock

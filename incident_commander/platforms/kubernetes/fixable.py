@@ -24,6 +24,7 @@ from .actions.executor import name_cluster_system
 from .actions.roles import explain_denied_action
 from .client.clusters_file import ClusterSettings
 from .client.errors import KubeError
+from .connecting.entry import identify_cluster
 
 MAX_DENIAL_AGE_SECONDS = 5.0
 """How long the workloads of a namespace share one answer of RBAC."""
@@ -100,6 +101,14 @@ class FixableClusters(FixableSystems):
                 (service,),
                 namespace=workload.namespace,
             )
+
+
+def identify_clusters(document: SectionDocument) -> dict[str, object]:
+    """Return what identifies each cluster of a saved section, by the name of its system."""
+    tables = document.get("clusters", {}).items()
+    return {
+        name_cluster_system(name): identify_cluster(ClusterSettings.model_validate(table)) for name, table in tables
+    }
 
 
 def _applies(action: ActionName, workload: Workload) -> bool:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterable, Iterator, Sequence, Set
+from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import replace
 from itertools import chain
 from pathlib import Path
@@ -16,6 +16,8 @@ from ..platform import Platform
 if TYPE_CHECKING:
     from incident_commander.core.aws.permission import IamStatement
     from incident_commander.core.aws.sdk import AwsAccount
+    from incident_commander.core.configuration.stored import SectionDocument
+    from incident_commander.core.files.sections import SectionName
     from incident_commander.core.health import HealthRow
     from incident_commander.core.ports import Clock, Environment
     from incident_commander.core.settings import Settings
@@ -104,6 +106,13 @@ class KubernetesPlatform(Platform):
         from .fixable import FixableClusters
 
         return FixableClusters(clusters)
+
+    def identify_fixable_systems(self, name: SectionName, document: SectionDocument) -> Mapping[str, object]:
+        if name != "clusters":
+            return {}
+        from .fixable import identify_clusters
+
+        return identify_clusters(document)
 
     def create_executor(
         self, settings: Settings, catalogue: Catalogue, database: Database, clock: Clock

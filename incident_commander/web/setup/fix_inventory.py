@@ -85,6 +85,8 @@ class FixInventory:
             self._settings, self._systems = settings, {type(systems): systems for systems in loaded}
             self._checked_at = {key: at for key, at in self._checked_at.items() if key not in self._denials}
             self._surveys = {kind: self._surveys.get(kind) or _Survey() for kind in self._systems}
+            for survey in self._surveys.values():
+                survey.sources = None
         started = [
             self._start(survey, partial(self._ask, survey, self._systems[kind], anew=anew))
             for kind, survey in self._surveys.items()

@@ -10,6 +10,7 @@ from pydantic import BaseModel
 from incident_commander.core.access import Operator
 from incident_commander.core.base import UtcDatetime
 from incident_commander.core.configuration.editor import SectionChange, SectionEditor
+from incident_commander.core.configuration.permission import explain_file_precedence
 from incident_commander.core.entries import NotSaved
 from incident_commander.core.extensions.entry_points import load_built_in_entry_points
 from incident_commander.core.files.sections import SECTIONS
@@ -27,6 +28,7 @@ from incident_commander.platforms.connecting import (
 )
 from incident_commander.platforms.platform import get_platform
 
+from .fresh_systems import add_policy_reset
 from .live import LiveConnections
 
 MAX_ANSWER_LENGTH = 2048
@@ -164,6 +166,8 @@ class SystemConnections:
         return [(system.name, system.detail) for system in systems]
 
     async def _save(self, change: SectionChange) -> None:
+        if not explain_file_precedence(self.sections.settings, "policy"):
+            change = add_policy_reset(change)
         await self.sections.save(self.who, change)
         await self.connections.reload()
 

@@ -34,7 +34,7 @@ from incident_commander.oncall.decisions.entitlement import OtherTeam
 
 from ..views.local_times import localise_text_times, localise_view_times
 from ..views.operations import Operations
-from ..views.pages.address import PageAddress
+from ..views.pages.address import PATHS, PageAddress
 from . import reflex_internals
 from .services import NotRunning, get_access_service, get_running_services
 
@@ -110,7 +110,8 @@ class OperatorState(rx.State):
             self.problem = ""
         self.signed_in_at = signed_in_at
         self.operator, self.rights = who.name, [right for right in RIGHTS if who.rights.has_somewhere(right)]
-        self.closed = build_allowed_address(path, {}) is None and path.rstrip("/") != ACCOUNT_PATH
+        query = self.router.url.query_parameters if path.rstrip("/") == PATHS["settings"] else {}
+        self.closed = build_allowed_address(path, query) is None and path.rstrip("/") != ACCOUNT_PATH
         self.closed |= path.rstrip("/") == SETUP_PATH and not who.rights.has("read")
         self.release = str(RELEASE) if who.rights.has("read") else ""
         self.time_zone = str(get_reader_zone())

@@ -41,6 +41,7 @@ from tests.platforms.hosts.actions.scripted_probe import ScriptedFleet, Scripted
 from tests.platforms.hosts.actions.test_plans import BEGAN, DIFF, EDIT, PATH, host, observed, probe_signal
 from tests.platforms.hosts.actions.test_runaway_plans import full_disk
 from tests.platforms.hosts.actions.test_runbooks import OWN, leaking, locked
+from tests.web.setup.allowing import allowing, script_hosts, write_hosts
 
 from ..scripted import CATALOGUE, Gauges, Hands, ScriptedIncident, StillClock
 
@@ -55,12 +56,16 @@ class OnHost(ScriptedIncident):
     helps = True
     not_live = ""
     owner = INCIDENT
+    allowing = None
 
     async def environment(self, run):
         fleet = ScriptedFleet({"app-1": self.probe})
         executor = HostExecutor(fleet, CATALOGUE, self.database, self.clock)
         hosts = {"executor": executor, "offers": executor.offers, "host_services": HostServices(fleet, self.clock)}
         hosts["explain_not_live"] = AsyncMock(return_value=self.not_live)
+        if self.allowing is not None:
+            live = self.allowing.environment
+            hosts |= {name: getattr(live, name) for name in ("policy", "executor", "offers", "explain_not_live")}
         return replace(await super().environment(run), rules=(self,), **hosts)
 
     async def signals(self, alerts, window, metrics):
@@ -126,6 +131,18 @@ async def test_one_approval_restarts_a_stopped_service_and_verifies_it(waiting):
     assert (record.incident.status, len(record.of_kind("approval.requested"))) == ("resolved", 1)
     assert [each.met for each in record.check_outcomes] == [True, True]
     assert scripted.clock.at - NOW < timedelta(minutes=2)
+
+
+async def test_a_fix_that_is_set_to_ask_me_reaches_an_approver_and_is_no_dry_run(waiting, tmp_path, monkeypatch):
+    script_hosts(monkeypatch)
+    (tmp_path / "saved").mkdir()
+    async with allowing(tmp_path / "saved") as site:
+        await site.save(hosts=write_hosts("app-1"))
+        await site.set("appd", "restart", "ask")
+        monkeypatch.setattr(OnHost, "allowing", site)
+        _, record = await waiting(host())
+        assert (record.chosen.action.target, record.authorisation.rule) == ("app", "Allowed fixes")
+        assert await site.environment.explain_not_live(record.chosen.action) == ""
 
 
 @pytest.mark.full

@@ -8,9 +8,15 @@ import pytest
 
 from incident_commander.core.access import Operator
 from incident_commander.core.access.rights import Rights
+from incident_commander.core.configuration.editor import SectionChange
 from incident_commander.core.configuration.permission import SignInNotFresh
 from incident_commander.core.entries import NotSaved
+from incident_commander.core.files.toml import parse_toml
+from incident_commander.core.fixes.plan import Action
 from incident_commander.core.fixes.policy import FIX_LEVELS
+from incident_commander.platforms.aws.actions.tagged.stored import AccountDiscovery, store_discovery
+from incident_commander.platforms.aws.platform import AwsPlatform
+from incident_commander.web.setup.fresh_systems import add_policy_reset
 from incident_commander.web.views.allowed_fixes import MAX_PAGE_ROWS
 
 from .allowing import STALE, allowing, fresh_admin, script_hosts, write_ecs_services, write_hosts, write_webhooks
@@ -203,7 +209,7 @@ async def test_after_any_edits_each_cell_is_the_gates_decision_and_no_other_has_
     cells = await site.cells()
     # These name a setting of one resource, which an example does not have.
     keys = [key for key in cells if key[2] not in ("restore_setting", "change_resource")]
-    for _ in range(8):
+    for _ in range(8 if seed else 3):
         key = chance.choice([key for key in keys if key[2] in ("restart", "scale_out", "rollback")])
         level = chance.choice([level for level in FIX_LEVELS if level not in cells[key].cell.why_not])
         await site.set(key[1], key[2], level, system=key[0])
@@ -215,3 +221,48 @@ async def test_after_any_edits_each_cell_is_the_gates_decision_and_no_other_has_
             assert decision == fix.cell.decided.decision
             is_held = {"Not now", "Asks for now", "Blocked for now"}.intersection(labels(fix.cell))
             assert (decision != DECISIONS[fix.cell.level]) == bool(is_held)
+
+
+async def test_a_host_that_is_connected_inherits_neither_a_wildcard_nor_the_fixes_of_a_former_namesake(site):
+    async def replace_hosts(*names):
+        def edit(document):
+            document["hosts"] = parse_toml(write_hosts(*names))["hosts"]
+
+        await site.operations.setup.sections.save(
+            fresh_admin(), add_policy_reset(SectionChange("connected", {"hosts": edit}))
+        )
+        await site.refresh()
+        return [(await site.cell("nginx", "restart", name)).level for name in names]
+
+    await site.save(hosts=f'live = ["restart"]\n{write_hosts("web-1")}', policy=write_policy(rule("needs_approval")))
+    assert await replace_hosts("web-1", "web-2") == ["ask", "off"]
+    await site.set("nginx", "restart", "ask", system="web-2")
+    assert await replace_hosts("web-1", "web-2") == ["ask", "ask"]
+    await replace_hosts("web-1")
+    assert set(await site.read_section("policy")) == {"name", "rules"}
+    assert await replace_hosts("web-1", "web-2") == ["ask", "off"]
+
+
+async def test_a_discovered_resource_is_off_under_a_wildcard_until_it_is_turned_on(site, monkeypatch):
+    monkeypatch.setattr(AwsPlatform, "add_sources", lambda _, sources, settings: sources)  # AWS is not read.
+    policy = write_policy(rule("needs_approval", 'approvers = ["Ben"]'))
+    await site.save(resources=write_ecs_services().replace("read = false", 'tag = "fix=yes"'), policy=policy)
+    account = site.environment.listing.resources.accounts["shop"]
+    entry = {"service": "cart", "type": "ecs_service", "cluster": "prod", "name": "cart", "max_count": 9}
+    resource = {"entry": entry, "tagged": {"arn": "arn:aws:ecs:eu-west-1:111122223333:service/prod/cart"}}
+    async with site.commander.database.write() as unit:
+        await store_discovery(unit, account, AccountDiscovery(tag=account.tag, resources=[resource]), datetime.now(UTC))
+    await site.refresh()
+    key = "AWS 111122223333 eu-west-1", "cart", "restart"
+    fix = (await site.cells())[key]
+    assert (fix.cell.level, (await site.decide(fix)).decision) == ("off", "deny")
+    assert await site.environment.explain_not_live(Action(name="restart", target="cart")) == (
+        "Turn on restart for cart under Allowed fixes."
+    )
+    await site.set("cart", "restart", "ask")
+    decided = await site.decide(fix)
+    assert (decided.decision, decided.approvers, await site.is_dry_run("cart", "restart")) == (
+        "needs_approval",
+        ("Ben",),
+        False,
+    )

@@ -95,7 +95,7 @@ def test_the_first_screen_says_once_what_is_wrong_and_how_to_fix_it():
     assert [shown.count(said) for said in ("has no endpoints", SELECTOR.fix, "payroll", "No metrics")] == [1, 1, 0, 0]
 
 
-@pytest.mark.parametrize(("rollout", "link"), [("", ""), ("rev7-abcdefg", "Set up fixes")])
+@pytest.mark.parametrize(("rollout", "link"), [("", ""), ("rev7-abcdefg", "Change the allowed fixes")])
 def test_more_actions_are_recommended_only_if_one_could_cure_the_defect(rollout, link):
     voted = next(each for each in story.TOLD if each[0] == "quorum.reached")
     data = data_of(SELECTOR.updated({"rollout": rollout}), "escalated", voted)

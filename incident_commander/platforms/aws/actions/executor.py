@@ -42,6 +42,7 @@ class AwsExecutor(JournalExecutor):
         secrets: The webhooks' secrets by name.
     """
 
+    section = "resources"
     listing: AwsListing
 
     def __init__(
@@ -84,7 +85,7 @@ class AwsExecutor(JournalExecutor):
         return self._resources.lists(action)
 
     async def explain_not_live(self, action: Action) -> str:
-        return self._explain_dry_run(action)
+        return self._advise_live(action, self._explain_dry_run(action))
 
     def list_places(self, plan: Plan) -> tuple[FixPlace, ...]:
         resources = self._resources.for_action(plan.action) if plan.action else ()

@@ -147,7 +147,7 @@ class ResourcesFile(Value):
         if isinstance(resource, RunbookWebhook):
             return FixPlace("webhooks", resource.service)
         account = self.account_of(resource)
-        return FixPlace(f"AWS {account.id} {account.region}", resource.service, resource.is_discovered)
+        return FixPlace(name_account_system(account.id, account.region), resource.service, resource.is_discovered)
 
     def explain_not_live(self, action: ActionName, service: ServiceName) -> str:
         """Name the line that would make an action real for a service, or return an empty string if it is."""
@@ -249,6 +249,11 @@ class ResourcesFile(Value):
                 f"{resource.id} belongs to CloudFront, so its account's region must be us-east-1, not {account.region}"
             )
         return account
+
+
+def name_account_system(account: str, region: str) -> str:
+    """Return what the table of allowed fixes calls an account in one region."""
+    return f"AWS {account} {region}"
 
 
 def _get_runbook_name(resource: AnyResource) -> str:

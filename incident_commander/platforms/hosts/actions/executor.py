@@ -35,6 +35,7 @@ _PREFIX = "host "
 class HostExecutor(JournalExecutor):
     """Implements the Executor port for actions whose plan names their hosts. Creating it makes no network call."""
 
+    section = "hosts"
     acts_on_hosts = True
 
     def __init__(
@@ -62,7 +63,7 @@ class HostExecutor(JournalExecutor):
             settings.append(f"This server has no key for actions, so {REPLACE_LOST_KEY}.")
         elif without_key := [host.name for host in hosts if not host.can_act]:
             settings.append(f"Set `act_key`, or `act` in AWS, for {join_with_and(without_key)} in IC_HOSTS_FILE.")
-        return join_sentences(*settings, self._explain_dry_run(action, hosts))
+        return join_sentences(*settings, self._advise_live(action, self._explain_dry_run(action, hosts)))
 
     def list_places(self, plan: Plan) -> tuple[FixPlace, ...]:
         if (action := plan.action) is None or not self.offers(action):

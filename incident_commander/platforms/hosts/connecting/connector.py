@@ -206,5 +206,6 @@ def _remove(section: SectionDocument, name: str) -> None:
         section["ec2"] = kept
     if not hosts and not kept:
         section.pop("live", None)  # The next host starts with nothing allowed.
+        section.pop("live_only_for", None)
     if not hosts and section.get("ssh") == {"user": DEFAULT_USER}:
         del section["ssh"]

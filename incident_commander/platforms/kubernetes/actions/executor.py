@@ -34,6 +34,7 @@ from .templates import Restart
 class KubernetesExecutor(JournalExecutor):
     """Implements the Executor port for Kubernetes. Creating it makes no network call."""
 
+    section = "clusters"
     any_target = True
 
     def __init__(
@@ -57,11 +58,8 @@ class KubernetesExecutor(JournalExecutor):
         return any(each.cluster.act_in and action.name in each.cluster.actions for each in self._clusters.values())
 
     async def explain_not_live(self, action: Action) -> str:
-        clusters = [kube.cluster for kube in self._clusters.values() if action.name in kube.cluster.live]
-        if not clusters:
-            return f"Turn {action.name} on in Setup, or add it to `live` in IC_KUBERNETES_FILE."
-        missing = [cluster.explain_not_live(action.name, action.target) for cluster in clusters]
-        return missing[0] if all(missing) else ""
+        missing = [kube.cluster.explain_not_live(action.name, action.target) for kube in self._clusters.values()]
+        return self._advise_live(action, missing[0] if all(missing) else "")
 
     def list_places(self, plan: Plan) -> tuple[FixPlace, ...]:
         """Return the cluster that the plan's checks watch. Without such a check, it may be any of the clusters."""

@@ -79,10 +79,11 @@ class ClusterEntry:
             keys["act_in"] = list(self.namespaces)
         else:
             keys.pop("live", None)
+            keys.pop("live_only_for", None)
         return keys
 
     def _is_same_cluster(self, other: ClusterSettings) -> bool:
-        return _identify(ClusterSettings.model_validate(self.login)) == _identify(other)
+        return identify_cluster(ClusterSettings.model_validate(self.login)) == identify_cluster(other)
 
 
 def describe_location(cluster: ClusterSettings) -> str:
@@ -94,7 +95,7 @@ def describe_location(cluster: ClusterSettings) -> str:
     return "the cluster in which this server runs" if cluster.in_cluster else f"the kubeconfig {cluster.kubeconfig}"
 
 
-def _identify(cluster: ClusterSettings) -> tuple[object, ...]:
-    """A cluster that is created again often gets the same address, but it has a new certificate authority."""
+def identify_cluster(cluster: ClusterSettings) -> tuple[object, ...]:
+    """Return what tells clusters apart. One that is created again may keep its address, but not its authority."""
     authority = cluster.certificate_authority_data and decode_certificates(cluster.certificate_authority_data)
     return cluster.in_cluster, cluster.server, cluster.tls_server_name, authority

@@ -15,7 +15,7 @@ from incident_commander.core.utilities.time_slices import iterate_in_time_slices
 from incident_commander.fixes.actions.kind import get_action_kind
 from incident_commander.fixes.journal import JournalExecutor
 from incident_commander.fixes.policy.gate import Gate
-from incident_commander.fixes.policy.policy import NO_MATCHING_RULE, OFF_RULE
+from incident_commander.fixes.policy.policy import NOT_ALLOWED_RULES
 from incident_commander.fixes.rehearsal import MAX_REFUSAL_LENGTH, MAX_REHEARSAL_SECONDS
 from incident_commander.fixes.routing import RoutingExecutor
 from incident_commander.platforms.drilling import DrillSystems
@@ -24,8 +24,6 @@ from incident_commander.platforms.errors import PlatformFileError
 log = logging.getLogger(__name__)
 
 _EXPECTED_FAILURES = (ActionFailed, CallFailed, PlatformFileError)
-_UNMENTIONED = (NO_MATCHING_RULE, "no-policy", OFF_RULE)
-"""The rules that the policy reports for a fix that is Off."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,7 +49,7 @@ class DrilledSystem:
             if not obstacle:
                 chosen = drill.updated({"plan": plan, "approvers": decided.approvers})
                 return chosen.with_links({"fix": LinkResult.passed(f"{text.describe_plan(plan)}.")})
-            if decided.rule not in _UNMENTIONED:
+            if decided.rule not in NOT_ALLOWED_RULES:
                 refusal = refusal or obstacle
         all_off = (
             f"No fix that a drill can use is allowed on {self.name}. Under Allowed fixes, set "
@@ -94,7 +92,7 @@ class DrilledSystem:
             undo = self.systems.catalogue.undo(action)
             plan = Plan(action=action, addresses=None, undo=undo, reversible=bool(undo), checks=(), rationale="Drill")
             decided = environment.policy.authorise(drill.build_incident(plan), plan, circumstances)
-            if not plans or decided.rule not in _UNMENTIONED:
+            if not plans or decided.rule not in NOT_ALLOWED_RULES:
                 plans.append(plan)
         return plans
 

@@ -20,7 +20,7 @@ def render_settings_page() -> rx.Component:
     """Render the part of Settings that the address names. Warnings about the agents are shown in every part."""
     title = rx.match(LiveState.tab, *TABS["settings"].items(), "Settings")
     content = render_live_content(
-        render_page_title(title, rx.cond(LiveState.tab == "trust", _render_whether_fixes_run())),
+        render_page_title(title, rx.cond(LiveState.trust, _render_whether_fixes_run())),
         controls.render_fault_warning(),
         controls.render_quarantined_voters(),
         rx.match(
@@ -41,11 +41,7 @@ def _render_fixes() -> rx.Component:
 
 def _render_whether_fixes_run() -> rx.Component:
     real = LiveState.real_actions
-    blocked = rx.el.p(
-        render_chip("No fixes on real systems"),
-        rx.el.span(real.blocked, " ", rx.el.a("Change this", href=real.href), class_name="muted"),
-        class_name="row-line",
-    )
+    blocked = render_chip("No fixes on real systems", title=real.blocked)
     return rx.cond(
         LiveState.kill_switch.on,
         render_chip("Actions stopped", "unmet", "status"),

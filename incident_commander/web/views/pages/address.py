@@ -106,7 +106,7 @@ class PageAddress:
     @property
     def is_allowed(self) -> bool:
         """Whether the viewer is allowed to open this page."""
-        if self.page == "insights" and self.tab != "report":
+        if (self.page == "insights" and self.tab != "report") or (self.page, self.tab) == ("settings", "trust"):
             return self.within != ()
         return self.within is None or self.page in ("incident", "other") or (self.page == "list" and bool(self.within))
 

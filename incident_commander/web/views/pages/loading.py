@@ -136,6 +136,8 @@ class Pages:
                 return await self._silences()
             case "insights":
                 return await load_insights_page(self.operations, address)
+            case "settings" if address.within is not None:
+                return OpsView(tab=address.tab)  # The table of allowed fixes loads the viewer's own services.
             case "settings":
                 return OpsView(
                     tab=address.tab,

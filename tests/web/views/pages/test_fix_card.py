@@ -45,11 +45,9 @@ def card(data):
     return build_fix_card(data, build_story(data.record))
 
 
-@pytest.mark.parametrize(
-    ("rule", "href", "may_order"),
-    [("freeze", "/ops/setup#actions", False), ("trust", "/ops/settings?tab=trust", True)],
-)
-def test_a_denied_fix_is_shown_with_the_reason_and_the_place_to_change_it(fixed, rule, href, may_order):
+@pytest.mark.parametrize(("rule", "may_order"), [("freeze", False), ("trust", True)])
+def test_a_denied_fix_is_shown_with_the_reason_and_the_place_to_change_it(fixed, rule, may_order):
+    href = "/ops/settings?tab=trust&service=accounts"
     shown = card(escalated(fixed, "authorisation.decided", authorisation_decided=denied_by(rule)))
     assert (shown.label, [step.text for step in shown.steps]) == ("Not fixed", ["Restart accounts"])
     assert (shown.reason, shown.remedy.href, shown.may_order) == ("It is frozen.", href, may_order)

@@ -1,7 +1,10 @@
 """Says where a person can remove what keeps a fix from running. The reason itself is part of the story."""
 
+from urllib.parse import urlencode
+
 from incident_commander.core.base import Value
 from incident_commander.core.story import RemedyPlace, Story
+from incident_commander.core.story.fix_run import find_plan
 from incident_commander.incidents.collecting.observe import has_telemetry, lacked_telemetry
 
 from ..address import PATHS
@@ -44,7 +47,17 @@ def find_remedy(data: IncidentData, story: Story) -> Remedy:
         return _CONNECTED_NOW
     if place == "fixes" and live.executor is None:
         return _PLACES[place].updated({"text": _NOTHING_RUNS_FIXES})
+    if place in ("fixes", "trust"):
+        return _link_to_row(data, story)
     return _PLACES[place]
+
+
+def _link_to_row(data: IncidentData, story: Story) -> Remedy:
+    """Return the link to the row of the blocked fix in the table of allowed fixes."""
+    plan = find_plan(data.record, story.fix.plan)
+    service = next(iter(plan.listed_targets), None) if plan else story.cause.service
+    table = _PLACES["trust"]
+    return table.updated({"href": f"{table.href}&{urlencode({'service': service})}"}) if service else table
 
 
 def explain_missing_telemetry(data: IncidentData) -> Remedy:
