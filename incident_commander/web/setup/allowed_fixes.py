@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
+from itertools import starmap
 
 from incident_commander.core.access import Operator
 from incident_commander.core.configuration.editor import SectionChange, SectionEditor
@@ -101,6 +102,20 @@ class AllowedFixes:
         """Return the cells of one row, in the order of the catalogue."""
         actions = (action for action in self._catalogue.actions if action in target.uses)
         return [self._compute_fix(systems, target, action, situation) for action in actions]
+
+    async def can_any_run(self) -> bool | None:
+        """Return whether some fix is on, and would really change its system. None means that it is not known yet."""
+        await self.inventory.update(wait_seconds=0)
+        situation, rows = await self.read_situation(), self.inventory.list_targets()
+
+        def has_real_fix(systems: FixableSystems, target: FixTarget) -> bool:
+            accepted = (name for name, use in target.uses.items() if not use.blockers)
+            real = (name for name in accepted if not systems.explain_not_live(target, name))
+            return any(compute_fix_cell(target, name, situation).level != "off" for name in real)
+
+        if not situation.stops and await asyncio.to_thread(lambda: any(starmap(has_real_fix, rows))):
+            return True
+        return None if self.inventory.is_surveying and not rows else False
 
     async def set_level(self, who: Operator, rows: Sequence[FixRow], level: FixLevel, action: str = "") -> str:
         """Set one fix of a row, or all fixes of some rows, in one change. Return what happened, for the admin.

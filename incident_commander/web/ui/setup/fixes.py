@@ -4,6 +4,7 @@ import reflex as rx
 
 from ..components.operator import render_text_field
 from ..components.panels import render_expandable
+from ..settings.allowed_fixes import render_allowed_fixes
 from .drill import render_drill
 from .parts import IS_ADMIN, render_setup_step, render_step_result, render_step_test_form
 
@@ -19,6 +20,7 @@ def render_fixes_step() -> rx.Component:
     return render_setup_step(
         "fixes",
         "Every fix is off until you allow it. Set one to Ask me, and then run the drill.",
-        rx.el.div(rx.cond(IS_ADMIN, policy_test), id="actions"),
+        rx.el.div(render_allowed_fixes(), id="actions"),
         render_drill(),
+        rx.cond(IS_ADMIN, policy_test),
     )

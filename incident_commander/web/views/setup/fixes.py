@@ -10,11 +10,14 @@ async def build_fixes_step(operations: Operations) -> ChecklistStep:
     """Return the step's status."""
     if off := operations.setup.connections.settings.switched_off("policy_file"):
         return ChecklistStep(state="problem", status=f"No fix can run, because the policy cannot be used: {off.reason}")
-    blocked, drill = (await check_real_actions(operations)).blocked, await operations.drills.read_latest()
+    can_run = not (await check_real_actions(operations)).blocked and await operations.allowed_fixes.can_any_run()
+    drill = await operations.drills.read_latest()
     has_passed = drill is not None and drill.has_passed
-    if blocked and has_passed:
-        return ChecklistStep(state="problem", status=f"The drill passed, but no fix can run now. {blocked}")
-    if blocked:
+    if can_run is None:
+        return ChecklistStep(state="done" if has_passed else "todo", status="Asking your systems what they allow…")
+    if not can_run and has_passed:
+        return ChecklistStep(state="problem", status="The drill passed, but no fix can run now. The table says why.")
+    if not can_run:
         return ChecklistStep(status="No fix can run yet.")
     if drill is None or drill.phase == "cancelled":
         return ChecklistStep(status="A fix is allowed. Run the drill to test it.")
