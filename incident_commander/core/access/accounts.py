@@ -133,6 +133,18 @@ class Accounts:
             await record_access_change(unit, by, account.name, "revoked")
         return account
 
+    async def configure(self, unit: Unit, name: str, roles: Sequence[str], by: str, *, is_revoked: bool) -> None:
+        """Create an account without a password, set its validated roles or revoke it, in the caller's transaction."""
+        if is_revoked:
+            await self._replace(unit, Account(name=name, revoked=True))
+            await record_access_change(unit, by, name, "revoked")
+            return
+        stored = await unit.accounts.get(name)
+        account = (stored or Account(name=name)).updated({"roles": tuple(roles), "revoked": False})
+        if account != stored:
+            await unit.accounts.put(account)
+            await record_access_change(unit, by, name, "roles set", ", ".join(roles))
+
     async def set_password(self, operator: Operator, password: str) -> None:
         """Change the operator's password and end their other sessions."""
         hashed = await hash_password(password)
@@ -233,6 +245,11 @@ async def _existing(unit: Unit, name: str) -> Account:
     if account is None or account.revoked:
         raise BadAccount(f"{name[:MAX_NAME_LENGTH]!r} has no account, or their access was revoked; invite them first")
     return account
+
+
+def validate_account_name(written: str) -> str:
+    """Return a name without the spaces around it. Raises BadAccount if an account cannot have it."""
+    return _line("name", written)
 
 
 def _line(what: str, written: str) -> str:

@@ -14,11 +14,22 @@ def describe_setting_origin(setting: str, settings: Settings | None = None) -> s
     """Describe where a setting is defined, such as `IC_PORT in .env` or `IC_PORT in the environment`."""
     variable = get_setting_variable(setting)
     names = variable.split(" or ")
-    if any(name.upper() in names and value for name, value in os.environ.items()):
+    if _is_in_environment(names):
         return f"{variable} in the environment"
     if settings is not None and setting in (settings.applied or ()) and not _is_in_env_file(names):
         return f"settings.{setting} in the applied configuration file"
     return f"{variable} in .env"
+
+
+def is_set_by_variable(setting: str, settings: Settings) -> bool:
+    """Return whether a variable gives a setting its value, unlike a default or an applied configuration file."""
+    names = get_setting_variable(setting).split(" or ")
+    is_applied = setting in (settings.applied or ()) and not (_is_in_environment(names) or _is_in_env_file(names))
+    return settings.is_given(setting) and not is_applied
+
+
+def _is_in_environment(names: list[str]) -> bool:
+    return any(name.upper() in names and value for name, value in os.environ.items())
 
 
 def _is_in_env_file(names: list[str]) -> bool:

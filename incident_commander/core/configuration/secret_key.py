@@ -118,12 +118,17 @@ def _secret(setting: str) -> str:
         except (OSError, UnicodeError) as error:
             raise BadSettings(f"IC_SECRET_KEY names the file {place}, which cannot be read: {error}") from error
     if kind == "secretsmanager":
-        with ThreadPoolExecutor(1) as thread:  # the caller may run in an event loop
-            return thread.submit(asyncio.run, _from_secrets_manager(place)).result()
+        return read_secrets_manager(place, "IC_SECRET_KEY")
     return setting
 
 
-async def _from_secrets_manager(name: str) -> str:
+def read_secrets_manager(name: str, named_by: str) -> str:
+    """Return a secret from AWS Secrets Manager. Raises BadSettings, whose message begins with `named_by`."""
+    with ThreadPoolExecutor(1) as thread:  # the caller may run in an event loop
+        return thread.submit(asyncio.run, _from_secrets_manager(name, named_by)).result()
+
+
+async def _from_secrets_manager(name: str, named_by: str) -> str:
     # Importing the AWS client is slow, so only do it if it is used.
     from ..aws.sdk import Aws, AwsError
     from ..aws.sdk.errors import Denied, NotFound, Rejected
@@ -135,6 +140,6 @@ async def _from_secrets_manager(name: str) -> str:
     except AwsError as error:
         # Missing credentials may pass too, because an instance's role is not always available right after a boot.
         kind = BadSettings if isinstance(error, Denied | NotFound | Rejected) else KeyUnavailable
-        raise kind(f"IC_SECRET_KEY names the secret {name}, which cannot be read: {error}") from error
+        raise kind(f"{named_by} names the secret {name}, which cannot be read: {error}") from error
     finally:
         aws.close()

@@ -54,7 +54,19 @@ class Ladder:
             stored = await unit.values.get(_TRUST.of(world, action))
         except ValidationError:
             return TrustState(level="observe", reason="The stored trust level cannot be read. Set it again.")
-        return stored or TrustState(level=self._rules[world].start[action], reason=DEFAULT_LEVEL)
+        return stored or TrustState(level=self.get_default_level(action, world), reason=DEFAULT_LEVEL)
+
+    def get_default_level(self, action: ActionName, world: World) -> TrustLevel:
+        """Return the level at which a class of actions starts."""
+        return self._rules[world].start[action]
+
+    def require_possible_level(self, action: ActionName, level: TrustLevel) -> None:
+        """Raise BeyondTrust if a level is above the highest one that a class of actions can have."""
+        highest = get_highest_trust_level(action, self._catalogue)
+        if TRUST_LEVELS.index(level) > TRUST_LEVELS.index(highest):
+            raise BeyondTrust(
+                f"{action} {explain_trust_cap(action, self._catalogue)}, so its level can be at most {highest!r}"
+            )
 
     async def record_success(
         self, unit: Unit, incident: Incident, plan: Digest, action: ActionName, how: Agreement, by: str, reason: str
@@ -113,11 +125,7 @@ class Ladder:
         """
         if not by.strip() or not reason.strip():
             raise ValueError("give a name and a reason for the level: both are recorded")
-        highest = get_highest_trust_level(action, self._catalogue)
-        if TRUST_LEVELS.index(level) > TRUST_LEVELS.index(highest):
-            raise BeyondTrust(
-                f"{action} {explain_trust_cap(action, self._catalogue)}, so its level can be at most {highest!r}"
-            )
+        self.require_possible_level(action, level)
         before = await self.read_trust(unit, action, world)
         after = TrustState(level=level, reason=f"The level was set by {by.strip()}: {reason.strip()}")
         change = _change(action, world, "set", before, after, by.strip(), reason.strip(), None)

@@ -4,7 +4,7 @@ The file has one row for each service and cost item, with a price range and the 
 """
 
 import re
-from collections.abc import Collection
+from collections.abc import Collection, Iterable, Mapping
 from decimal import Decimal
 from pathlib import Path
 from typing import cast, get_args
@@ -14,6 +14,7 @@ from incident_commander.core.impact import ANY_SERVICE, Costs, Item, Price, Rang
 from incident_commander.core.settings import BadSettings
 from incident_commander.core.spreadsheet import BadSheet, Column, CsvRow, read_sheet
 from incident_commander.core.spreadsheet.numbers import normalise_currency
+from incident_commander.core.spreadsheet.writing import write_sheet
 
 MAX_COST_FILE_BYTES = 1024 * 1024
 MAX_PRICES = 2000
@@ -74,6 +75,33 @@ def read_costs(raw: bytes, known: Collection[str] = ()) -> Costs:
     rate = _usd_rate([row for (_, item), row in rows.items() if item != "slo"], rate_row)
     prices = {key: _price(*key, row, rate) for key, row in rows.items()}
     return Costs(prices=tuple(prices[key] for key in sorted(prices)))
+
+
+def list_cost_rows(raw: bytes) -> list[dict[str, str | float]]:
+    """Return the cells of a cost file that are not empty, with plain numbers and in its currency. Raises BadSheet."""
+    rows = []
+    for row in read_sheet(raw, _COLUMNS, MAX_COST_FILE_BYTES):
+        item = _item(row)
+        cells: dict[str, str | float] = {"service": _service(row, item, ()), "item": item}
+        for column in ("low", "high"):
+            if quantity := row.quantity(column):
+                cells[column] = float(quantity.value) if quantity.value % 1 else int(quantity.value)
+        cells["currency"] = "" if item in _BOUNDS else next(iter(_currencies(row)), "")
+        cells["source"] = " ".join(row.text("source").split())
+        rows.append({column: cell for column, cell in cells.items() if cell != ""})
+    return rows
+
+
+def format_cost_rows(rows: Iterable[Mapping[str, str | float]]) -> str:
+    """Return a cost file with a line for each of the rows that `list_cost_rows` returns."""
+    names = [column.name for column in _COLUMNS]
+    lines = [[_format_cell(row.get(name, "")) for name in names] for row in rows]
+    return write_sheet(names, lines).decode("utf-8-sig")
+
+
+def _format_cell(cell: str | float) -> str:
+    # Further decimals keep a number such as 1.234 from being read as a thousand.
+    return " ".join(cell.split()) if isinstance(cell, str) else f"{cell:.8f}"
 
 
 def _item(row: CsvRow) -> str:

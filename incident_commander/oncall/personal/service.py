@@ -155,7 +155,7 @@ class PersonalChannels:
         Besides `replaces`, it replaces a device with the same subscription, and an expired one with the same name.
         """
         subscription.check(self._settings.push_services)
-        device = Device(_name(name), subscription)
+        device = Device(validate_channel_name(name), subscription)
         async with self._change() as (unit, stored):
             if replaces is not None:
                 await _remove(unit, stored, account, replaces, account, "replaced")
@@ -224,7 +224,7 @@ class PersonalChannels:
 
     async def put_template(self, name: str, url: str, by: str) -> None:
         """Add a channel template, or replace the URL of the one with this name."""
-        await self.put_templates([ChannelTemplate(_name(name), url.strip())], by)
+        await self.put_templates([ChannelTemplate(validate_channel_name(name), url.strip())], by)
 
     async def put_templates(self, added: Sequence[ChannelTemplate], by: str) -> None:
         """Add or replace several channel templates in one transaction."""
@@ -340,7 +340,8 @@ def _template(templates: dict[str, ChannelTemplate], name: str) -> ChannelTempla
     return templates[name]
 
 
-def _name(written: str) -> str:
+def validate_channel_name(written: str) -> str:
+    """Return a name without the spaces around it. Raises BadChannel if a template or a device cannot have it."""
     name = written.strip()
     if not 1 <= len(name) <= MAX_NAME_LENGTH or not all(each.isalnum() or each in " ._-" for each in name):
         raise BadChannel(f"a name must have 1 to {MAX_NAME_LENGTH} letters, digits, spaces, dots or hyphens")

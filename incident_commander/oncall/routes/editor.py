@@ -246,9 +246,7 @@ class RoutesEditor:
             return url if was_checked or key.startswith("schedules.") else _channel_url(url, key)
 
         file = parse_routes_document(replace_urls(document, url_of))
-        for name in (*file.people, *file.channels, *file.schedules, *file.teams):
-            if not 1 <= len(name) <= MAX_NAME_LENGTH or not name.isprintable() or "://" in name:
-                raise RoutingError(f"a name must have 1 to {MAX_NAME_LENGTH} printable characters, and cannot be a URL")
+        require_valid_names(file)
         return file
 
     async def _review(
@@ -308,6 +306,13 @@ class RoutesEditor:
         present = file.schedules if (file := self.notifications.routing.file) else {}
         added = (name for name in (version.document or {}).get("schedules", ()) if name not in present)
         return {*added, *(each.schedule for each in effect.shifts)}
+
+
+def require_valid_names(file: RoutingFile) -> None:
+    """Raise RoutingError if a person, channel, schedule or team has a name that cannot be saved."""
+    for name in (*file.people, *file.channels, *file.schedules, *file.teams):
+        if not 1 <= len(name) <= MAX_NAME_LENGTH or not name.isprintable() or "://" in name:
+            raise RoutingError(f"a name must have 1 to {MAX_NAME_LENGTH} printable characters, and cannot be a URL")
 
 
 def parse_routes_toml(text: str) -> Document:

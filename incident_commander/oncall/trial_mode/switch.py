@@ -65,36 +65,45 @@ class TrialModeSwitch:
             BadEnd: The end has passed, or trial mode would last longer than `MAX_DAYS`.
         """
         async with self._database.write(urgent=True) as unit:
-            now, last = self._database.now(), await load_last_trial_mode(unit)
-            ends_at = now + until if isinstance(until, timedelta) else until
-            latest_end = _latest_end(last, ends_at, now)
-            running = last if last is not None and last.is_on(now) else None
-            if running is not None and running.ends_at == ends_at:
-                return running
-            if running is None and last is not None and not last.is_over:
-                await self._record_expiry(unit, last, now)
-            started_at = running.started_at if running else now
-            reason = reason or (running.reason if running else "")
-            trial = TrialMode(started_at=started_at, ends_at=ends_at, latest_end=latest_end, by=by, reason=reason)
-            if running and ends_at < running.ends_at:
-                trial = trial.updated({"is_reminded": running.is_reminded})
-            await _record(unit, "trial_mode.changed" if running else "trial_mode.started", trial, now)
-            change = f"{by} changed the end of trial mode." if running else f"{by} started trial mode."
-            body = f"{change} {_WHILE_ON} Paging resumes automatically on {trial.end_text}."
-            await self._tell(unit, self._everybody(now), f"Paging is off until {trial.end_text}", body)
+            trial = await self.start(unit, until, by, reason)
         self._notifications.courier.wake()
         return trial
 
     async def turn_off(self, by: str, reason: str = "") -> None:
         """End trial mode now. Do nothing if it is off."""
         async with self._database.write(urgent=True) as unit:
-            now = self._database.now()
-            if (trial := await load_active_trial_mode(unit, now)) is None:
-                return
-            ended = trial.updated({"ends_at": now, "by": by, "reason": reason, "is_over": True})
-            await _record(unit, "trial_mode.ended", ended, now)
-            await self._tell(unit, self._everybody(now), "Paging is on again", f"{by} ended trial mode. {_RESUMED}")
+            await self.end(unit, by, reason)
         self._notifications.courier.wake()
+
+    async def start(self, unit: Unit, until: datetime | timedelta, by: str, reason: str = "") -> TrialMode:
+        """Do what `turn_on` does, in the caller's transaction."""
+        now, last = self._database.now(), await load_last_trial_mode(unit)
+        ends_at = now + until if isinstance(until, timedelta) else until
+        latest_end = compute_latest_end(last, ends_at, now)
+        running = last if last is not None and last.is_on(now) else None
+        if running is not None and running.ends_at == ends_at:
+            return running
+        if running is None and last is not None and not last.is_over:
+            await self._record_expiry(unit, last, now)
+        started_at = running.started_at if running else now
+        reason = reason or (running.reason if running else "")
+        trial = TrialMode(started_at=started_at, ends_at=ends_at, latest_end=latest_end, by=by, reason=reason)
+        if running and ends_at < running.ends_at:
+            trial = trial.updated({"is_reminded": running.is_reminded})
+        await _record(unit, "trial_mode.changed" if running else "trial_mode.started", trial, now)
+        change = f"{by} changed the end of trial mode." if running else f"{by} started trial mode."
+        body = f"{change} {_WHILE_ON} Paging resumes automatically on {trial.end_text}."
+        await self._tell(unit, self._everybody(now), f"Paging is off until {trial.end_text}", body)
+        return trial
+
+    async def end(self, unit: Unit, by: str, reason: str = "") -> None:
+        """Do what `turn_off` does, in the caller's transaction."""
+        now = self._database.now()
+        if (trial := await load_active_trial_mode(unit, now)) is None:
+            return
+        ended = trial.updated({"ends_at": now, "by": by, "reason": reason, "is_over": True})
+        await _record(unit, "trial_mode.ended", ended, now)
+        await self._tell(unit, self._everybody(now), "Paging is on again", f"{by} ended trial mode. {_RESUMED}")
 
     async def send_notices(self) -> None:
         """Remind the admins of the end, or announce that it has come. Only the leader runs this."""
@@ -145,7 +154,7 @@ class TrialModeSwitch:
             await unit.outbox.add(notice.updated({"is_trial_notice": True}))
 
 
-def _latest_end(last: TrialMode | None, ends_at: datetime, now: datetime) -> datetime:
+def compute_latest_end(last: TrialMode | None, ends_at: datetime, now: datetime) -> datetime:
     """Return the time beyond which trial mode cannot last. Raises BadEnd if `ends_at` is not possible."""
     if ends_at <= now:
         raise BadEnd("the end of trial mode must be in the future")

@@ -13,6 +13,7 @@ import typer
 _COMMANDS = {
     "up": (".up:up", "Start the server, which runs until you press Ctrl-C."),
     "init": (".init:init", "Connect Prometheus, a model and notifications, and write starter files."),
+    "config": (".operations.config:app", "Export the whole configuration as one file, or apply such a file."),
     "worker": (".worker:worker", "Accept alerts, serve the API and respond to incidents, without the web interface."),
     "secret-key": (".secret_key:secret_key", "Print a value for IC_SECRET_KEY."),
     "operator-token": (

@@ -17,6 +17,8 @@ from incident_commander.oncall.channels.pagerduty import fetch_pagerduty_alert_k
 from incident_commander.web.api import ApiServices, LostAlerts, SlackApp
 from incident_commander.web.views.operations import Operations
 
+from ..configuration_file.parts.part import ConfiguredInstallation
+from ..configuration_file.service import ConfigurationFile
 from .environments import AllEnvironments
 from .foundation import Foundation
 from .people import SlackServices
@@ -57,8 +59,19 @@ def collect_api_services(
         overrides=operations.overrides,
         notifications=operations.notifications,
         assistance=Assistance(response.stages, environments.connect, environments.connections.environment.policy),
+        configuration=_build_configuration(base, operations),
         leads=lambda: base.leadership.leads,
     )
+
+
+def _build_configuration(base: Foundation, operations: Operations) -> ConfigurationFile:
+    async def refresh() -> None:
+        await operations.notifications.load_saved_routes()
+        await operations.personal_channels.load()
+        await operations.setup.connections.reload()
+
+    installation = ConfiguredInstallation(base.database, base.settings, operations.notifications, base.ladder)
+    return ConfigurationFile(installation, operations.setup.sections, refresh)
 
 
 def _incomplete_paths(settings: Settings, plugins: Sequence[AlertEndpoint]) -> frozenset[str]:

@@ -45,7 +45,8 @@ class _Entry(Value):
     paths: tuple[str, ...] = ()
 
 
-_Entries: TypeAdapter[dict[str, str | _Entry]] = TypeAdapter(dict[str, str | _Entry])
+RepositoryEntries = dict[str, str | _Entry]
+_Entries = TypeAdapter(RepositoryEntries)
 
 
 def load_repositories(setting: str, otherwise: Literal["github", "gitlab"]) -> Mapping[ServiceName, CodeRepository]:
@@ -69,6 +70,11 @@ def load_repositories(setting: str, otherwise: Literal["github", "gitlab"]) -> M
         )
         for service, entry in entries.items()
     }
+
+
+def read_repositories_document(setting: str) -> object:
+    """Return what IC_REPOSITORIES or its file contains, without validating it. Raises SourceMisconfigured."""
+    return _document(setting.strip())[1]
 
 
 def _document(setting: str) -> tuple[str, object]:

@@ -16,6 +16,7 @@ from .alerts.routes import build_alerts_router
 from .alerts.shortcut import AlertShortcut
 from .alerts.sns import build_sns_router
 from .alerts.wrong_paths import NearMisses
+from .configuration import build_configuration_router
 from .connect import build_connect_router
 from .controls import build_controls_router
 from .demo import build_demo_router
@@ -137,6 +138,8 @@ def build_api(services: ApiServices) -> FastAPI:
         app.include_router(build_absences_router(services.operations))
         app.include_router(build_cover_links_router(services.operations))
         app.include_router(build_editing_router(RoutesEditor(services.database, services.notifications)))
+    if services.configuration is not None:
+        app.include_router(build_configuration_router(services.configuration))
     if services.assistance is not None:
         app.include_router(build_mcp_router(services.assistance, permission))
     return app

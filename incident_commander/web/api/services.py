@@ -9,6 +9,7 @@ from incident_commander.alerts.webhooks.sender_file import Sender
 from incident_commander.core.access import Authenticator
 from incident_commander.core.access.slack_signature import SlackSignatures
 from incident_commander.core.base import Digest
+from incident_commander.core.configuration.applying import RemoteConfiguration
 from incident_commander.core.store import Database
 from incident_commander.incidents.people.assistance import Assistance
 from incident_commander.incidents.people.manual import ManualControl
@@ -60,6 +61,7 @@ class ApiServices:
         senders: The installation's own sender files.
         incomplete_paths: The alert endpoints whose sender file or plugin is switched off. A request that they cannot
             read is answered with status 503, so that its sender retries.
+        configuration: Backs the routes for the configuration file. If None, these routes are omitted.
         plugin_endpoints: The alert endpoints that plugins provide.
     """
 
@@ -81,6 +83,7 @@ class ApiServices:
     senders: tuple[Sender, ...] = ()
     incomplete_paths: frozenset[str] = frozenset()
     plugin_endpoints: tuple[AlertEndpoint, ...] = ()
+    configuration: RemoteConfiguration | None = None
 
     @property
     def routing(self) -> Routing:

@@ -206,9 +206,12 @@ class SavedValues:
         """Replace or remove the language model."""
         await self._values.put(_MODEL, model)
 
-    async def put_text_in_messages(self, is_allowed: bool) -> None:
-        """Store whether messages may contain the model's own text."""
-        await self._plain.put(_TEXT_IN_MESSAGES, _TextInMessages(is_allowed=is_allowed))
+    async def put_text_in_messages(self, is_allowed: bool | None) -> None:
+        """Store whether messages may contain the model's own text. None removes the answer."""
+        if is_allowed is None:
+            await self._plain.delete(_TEXT_IN_MESSAGES)
+        else:
+            await self._plain.put(_TEXT_IN_MESSAGES, _TextInMessages(is_allowed=is_allowed))
 
     async def put_prometheus(self, prometheus: SavedPrometheus | None) -> None:
         """Replace or remove the Prometheus connection."""

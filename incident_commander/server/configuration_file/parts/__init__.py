@@ -1,0 +1,1 @@
+"""Reads, validates and writes each table of the configuration file."""

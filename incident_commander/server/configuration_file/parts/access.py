@@ -1,0 +1,130 @@
+"""The tables that say who may do what: the accounts, and the trust level of each action."""
+
+from typing import get_args
+
+from incident_commander.core.access.accounts import Accounts, BadAccount, validate_account_name
+from incident_commander.core.access.rights import BadRole, parse_roles
+from incident_commander.core.entries import NotSaved
+from incident_commander.core.fixes.plan import TRUST_LEVELS, ActionName
+from incident_commander.core.store import Unit
+from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.fixes.policy.trust import BeyondTrust
+from incident_commander.oncall.channels import BadChannel
+from incident_commander.oncall.personal.stored import PersonalAddress, PersonalValues
+from incident_commander.oncall.personal.templates import ChannelTemplate
+
+from ..documents import BadContent, Content
+from ..tables import AccountEntry
+from .part import ConfigurationDraft, TableChange, TableInEffect, TablePart
+
+_REVOKED = {"revoked": True}
+
+
+class AccountsPart(TablePart):
+    """The accounts with their roles and personal addresses. An account that is pruned is revoked."""
+
+    name = "accounts"
+
+    async def read(self, unit: Unit) -> TableInEffect:
+        stored = PersonalValues(self.database, unit)
+        channels, accounts = await stored.all_entries(), await unit.accounts.all()
+        if stored.unreadable:
+            raise NotSaved("The personal channels cannot be decrypted. Restore the installation's key.")
+        content = {}
+        for account in accounts:
+            own = channels.get(account.name.lower(), ())
+            addresses = {entry.name: entry.recipient for entry in own if isinstance(entry, PersonalAddress)}
+            content[account.name] = _REVOKED if account.revoked else _build_entry(account.roles, addresses)
+        # An account that has only the roles of its groups is created again when its owner signs in.
+        return TableInEffect({name: entry for name, entry in content.items() if entry}, stored=tuple(content))
+
+    def normalise(self, before: TableInEffect, content: Content, draft: ConfigurationDraft) -> Content:
+        spellings = {name.lower(): name for name in before.stored}
+        accounts = dict.fromkeys(before.content, _REVOKED)
+        for name, entry in self.validate(content).items():
+            if (known := spellings.setdefault(name.lower(), name)) != name:
+                raise BadContent((self.name, name), f"this account is called {known!r}, so write its name like that")
+            if entry.revoked and entry.roles and before.content.get(name) == _REVOKED:
+                raise BadContent((self.name, name), "this access was revoked. Remove the roles, or add revoked = false")
+            is_same = content[name] == before.content.get(name)
+            try:
+                accounts[name] = content[name] if is_same else _normalise_account(name, entry, draft)
+            except (BadAccount, BadRole, BadChannel) as error:
+                raise BadContent((self.name, name), str(error)) from None
+        return accounts
+
+    def prepare(self, before: TableInEffect, content: Content, draft: ConfigurationDraft) -> TableChange:
+        changed = {name: entry for name, entry in content.items() if entry != before.content.get(name)}
+
+        async def write(unit: Unit) -> None:
+            accounts, stored = Accounts(self.database), PersonalValues(self.database, unit)
+            for name, entry in changed.items():
+                await accounts.configure(unit, name, entry.get("roles", ()), draft.by, is_revoked=entry == _REVOKED)
+                devices = (own for own in await stored.entries(name) if not isinstance(own, PersonalAddress))
+                addresses = (PersonalAddress(*address) for address in entry.get("addresses", {}).items())
+                await stored.put_entries(name, (*devices, *addresses))
+
+        active = [name for name, entry in changed.items() if entry != _REVOKED]
+        notes = []
+        if new := [name for name in active if name not in before.stored or before.content.get(name) == _REVOKED]:
+            notes.append(
+                f"These accounts have no password yet: {format_shortened_list(new, 20)}. Unless they use single "
+                "sign-on, invite them with `incident-commander people invite`."
+            )
+        warnings = [
+            f"{name} can no longer sign in, and loses their personal channels."
+            for name in changed
+            if name not in active and name in before.stored
+        ]
+        return TableChange(write, widens=bool(active), notes=notes, warnings=warnings)
+
+
+class TrustPart(TablePart):
+    """The trust levels in real incidents. A level that is pruned returns to its default."""
+
+    name = "trust"
+
+    async def read(self, unit: Unit) -> TableInEffect:
+        ladder = self.installation.ladder
+        actions = sorted(get_args(ActionName))
+        return TableInEffect({action: (await ladder.read_trust(unit, action, "live")).level for action in actions})
+
+    def prune(self, before: TableInEffect, written: Content) -> Content:
+        ladder = self.installation.ladder
+        return {action: ladder.get_default_level(action, "live") for action in before.content} | written
+
+    def prepare(self, before: TableInEffect, content: Content, draft: ConfigurationDraft) -> TableChange:
+        ladder, old = self.installation.ladder, before.content
+        changed = {action: level for action, level in self.validate(content).items() if level != old[action]}
+        for action, level in changed.items():
+            try:
+                ladder.require_possible_level(action, level)
+            except BeyondTrust as error:
+                raise BadContent((self.name, action), str(error)) from None
+
+        async def write(unit: Unit) -> None:
+            for action, level in changed.items():
+                await ladder.put(unit, action, "live", level, draft.by, "The configuration file was applied.")
+
+        widens = any(TRUST_LEVELS.index(level) > TRUST_LEVELS.index(old[action]) for action, level in changed.items())
+        return TableChange(write, widens=widens)
+
+
+def _build_entry(roles: tuple[str, ...], addresses: dict[str, str]) -> Content:
+    return {key: value for key, value in (("roles", list(roles)), ("addresses", addresses)) if value}
+
+
+def _normalise_account(name: str, entry: AccountEntry, draft: ConfigurationDraft) -> Content:
+    if validate_account_name(name) != name:
+        raise BadAccount("remove the spaces around the name")
+    if entry.revoked:
+        return _REVOKED
+    addresses = {}
+    for template_name, recipient in entry.addresses.items():
+        if template_name not in draft.templates:
+            raise BadChannel(f"there is no channel template {template_name!r}, so add it to [channel_templates]")
+        template = ChannelTemplate(template_name, draft.templates[template_name])
+        addresses[template_name] = template.normalise_recipient(recipient.get_secret_value())
+        template.channel(addresses[template_name])
+    roles = parse_roles(",".join(entry.roles), draft.settings.teams) if entry.roles or not addresses else ()
+    return _build_entry(roles, addresses)

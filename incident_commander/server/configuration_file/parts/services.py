@@ -1,0 +1,44 @@
+"""The tables of what admins have chosen about services: corrections of the topology, and the scans for risks."""
+
+from incident_commander.core.store import Unit
+from incident_commander.incidents.risks.scan_progress import SWITCHES
+from incident_commander.telemetry.topology_file import Statements
+from incident_commander.web.setup.saved import SavedValues
+
+from ..documents import Content
+from .part import ConfigurationDraft, TableChange, TableInEffect, TablePart
+from .settings import read_setup_values
+
+
+class CorrectionsPart(TablePart):
+    """What was confirmed or corrected on the Setup page."""
+
+    name = "corrections"
+
+    async def read(self, unit: Unit) -> TableInEffect:
+        return TableInEffect(_dump((await read_setup_values(self, unit)).services))
+
+    def normalise(self, before: TableInEffect, content: Content, draft: ConfigurationDraft) -> Content:
+        return _dump(self.validate(content))
+
+    def prepare(self, before: TableInEffect, content: Content, draft: ConfigurationDraft) -> TableChange:
+        statements = self.validate(content)
+        return TableChange(lambda unit: SavedValues(self.database, unit).put_services(statements))
+
+
+class RiskScansPart(TablePart):
+    """The sources whose scan an admin has switched on or off."""
+
+    name = "risk_scans"
+
+    async def read(self, unit: Unit) -> TableInEffect:
+        switches = await unit.values.get(SWITCHES) or {}
+        return TableInEffect({source: is_on for source, is_on in sorted(switches.items()) if is_on is not None})
+
+    def prepare(self, before: TableInEffect, content: Content, draft: ConfigurationDraft) -> TableChange:
+        switches = self.validate(content)
+        return TableChange(lambda unit: unit.values.put(SWITCHES, switches))
+
+
+def _dump(statements: Statements) -> Content:
+    return statements.model_dump(mode="json", exclude_defaults=True, exclude_none=True)

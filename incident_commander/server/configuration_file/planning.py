@@ -1,0 +1,157 @@
+"""Works out what a configuration file would change, and validates the result. It stores nothing."""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from incident_commander.core.configuration.applying import ConfigurationRequest
+from incident_commander.core.entries import NotSaved
+from incident_commander.core.texts.messages import format_shortened_list
+
+from .documents import BadContent, Content, KeyPath, format_key_path, list_keys, walk_table_texts
+from .local_values import PlacedText, require_safe_from_api, resolve_local_paths
+from .merging import ContentComparison, ContentMerger, format_entry_name
+from .parts.part import ConfigurationDraft, TableChange, TableInEffect, TablePart
+from .parts.settings import describe_precedence
+from .references import SecretMasker, is_secret_value, replace_references
+from .written_file import WrittenFile
+
+MAX_LISTED_KEPT = 10
+MIN_HIDDEN_CHARACTERS = 4
+"""A shorter secret would also match parts of the words in an error message."""
+
+
+@dataclass(slots=True)
+class FilePlanner:
+    """Collects the changes of one file, table by table.
+
+    Attributes:
+        folder: The folder of the file on the server, or None if the file was sent through the API.
+        masker: Knows the references that an export has in place of the installation's secrets.
+        lines: The difference, without secrets.
+        references: The references to remember for each table that has some.
+    """
+
+    file: WrittenFile
+    request: ConfigurationRequest
+    folder: Path | None
+    masker: SecretMasker
+    draft: ConfigurationDraft
+    changes: dict[str, TableChange] = field(default_factory=dict)
+    lines: list[str] = field(default_factory=list)
+    references: dict[str, dict[str, str]] = field(default_factory=dict)
+    _kept: list[str] = field(default_factory=list)
+    _sources: dict[PlacedText, str] = field(default_factory=dict, repr=False)
+    _unsent: set[PlacedText] = field(default_factory=set, repr=False)
+
+    def plan(self, tables: Mapping[TablePart, TableInEffect]) -> None:
+        """Validate the file's tables against those in effect. Raises NotSaved at the first mistake."""
+        for part, before in tables.items():
+            self.masker.mask(part.name, before.content)
+        for part, before in tables.items():
+            self._plan_table(part, before)
+
+    def list_notes(self) -> Iterator[str]:
+        """Yield what the admin should know besides the difference."""
+        if self._kept:
+            kept = format_shortened_list(self._kept, MAX_LISTED_KEPT)
+            yield f"These are kept although the file omits them: {kept}. To delete them, use --prune."
+        for change in self.changes.values():
+            yield from change.notes
+
+    def _plan_table(self, part: TablePart, before: TableInEffect) -> None:
+        root, merger = (part.name,), ContentMerger()
+        written = merged = self.file.tables[part.name]
+        try:
+            written = merged = replace_references(written, root, self._resolve)
+            if self.folder is not None:
+                written = resolve_local_paths(part.name, written, self.folder)
+            merged = part.prune(before, written) if self.request.prune else merger.merge(before.content, written, root)
+            after = self._validate(part, before, written, merged)
+        except BadContent as error:
+            message = self.file.describe_mistake(error, _locate(error.path, merged, written))
+            if any(path[:2] == error.path[:2] and len(path) > 2 for path in merger.kept) and len(error.path) == 3:
+                message += ". The keys that the file omits are kept, unless you use --prune"
+            raise NotSaved(self._hide_secrets(message, part.name, merged)) from None
+        self.lines += ContentComparison(self._is_secret).compare(before.content, after, root)
+        # The lists of the routes are independent, so --prune would not delete one that the file omits.
+        kept = (path for path in merger.kept if part.name != "trust" and (part.name != "routes" or len(path) > 2))
+        self._kept += [format_key_path(path) + format_entry_name(_find(before.content, path)) for path in kept]
+        if self.folder is not None:
+            self._remember_references(part.name, before.content, after)
+
+    def _validate(self, part: TablePart, before: TableInEffect, written: Content, merged: Content) -> Content:
+        """Add the table's change to the plan if there is one, and return the table's new content."""
+        if merged == before.content:
+            return merged
+        if self.folder is None:
+            sent = {(list_keys(path), text) for path, text in walk_table_texts(part.name, written)} - self._unsent
+            require_safe_from_api(part.name, before.content, merged, sent)
+        after = part.normalise(before, merged, self.draft)
+        if after != before.content:
+            if before.setting:
+                raise BadContent((part.name,), describe_precedence(before.setting))
+            self.changes[part.name] = part.prepare(before, after, self.draft)
+        return after
+
+    def _resolve(self, path: KeyPath, source: str) -> str:
+        """Return the secret that the caller has read, or else the one that the reference stands for in an export."""
+        keys = list_keys(path)
+        if source in self.request.secrets:
+            secret = self.request.secrets[source]
+        elif (keys, source) in self.masker.places or (self.folder is not None and source in self.masker.values):
+            secret = self.masker.values[source]
+            self._unsent.add((keys, secret))
+        else:
+            remedy = "Make it available where you run `config apply`, or give a file of secrets with --secrets"
+            cause = "is missing" if self.folder else "was not sent, and the server resolves no reference"
+            raise BadContent(path, f"the secret {source} {cause}. {remedy}")
+        self._sources[keys, secret] = source
+        return secret
+
+    def _is_secret(self, path: KeyPath, text: str) -> bool:
+        is_referenced = (list_keys(path), text) in self._sources or self.masker.find_written(path, text) is not None
+        return is_referenced or is_secret_value(path, text)
+
+    def _hide_secrets(self, message: str, table: str, content: Content) -> str:
+        for path, text in walk_table_texts(table, content):
+            # A message may quote only the beginning of a value.
+            for quoted in (text, text[:80], text[:60]) if len(text) >= MIN_HIDDEN_CHARACTERS else ():
+                if quoted in message and self._is_secret(path, text):
+                    message = message.replace(quoted, "[secret]")
+        return message
+
+    def _remember_references(self, table: str, before: Content, after: Content) -> None:
+        """Keep the references for later exports.
+
+        Those from the API are not kept, because applying an export on the server would then resolve them.
+        """
+        references = {}
+        earlier = {(list_keys(path), text) for path, text in walk_table_texts(table, before)}
+        for path, text in walk_table_texts(table, after):
+            placed = (list_keys(path), text)
+            if (source := self._sources.get(placed) or self.masker.find_written(path, text)) is None:
+                continue
+            references[self.masker.compute_digest(path, text)] = source
+            if placed in earlier and placed in self._sources and (placed[0], source) not in self.masker.places:
+                self.lines.append(f"~ {format_key_path(path)}: the same value now comes from {source}")
+        self.references[table] = references
+
+
+def _find(content: Content, path: KeyPath) -> Content:
+    """Return the entry of a list that a path ends in, or None if it ends in a key."""
+    for key in path[1:]:
+        content = content[key]
+    return content if isinstance(path[-1], int) else None
+
+
+def _locate(path: KeyPath, merged: Content, written: Content) -> KeyPath:
+    """Convert a path in the merged table to the path in the file, whose lists lack the entries that were kept."""
+    for depth, key in enumerate(path[1:], 1):
+        if isinstance(key, int) and isinstance(merged, list) and isinstance(written, list) and key < len(merged):
+            position = next((number for number, entry in enumerate(written) if entry is merged[key]), key)
+            return (*path[:depth], position, *path[depth + 1 :])
+        if not (isinstance(merged, dict) and isinstance(written, dict)):
+            break
+        merged, written = merged.get(key), written.get(key)
+    return path

@@ -1,0 +1,113 @@
+"""Decides which values are secrets, and converts between secrets and the references that stand for them."""
+
+import re
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from itertools import count
+
+from incident_commander.core.privacy.redaction import redact_secrets
+from incident_commander.core.privacy.secret_names import is_secret_field
+from incident_commander.core.privacy.secret_values import is_random
+from incident_commander.core.store.encrypted import EncryptedKey
+
+from .documents import REFERENCE_KEY, BadContent, Content, KeyPath, SecretReference, is_under, list_keys, map_texts
+from .schema import REFERENCE_PATTERN, has_format, is_table
+
+WrittenReferences = dict[str, dict[str, str]]
+"""For each table, the reference that the admin wrote for each secret, by a keyed digest of its place and its value."""
+WRITTEN_REFERENCES = EncryptedKey("saved/secret references", WrittenReferences)
+
+DESTINATIONS = ("routes.people.*.notify", "routes.people.*.then.notify", "routes.channels")
+"""The places that hold Apprise URLs, phone numbers and email addresses."""
+_SECRET_TEXTS = (
+    *("routes.schedules.*.ical", "routes.schedules.*.ical_overrides"),
+    *("resources.resources.url", "resources.resources.parameters.*.list"),
+    *("mcp.servers.*.url", "mcp.servers.*.headers", "mcp.servers.*.env", "mcp.servers.*.args"),
+)
+"""The places whose type is a plain text, but which often contain a secret."""
+_PUBLIC_TEXTS = ("hosts.hosts.*.host_key", "clusters.clusters.*.certificate_authority_data")
+_WITHOUT_SECRET = re.compile(r"((Bearer|Basic|Token) )?\$\{\w+\}|-[A-Za-z]|--[a-z-]+")
+"""Matches a variable in the settings of an MCP server, and the name of an option."""
+_URL = re.compile(r"[\w+.-]+://(?P<host>[^/\s]*)(?P<rest>\S*)")
+
+
+def is_secret_value(path: KeyPath, text: str) -> bool:
+    """Return whether a text must not be shown: because of its type, its place, or what it looks like."""
+    if not text or is_under(path, _PUBLIC_TEXTS):
+        return False
+    if has_format(path, "password") or path[-1] == "external_id":
+        return True
+    if is_under(path, ("settings.ai_parameters",)) and is_secret_field(list_keys(path)[-1], text):
+        return True
+    if is_under(path, _SECRET_TEXTS):
+        return not _WITHOUT_SECRET.fullmatch(text)
+    if is_under(path, DESTINATIONS):
+        return "://" in text
+    url = _URL.fullmatch(text.strip())
+    if url and ("@" in url["host"] or "?" in url["rest"] or is_random(url["rest"])):
+        return True
+    return redact_secrets(text) != text
+
+
+def replace_references(content: Content, path: KeyPath, resolve: Callable[[KeyPath, str], str]) -> Content:
+    """Return a copy in which each reference is replaced by what `resolve` returns for its source."""
+    if isinstance(content, list):
+        return [replace_references(inner, (*path, number), resolve) for number, inner in enumerate(content)]
+    if not isinstance(content, dict):
+        return content
+    if REFERENCE_KEY not in content or is_table(path):
+        return {key: replace_references(inner, (*path, key), resolve) for key, inner in content.items()}
+    source = content[REFERENCE_KEY]
+    if len(content) > 1 or not isinstance(source, str) or not re.fullmatch(REFERENCE_PATTERN, source):
+        raise BadContent(
+            path, f'write a reference as {{ {REFERENCE_KEY} = "env:NAME" }}, or with file:PATH or secretsmanager:NAME'
+        )
+    return resolve(path, source)
+
+
+@dataclass(slots=True)
+class SecretMasker:
+    """Replaces secrets with references: the one that the admin wrote, or else a variable named after the place.
+
+    Attributes:
+        seal: Returns a keyed digest.
+        values: The secret of each source that has been used.
+        places: The places, without list positions, at which each source has been used.
+    """
+
+    seal: Callable[[bytes], str]
+    written: Mapping[str, Mapping[str, str]]
+    values: dict[str, str] = field(default_factory=dict, repr=False)
+    places: set[tuple[tuple[str, ...], str]] = field(default_factory=set)
+
+    def mask(self, table: str, content: Content) -> Content:
+        """Return a copy of a table without secrets."""
+        # The admin's references come first, so that no generated name can take one of theirs.
+        return map_texts(map_texts(content, (table,), self._use_written), (table,), self._use_generated)
+
+    def compute_digest(self, path: KeyPath, text: str) -> str:
+        """Return the key of a secret in `written`."""
+        return self.seal(f"reference {list_keys(path)} {text}".encode())[:32]
+
+    def find_written(self, path: KeyPath, text: str) -> str | None:
+        """Return the source that the admin wrote for a text, or None if they wrote none."""
+        sources = self.written.get(str(path[0]))
+        return sources.get(self.compute_digest(path, text)) if sources else None
+
+    def _use_written(self, path: KeyPath, text: str) -> Content:
+        source = self.find_written(path, text)
+        return self._use(path, source, text) if source and self.values.get(source, text) == text else text
+
+    def _use_generated(self, path: KeyPath, text: str) -> Content:
+        if not is_secret_value(path, text) and self.find_written(path, text) is None:
+            return text
+        # A list's first entry has no number, so that `notify = "URL"` and `notify = ["URL"]` get the same name.
+        words = "_".join(str(key + 1) if isinstance(key, int) else key for key in path if key != 0)
+        name = "env:SECRET_" + re.sub(r"[^A-Z0-9]+", "_", words.upper()).strip("_")
+        sources = (name if number == 1 else f"{name}__{number}" for number in count(1))
+        return self._use(path, next(source for source in sources if self.values.get(source, text) == text), text)
+
+    def _use(self, path: KeyPath, source: str, text: str) -> SecretReference:
+        self.values[source] = text
+        self.places.add((list_keys(path), source))
+        return SecretReference(source)

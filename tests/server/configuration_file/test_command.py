@@ -1,0 +1,65 @@
+"""`incident-commander config`, as an admin runs it."""
+
+import os
+import signal
+import stat
+from pathlib import Path
+
+import pytest
+
+from tests.forked import ForkedGroup
+from tests.running import REPOSITORY, wait_until
+from tests.server.cli.test_mistakes import run
+
+from .installations import CANARY, as_variables, write_files
+from .test_apply import PEOPLE, POLICY, ROUTES
+
+pytestmark = [pytest.mark.usefixtures("processes"), pytest.mark.full]
+
+
+def test_an_export_with_its_secrets_rebuilds_an_installation_in_an_empty_folder(tmp_path: Path):
+    old, new = tmp_path / "old", tmp_path / "new"
+    new.mkdir()
+    exported = run(old, "config", "export", "--secrets", str(new / "secrets.toml"), **as_variables(write_files(old)))
+    assert exported.returncode == 0, exported.stderr
+    assert CANARY not in exported.stdout + exported.stderr
+    assert stat.S_IMODE((new / "secrets.toml").stat().st_mode) == 0o600
+    (new / "ic.toml").write_text(exported.stdout, encoding="utf-16", newline="\r\n")
+
+    missing = run(new, "config", "apply", "ic.toml", "--yes")
+    unconfirmed = run(new, "config", "apply", "ic.toml", "--secrets", "secrets.toml")
+    assert (missing.returncode, unconfirmed.returncode) == (2, 2)
+    assert not (new / ".data").exists()
+    assert "is missing" in missing.stderr
+    assert "again with --yes" in unconfirmed.stderr
+    applied = run(new, "config", "apply", "ic.toml", "--secrets", "secrets.toml", "--yes")
+
+    assert applied.returncode == 0, applied.stderr
+    assert CANARY not in applied.stdout
+    assert "Restart every worker to apply" in applied.stdout
+    assert "SSH keys" in applied.stdout
+    assert run(new, "config", "export").stdout == exported.stdout
+    assert run(new, "config", "apply", "ic.toml").stdout == "No changes.\n"
+
+
+def test_a_kill_before_the_commit_changes_nothing(tmp_path: Path, home):
+    variables = {"IC_DATABASE_URL": home.url, "IC_SECRET_KEY": "a-made-up-key-of-at-least-32-characters"}
+    (tmp_path / "first.toml").write_text(PEOPLE)
+    (tmp_path / "second.toml").write_text(
+        f'{ROUTES}{POLICY}[accounts.ana]\nroles = ["admin"]\n[settings]\nmemory = "off"'
+    )
+    assert run(tmp_path, "config", "apply", "first.toml", "--yes", **variables).returncode == 0
+    before = run(tmp_path, "config", "export", **variables).stdout
+
+    command = [f"{__package__}.stalled_command", "config", "apply", "second.toml", "--yes"]
+    env = {"PATH": os.environ["PATH"], "HOME": str(tmp_path), "PYTHONPATH": str(REPOSITORY), **variables}
+    stalled = ForkedGroup(command, log=tmp_path / "log", env=env, cwd=tmp_path)._process
+    try:
+        wait_until((tmp_path / "written").exists, 120, "the last write before the commit")
+    finally:
+        os.kill(stalled.pid, signal.SIGKILL)
+    wait_until(lambda: stalled.poll() is not None, 30, "its end")
+
+    assert run(tmp_path, "config", "export", **variables).stdout == before
+    assert "Applied" in run(tmp_path, "config", "apply", "second.toml", "--yes", **variables).stdout
+    assert run(tmp_path, "ledger", "verify", **variables).returncode == 0
