@@ -81,7 +81,7 @@ async def test_from_the_template_to_a_fix_and_its_undo(world, shop, database):
     stacks.delete_stack(StackName=world.name)  # moto cannot list any tags while a stack has Systems Manager documents.
 
     tested = await CONNECTOR.test(context_of(), shop.answers)
-    assert f"is on 1 resource that can be fixed: {world.name}-cart. No running EC2" in tested.result
+    assert f"is on 1 resource that can be fixed: {world.name}-cart. The tag is on 0 running EC2" in tested.result
     saved = save(tested.change)
     async with database.write() as unit:
         await tested.change.also(unit)

@@ -15,6 +15,7 @@ from incident_commander.core.files.sections import SECTIONS, SectionName
 from incident_commander.core.files.toml import parse_toml
 from incident_commander.core.health import HealthRow
 from incident_commander.core.settings import Settings
+from incident_commander.core.texts.wording import format_count
 from incident_commander.platforms.connecting import (
     ConnectedSystem,
     ConnectionContext,
@@ -32,12 +33,11 @@ from .answers import DEFAULT_TAG, parse_account, parse_region, parse_tag
 from .instructions import build_stack_steps
 from .roles import find_server_identity, require_roles
 from .sections import add_account, choose_account_name, remove_account, replace_instances
-from .surveying import describe_instances, survey_account
+from .surveying import count_instances, survey_account
 from .template import STACK_PLACE, StackOptions
 
 EXTERNAL_ID = "aws external id"
 """The name under which the installation's external ID is stored. It is no secret: the roles' trust policies show it."""
-_WITHOUT_INSTANCES = "Its EC2 instances were left out, because IC_HOSTS_FILE lists the hosts. Select them in that file."
 
 
 class AwsConnector(Connector):
@@ -70,8 +70,7 @@ class AwsConnector(Connector):
             name="instances",
             label="Include tagged EC2 instances",
             kind="checkbox",
-            hint="They are reached through Systems Manager, and need the host probe.",
-            default="on",
+            hint="Tick this if services run directly on EC2. Systems Manager then reaches the host probe on them.",
         ),
     )
     connection_fields = (
@@ -112,8 +111,7 @@ class AwsConnector(Connector):
         result, has_instances = surveyed.result, bool(answers.get("instances"))
         if _can_save_hosts(settings):
             edits["hosts"] = partial(replace_instances, account=account, are_wanted=has_instances)
-        if has_instances:
-            result += f" {await describe_instances(account) if _can_save_hosts(settings) else _WITHOUT_INSTANCES}"
+        result += _describe_instances(await count_instances(account), settings, are_wanted=has_instances)
         store = partial(store_discovery, account=account, discovery=surveyed.discovery, now=get_utc_now())
         change = SectionChange(f"connected the AWS account {account.id} in {_describe(account)}", edits, also=store)
         return TestedConnection(change, result, surveyed.problems)
@@ -151,6 +149,16 @@ def _describe(account: AwsAccount) -> str:
     if account.acting_role is None:
         return f"{account.region}, without a role for fixes"
     return f"{account.region}, with a role for fixes on {account.tag}"
+
+
+def _describe_instances(count: int, settings: Settings, *, are_wanted: bool) -> str:
+    """Return the sentences about the tagged instances, after a space, or nothing if they do not matter."""
+    if not count and not are_wanted:
+        return ""
+    tagged = f" The tag is on {format_count(count, 'running EC2 instance')}."
+    if not _can_save_hosts(settings):
+        return f"{tagged} Instances were left out, because IC_HOSTS_FILE lists the hosts. Select them in that file."
+    return tagged if are_wanted else f"{tagged} To include instances, connect the account again with that option."
 
 
 def _can_save_hosts(settings: Settings) -> bool:

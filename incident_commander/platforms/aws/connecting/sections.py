@@ -60,3 +60,4 @@ def _remove_empty(section: SectionDocument, *keys: str) -> None:
             section.pop(key, None)
     if section.keys().isdisjoint(keys):
         section.pop("live", None)
+        section.pop("live_only_for", None)

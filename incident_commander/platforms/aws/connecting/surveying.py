@@ -61,8 +61,8 @@ async def survey_account(settings: Settings, file: ResourcesFile, name: str) -> 
     return SurveyedAccount(discovery, _describe_resources(account, sorted(set(tagged.values())), len(tagged)), problems)
 
 
-async def describe_instances(account: AwsAccount) -> str:
-    """Return a sentence with the number of running instances that have the tag. Raises NotSaved."""
+async def count_instances(account: AwsAccount) -> int:
+    """Return the number of running instances that have the tag. Raises NotSaved."""
     filters = [{"Name": f"tag:{key}", "Values": [value]} for key, value in account.tags.items()]
     filters.append({"Name": "instance-state-name", "Values": ["running"]})
     with closing(Aws(account.region, LIMITS, account)) as aws:
@@ -71,9 +71,7 @@ async def describe_instances(account: AwsAccount) -> str:
             answer = await aws.read(_Instances, "ec2", "DescribeInstances", parameters)
         except AwsError as error:
             raise NotSaved(f"The role cannot list EC2 instances: {error}.") from error
-    if count := sum(len(reservation.instances) for reservation in answer.reservations):
-        return f"The tag is on {format_count(count, 'running EC2 instance')}."
-    return "No running EC2 instance has the tag."
+    return sum(len(reservation.instances) for reservation in answer.reservations)
 
 
 async def _read_inventory(settings: Settings, account: AwsAccount) -> AwsInventory:
@@ -93,7 +91,7 @@ def _describe_resources(account: AwsAccount, services: list[str], count: int) ->
             f"No resource that can be fixed has the tag {account.tag} in {account.region} yet. Give it to an ECS "
             "service or a Lambda function, for example, and select Test."
         )
-    if len(services) > MAX_SHOWN:
+    if len(services) > MAX_SHOWN + 1:
         services[MAX_SHOWN:] = [f"{len(services) - MAX_SHOWN} more"]
     return (
         f"The tag {account.tag} is on {format_count(count, 'resource')} that can be fixed: {join_with_and(services)}."
