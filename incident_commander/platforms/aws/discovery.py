@@ -14,6 +14,7 @@ from incident_commander.core.aws.sdk import AwsAccount
 from incident_commander.core.fixes.plan import ActionName
 from incident_commander.core.store import Database
 
+from .actions.operation import CHANGE_RESOURCE, RESTORE_SETTING
 from .actions.resources import AnyResource
 from .actions.tagged.scope import TAGGED_ACTIONS, TaggedResource
 from .actions.tagged.stored import (
@@ -33,7 +34,7 @@ MIN_SIZE_AGE = timedelta(days=7)
 """How long the capacity that bounds a resource is kept, so that one fix does not raise the bound for the next."""
 MAX_STORING_SECONDS = 10.0
 """How long an inventory waits for the database."""
-_SETTING_ACTIONS: tuple[ActionName, ...] = ("restore_setting", "change_resource")
+_SETTING_ACTIONS = (RESTORE_SETTING, CHANGE_RESOURCE)
 _ENTRY: TypeAdapter[AnyResource] = TypeAdapter(AnyResource)
 _log = logging.getLogger(__name__)
 

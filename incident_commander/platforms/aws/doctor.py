@@ -45,11 +45,14 @@ async def check_aws_accounts(path: FileSource | None) -> tuple[HealthRow, ...]:
         needed = ", ".join(list_action_permissions(resources, name, load_catalogue())) or "nothing"
         try:
             await accounts.prove(account)
+            await accounts.prove(account.for_actions)
         except (WrongAccount, AwsError) as error:
             return HealthRow(name=f"aws {name}", state="down", detail=str(error))
         finally:
             accounts.close()
         detail = f"the credentials work for {account.id}, {account.region}; it needs {needed}"
+        if account.tag:
+            detail += f" for listed resources, and those with the tag {account.tag} are discovered"
         if needed == "nothing":
             return HealthRow(name=f"aws {name}", state="ok", detail=detail)
         return HealthRow.untested(f"aws {name}", f"{detail}; these permissions are not tested until an action runs")

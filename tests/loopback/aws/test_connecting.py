@@ -13,7 +13,8 @@ from incident_commander.core.entries import NotSaved
 from incident_commander.core.ports import ActionFailed
 from incident_commander.core.settings import Settings
 from incident_commander.platforms.aws.actions import UNDO, AwsClients, AwsExecutor, load_resources
-from incident_commander.platforms.aws.actions.tagged.checks import check_iam_permission
+from incident_commander.platforms.aws.actions.tagged.checks import check_iam_permission, require_tag
+from incident_commander.platforms.aws.actions.tagged.listing import AwsListing
 from incident_commander.platforms.aws.connecting.connector import EXTERNAL_ID, AwsConnector
 from incident_commander.platforms.aws.sources import create_account_sources
 from incident_commander.platforms.connecting import ConnectionContext
@@ -169,3 +170,24 @@ async def test_a_server_without_credentials_is_told_how_to_get_some(front, monke
     monkeypatch.delenv("AWS_SECRET_ACCESS_KEY")
     with pytest.raises(NotSaved, match=r"has no AWS credentials.*AWS_ACCESS_KEY_ID"):
         await CONNECTOR.build_instructions(context_of(), {})
+
+
+@pytest.mark.full
+async def test_groups_and_rules_are_discovered_and_their_tags_checked_again(world, database, aws):
+    groups, events, name = world.client("autoscaling"), world.client("events"), world.name
+    tag = {"Key": "fix", "Value": name}
+    groups.create_launch_configuration(LaunchConfigurationName=name, ImageId="ami-12c6146b", InstanceType="t3.micro")
+    sizes = {"MinSize": 0, "MaxSize": 6, "AvailabilityZones": [f"{REGION}a"]}
+    groups.create_auto_scaling_group(AutoScalingGroupName=name, LaunchConfigurationName=name, Tags=[tag], **sizes)
+    events.put_rule(Name=f"{name}-nightly", ScheduleExpression="rate(1 day)", Tags=[tag])
+    tested = await CONNECTOR.test(context_of(), {"role": ROLE, "tag": f"fix={name}"})
+    async with database.write() as unit:
+        await tested.change.also(unit)
+    file = load_resources(save(tested.change).apply_to(OnlyGiven()).find_file("resources"))
+    await (listing := AwsListing(file, database)).refresh()
+    group, rule = listing.resources.resources
+    assert (group.service, group.max_count, rule.service, rule.bus) == (name, 6, f"{name}-nightly", "default")
+    await require_tag(aws, file.accounts[ACCOUNT], group)
+    groups.delete_tags(Tags=[{"ResourceId": name, "ResourceType": "auto-scaling-group", **tag}])
+    with pytest.raises(ActionFailed, match="no longer has the tag"):
+        await require_tag(aws, file.accounts[ACCOUNT], group)

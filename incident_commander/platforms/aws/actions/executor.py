@@ -157,7 +157,7 @@ class AwsExecutor(JournalExecutor):
         said = (
             f"dry run: {call.permission} would be called on {resource.id} with "
             f"{json.dumps(call.parameters, sort_keys=True)}. It needs {', '.join(task.permissions) or 'nothing'}. "
-            f"To run it for real, add {action.name!r} to 'live' in the resources file, and restart the server"
+            f"To run it for real, add {action.name!r} to 'live' in the resources file"
         )
         return Prepared(resource.id, task, start, goal, said if self._explain_dry_run(action) else "")
 

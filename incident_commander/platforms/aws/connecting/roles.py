@@ -7,6 +7,8 @@ from incident_commander.core.aws.sdk import Aws, AwsAccount, AwsCallLimits, AwsE
 from incident_commander.core.aws.sdk.accounts import AwsClients, WrongAccount
 from incident_commander.core.entries import NotSaved
 
+from .template import IDENTITY_PARAMETER
+
 LIMITS = AwsCallLimits(read_seconds=10, reads=2, threads=2)
 """The limits of the calls for which an admin waits."""
 _NO_CREDENTIALS = (
@@ -64,7 +66,7 @@ def _explain_refusal(account: AwsAccount, role: str | None, identity: str) -> st
     else:
         cause = (
             f"The role does not exist, does not trust {identity}, or has another external ID. "
-            "Check the ARN, and deploy this server's template again."
+            f"Check the ARN and the stack's parameter {IDENTITY_PARAMETER}, and deploy this server's template again."
         )
     if parse_arn(identity).account != account.id:
         cause += f" The server is in another account, so also allow {identity} to call sts:AssumeRole on the role."

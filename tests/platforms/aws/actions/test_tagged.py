@@ -5,10 +5,14 @@ from datetime import UTC, datetime
 import pytest
 from pydantic import ValidationError
 
+from incident_commander.core.aws.permission import Where
+from incident_commander.core.files.file_copy import FileCopy
 from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.platforms.aws.actions import ResourcesFile
 from incident_commander.platforms.aws.actions.tagged.listing import add_discovered_resources
 from incident_commander.platforms.aws.actions.tagged.stored import MAX_FORMER_AGE, AccountDiscovery, DiscoveredResource
+from incident_commander.server.cli.checks.permissions import build_identity_statements
+from tests.lab.connected import OnlyGiven
 
 ACCOUNT = {"id": "111122223333", "region": "eu-west-1", "tag": "fix=yes"}
 GROUP = "arn:aws:elasticloadbalancing:eu-west-1:111122223333:targetgroup/{}/0123456789abcdef"
@@ -66,7 +70,7 @@ def test_what_was_discovered_with_another_tag_gets_no_fix():
 )
 def test_a_part_is_changed_only_if_it_has_the_tag(part, setting, is_offered):
     arguments = {"resource": part, "setting": setting, "previous": "5", "current": "2"}
-    action = CATALOGUE.action("restore_setting", "cart", arguments)
+    action = RESTART.updated({"name": "restore_setting", "arguments": arguments})
     assert combine(discovery(), entry())[0].lists(action)
     assert combine(discovery("cart"))[0].lists(action) == is_offered
 
@@ -89,3 +93,20 @@ def test_a_resource_that_lost_its_tag_is_remembered_for_a_while():
 def test_an_account_that_cannot_work_is_refused(accounts, message):
     with pytest.raises(ValidationError, match=message):
         ResourcesFile.model_validate({"accounts": accounts})
+
+
+def test_doctor_gives_the_writes_only_to_the_acting_role():
+    reader, fixer = (f"arn:aws:iam::111122223333:role/{name}" for name in ("reader", "fixer"))
+    account = f'id = "111122223333", region = "eu-west-1", role = "{reader}", acting_role = "{fixer}"'
+    texts = {
+        "resources": f'live = ["restart"]\naccounts.shop = {{ {account}, tag = "fix=yes" }}',
+        "hosts": f'ec2 = [{{ account = {{ {account} }}, tags = {{ fix = "yes" }}, act = true }}]',
+    }
+    settings = OnlyGiven().with_files({name: FileCopy(name, text) for name, text in texts.items()})
+    own, reading, acting = (
+        repr(build_identity_statements(settings, Where(), name)) for name in ("", "shop", "shop/acting")
+    )
+    assert (reader in own, fixer in own) == (True, True)
+    for write in ("ecs:UpdateService", "ActOnHost"):
+        assert (write in own, write in reading, write in acting) == (False, False, True)
+    assert "lambda:UpdateAlias" not in acting
