@@ -13,6 +13,7 @@ from incident_commander.core.aws.arn import get_last_arn_part
 from incident_commander.core.aws.sdk import AwsAccount
 from incident_commander.core.fixes.plan import ActionName
 from incident_commander.core.store import Database
+from incident_commander.fixes.catalogue import ResourceType
 
 from .actions.operation import CHANGE_RESOURCE, RESTORE_SETTING
 from .actions.resources import AnyResource
@@ -52,7 +53,7 @@ class _Candidate:
     linked: list[Resource]
     size: int
 
-    def build_entry(self, type: str, *without: ActionName, **fields: object) -> AnyResource:
+    def build_entry(self, type: ResourceType, *without: ActionName, **fields: object) -> AnyResource:
         actions = [action for action in TAGGED_ACTIONS[type] if action not in without]
         common = {"type": type, "service": self.resource.service, "name": self.resource.name, "actions": actions}
         return _ENTRY.validate_python(common | fields)

@@ -1,6 +1,6 @@
 """Computes the IAM permissions for reading AWS accounts and their queues, and for acting on their resources."""
 
-from collections.abc import Sequence, Set
+from collections.abc import Iterator, Sequence, Set
 
 from incident_commander.alerts.queue_messages import SqsQueue
 from incident_commander.core.aws.permission import IamStatement, Where
@@ -9,6 +9,7 @@ from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.telemetry.prometheus.sigv4 import Signing
 
 from .actions import ResourcesFile, build_action_statements
+from .actions.permissions import build_tagged_statements
 from .actions.tagged.checks import build_simulation_statement
 from .telemetry.lookups.permissions import build_lookup_statement
 from .telemetry.permissions import READING, READING_APIS
@@ -22,20 +23,28 @@ def build_aws_statements(
     if not selected and (signing := Signing.of(settings.prometheus_url, settings.prometheus_sigv4)):
         statements.append(signing.statement())
     for name, account in resources.accounts.items():
-        if selected.removesuffix("/acting") not in ("", name, account.id):
-            continue
-        if account.role in roles and account.read:
-            statements += (READING, READING_APIS)
-        if account.role in roles and account.acting_role:
-            statements.append(build_simulation_statement(account.acting_role))
-        if account.for_actions.role in roles:
-            statements += build_action_statements(resources, name, load_catalogue())
-        if account.role in roles and selected and account.tag is None:
-            statements += _queues(settings, {account.id}, theirs=True)
+        if selected.removesuffix("/acting") in ("", name, account.id):
+            statements += _list_role_statements(resources, name, roles)
+            reads_queues = selected and account.role in roles and account.tag is None
+            statements += _queues(settings, {account.id}, theirs=True) if reads_queues else ()
     if not selected:
         with_role = {account.id for account in resources.accounts.values() if account.role and account.tag is None}
         statements += _queues(settings, with_role, theirs=False)
     return statements
+
+
+def _list_role_statements(resources: ResourcesFile, name: str, roles: Set[str | None]) -> Iterator[IamStatement]:
+    """Yield what those of an account's two roles need that are among `roles`."""
+    account = resources.accounts[name]
+    if account.role in roles:
+        yield from (READING, READING_APIS) if account.read else ()
+        if account.acting_role:
+            yield build_simulation_statement(account.acting_role)
+    if account.for_actions.role in roles:
+        yield from build_action_statements(resources, name, load_catalogue())
+        if account.tag:
+            where = Where(region=account.region, account=account.id)
+            yield from build_tagged_statements(account.tags, where, load_catalogue(), resources.live)
 
 
 def build_optional_statements(needed: Sequence[IamStatement]) -> tuple[IamStatement, ...]:

@@ -179,7 +179,10 @@ async def test_groups_and_rules_are_discovered_and_their_tags_checked_again(worl
     groups.create_launch_configuration(LaunchConfigurationName=name, ImageId="ami-12c6146b", InstanceType="t3.micro")
     sizes = {"MinSize": 0, "MaxSize": 6, "AvailabilityZones": [f"{REGION}a"]}
     groups.create_auto_scaling_group(AutoScalingGroupName=name, LaunchConfigurationName=name, Tags=[tag], **sizes)
-    events.put_rule(Name=f"{name}-nightly", ScheduleExpression="rate(1 day)", Tags=[tag])
+    arn = events.put_rule(Name=f"{name}-nightly", ScheduleExpression="rate(1 day)")["RuleArn"]
+    # moto does not list the tags of rules, and AWS does not list those of groups.
+    tags = {"ResourceTagMappingList": [{"ResourceARN": arn, "Tags": [tag]}]}
+    world.front.serve("resourcegroupstaggingapi", {"GetResources": lambda asked: tags})
     tested = await CONNECTOR.test(context_of(), {"role": ROLE, "tag": f"fix={name}"})
     async with database.write() as unit:
         await tested.change.also(unit)

@@ -1,10 +1,10 @@
 """Computes the IAM permissions required to run actions on an account's resources, and those of one fix."""
 
 import json
+import zlib
 from collections.abc import Collection, Iterator, Mapping
 from functools import cache
 from pathlib import Path
-from typing import cast
 
 from incident_commander.core.aws.permission import IamStatement, Permission, Where, merge_iam_statements
 from incident_commander.core.aws.sdk import AwsAccount
@@ -104,8 +104,6 @@ def build_action_statements(resources: ResourcesFile, account: str, catalogue: C
         for name, group in load_setting_groups().items() if action in resources.live else ():
             own = [resource for resource in listed if name in _list_groups(action, resource)]
             statements += _allow_settings(_purpose(action, name), group, own, where)
-    if there.tag:
-        statements += build_tagged_statements(there.tags, where, catalogue, resources.live)
     return merge_iam_statements(statements)
 
 
@@ -118,6 +116,7 @@ def build_tagged_statements(
         live: The actions that may write, or None for all of them.
     """
     condition = {"StringEquals": {f"aws:ResourceTag/{key}": (value,) for key, value in tags.items()}}
+    suffix = f"{zlib.crc32(repr(condition).encode()):08x}"  # Each tag needs statements with IDs of their own.
     statements: list[IamStatement] = []
     for type, actions in TAGGED_ACTIONS.items():
         for action in actions:
@@ -125,15 +124,20 @@ def build_tagged_statements(
                 statements += _allow_reads(means)
                 if live is None or action in live:
                     arns = tuple(where.fill(pattern, _ANY_NAME) for pattern in patterns)
-                    sid, calls = f"ChangeTagged{means.call.partition(':')[0].capitalize()}", (means.call, *means.back)
+                    sid, calls = (
+                        f"ChangeTagged{means.call.partition(':')[0].capitalize()}{suffix}",
+                        (means.call, *means.back),
+                    )
                     statements.append(IamStatement(sid=sid, actions=calls, resources=arns, condition=condition))
     return merge_iam_statements(statements)
 
 
-def _list_tagged_means(action: ActionName, type: str, catalogue: Catalogue) -> list[tuple[Means, tuple[str, ...]]]:
+def _list_tagged_means(
+    action: ActionName, type: ResourceType, catalogue: Catalogue
+) -> list[tuple[Means, tuple[str, ...]]]:
     """Return the calls of an action on a type of tagged resource, each with the patterns of its ARNs."""
     if not get_named_kind(action).names_setting:
-        return [(catalogue[action].on[cast("ResourceType", type)], _load_permissions().on[type])]
+        return [(catalogue[action].on[type], _load_permissions().on[type])]
     groups = select_setting_groups(to_restore=action == RESTORE_SETTING).values()
     own = (group for group in groups if type in group.listed and is_limited_by_tag(group.means))
     return [(group.means, group.on or (group.listed[type],)) for group in own]

@@ -2,9 +2,9 @@
 
 from incident_commander.core.base import Value
 from incident_commander.core.fixes.plan import ActionName
-from incident_commander.fixes.catalogue import Means
+from incident_commander.fixes.catalogue import Means, ResourceType
 
-TAGGED_ACTIONS: dict[str, tuple[ActionName, ...]] = {
+TAGGED_ACTIONS: dict[ResourceType, tuple[ActionName, ...]] = {
     "ecs_service": ("rollback", "restart", "scale_out", "restore_setting", "change_resource"),
     "auto_scaling_group": ("restart", "scale_out", "restore_setting", "change_resource"),
     "lambda_function": ("rate_limit", "scale_out", "restore_setting", "change_resource"),
