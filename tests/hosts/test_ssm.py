@@ -2,8 +2,10 @@
 
 import base64
 import random
+from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
+from unittest.mock import Mock
 
 import pytest
 
@@ -105,6 +107,16 @@ async def test_without_act_the_document_for_actions_is_never_sent(ssm, fleet_of)
     (host,) = await fleet_of(ssm.selection(act=False)).hosts()
     assert (await failure_of(host.probe.status("0" * 16))).nothing_done
     assert (host.can_act, ssm.commands) == (False, [])
+
+
+async def test_only_an_action_is_sent_with_the_acting_role(ssm, aws):
+    instance = ssm.add_instance()
+    acting = Mock(wraps=aws)
+    transport = SsmTransport(aws, instance.id, can_act=True, acting=acting)
+    for mode in ("read", "act"):
+        with suppress(ProbeFailed):  # The request is refused, so only the client that sent it matters.
+            await transport.exchange(mode, "not base64")
+        assert acting.write_and_read.called == (mode == "act")
 
 
 async def test_throttling_and_a_command_that_is_not_visible_yet_send_it_only_once(ssm, aws):

@@ -117,10 +117,8 @@ class Ec2Hosts:
 
     def _host(self, instance: _Instance) -> ListedHost:
         account, can_act = self._selection.account, self._selection.act
-        aws, acting = (
-            self._accounts.of(account),
-            self._accounts.of(account.for_actions) if account.acting_role else None,
-        )
+        aws = self._accounts.of(account)
+        acting = self._accounts.of(account.for_actions) if account.acting_role else None
         transport = SsmTransport(
             aws, instance.instance_id, instance.state, can_act, commands=self._commands, acting=acting
         )
