@@ -128,9 +128,11 @@ def _render_start_form() -> rx.Component:
 
 def _render_running_controls() -> rx.Component:
     path = DrillState.drill.approval_path
+    # Signing in adds controls above the drill, which would push this link off a phone's screen.
+    scrolling = WhenShown.create(on_shown=rx.scroll_to("drill"))
     return rx.el.form(
         rx.cond(~SIGNED_IN, render_dialog_button("Sign in to approve", "operator", "primary")),
-        rx.cond(path != "", render_server_link("Open the approval here", path, "secondary")),
+        rx.cond(path != "", rx.fragment(render_server_link("Open the approval here", path, "secondary"), scrolling)),
         rx.cond(has_viewer_right("administer"), render_submit_button("Cancel the drill", _CONTROL, "secondary")),
         on_submit=DrillState.cancel,
         class_name="drill-controls",
