@@ -3,7 +3,7 @@
 import ipaddress
 import json
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from decimal import Decimal
 from pathlib import Path
 from typing import Annotated, Any, Literal, Self
@@ -748,6 +748,14 @@ class Settings(BaseSettings):
             return self._files[section]
         given = getattr(self, SECTIONS[section].setting)
         return given if isinstance(given, Path) else None
+
+    def find_senders(self) -> Sequence[FileSource]:
+        """Return the senders' files and folders, or the one copy that replaces them."""
+        return [copy] if (copy := self.find_file("senders")) else self.alert_senders
+
+    def find_repositories(self) -> str | FileCopy:
+        """Return the copy of the repositories, or else the value of IC_REPOSITORIES, which may be empty."""
+        return self._files.get("repositories") or self.repositories.strip()
 
     def with_made_keys(self, keys: Mapping[str, SecretStr]) -> Self:
         """Return a copy with the private keys that the server has made."""

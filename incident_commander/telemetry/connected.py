@@ -32,7 +32,7 @@ def create_configured_sources(
     sources = Sources(changes=(changes,))
     for add in load_built_in_entry_points("telemetry_sources").values():
         sources = cast(Callable[[Sources, Settings], Sources], add)(sources, settings)
-    if settings.repositories.strip():
+    if settings.find_repositories():
         diffs = create_deploy_diffs(settings, earlier)
         sources = replace(sources, every=(*sources.every, diffs), diffs=diffs)
     return add_plugin_sources(sources, settings)
@@ -43,8 +43,8 @@ def add_topology_file(sources: Sources, settings: Settings) -> Sources:
     off = settings.switched_off("topology_file")
     if off is not None and off.last_good is not None:
         file = TopologyFile(Path(str(off.configured["topology_file"])), off.last_good)
-    elif settings.topology_file is not None:
-        file = TopologyFile(settings.topology_file)
+    elif path := settings.find_file("topology"):
+        file = TopologyFile(path)
     else:
         return sources
     has_logs = any(facts.logs or facts.journal for facts in file.services.values())
@@ -60,7 +60,7 @@ def get_file_topology(sources: Sources) -> Topology:
 def create_deploy_diffs(settings: Settings, earlier: EarlierDeploys | None) -> DeployDiffs:
     """Create the reader of the code changes of deployments. Raises SourceMisconfigured."""
     at = RepositoriesAt(
-        repositories=settings.repositories,
+        repositories=settings.find_repositories(),
         github_url=settings.github_url,
         gitlab_url=settings.gitlab_url,
         github_token=settings.github_token or None,

@@ -2,12 +2,12 @@
 
 from collections.abc import Iterable, Mapping
 from itertools import pairwise, product
-from pathlib import Path
 from typing import Annotated
 
 from pydantic import BeforeValidator, Field, JsonValue, StringConstraints, field_validator, model_validator
 
 from incident_commander.core.base import ServiceName, Value
+from incident_commander.core.files.file_copy import FileSource
 from incident_commander.core.files.toml import TomlFile
 from incident_commander.core.telemetry import Machine, Service, Topology
 from incident_commander.core.texts.wording import format_count
@@ -150,10 +150,10 @@ class TopologyFile(TrackedSource):
         TopologyFileError: The file cannot be read, is not TOML, or has an invalid entry.
     """
 
-    def __init__(self, path: Path, last_good: JsonValue = None) -> None:
+    def __init__(self, path: FileSource, last_good: JsonValue = None) -> None:
         self._last = LastSeen(f"topology file {path.name}", is_file=True)
         self._written = written = _load(path) if last_good is None else _Written.model_validate(last_good)
-        self.folder = path.absolute().parent
+        self.folder = path.parent.absolute()
         self.services = written.services
         self.stated = stated = written.topology(self._last.state.name)
         self._last.note(
@@ -175,7 +175,7 @@ class TopologyFile(TrackedSource):
         return self.get_state()
 
 
-def _load(path: Path) -> _Written:
+def _load(path: FileSource) -> _Written:
     file = TomlFile.read(path, TopologyFileError, setting="IC_TOPOLOGY_FILE", docs="docs/integrations/telemetry.md")
     return file.validate_as(_Written)
 

@@ -3,12 +3,12 @@
 import logging
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import UTC, datetime
-from pathlib import Path
 
 from pydantic import JsonValue
 
 from incident_commander.core.alert import Alert
 from incident_commander.core.base import Fingerprint
+from incident_commander.core.files.file_copy import FileSource
 from incident_commander.core.files.toml import Location
 
 from ..heartbeats import is_trial
@@ -22,7 +22,7 @@ from .sender_file import Expected, Sender, load_built_in_senders, load_senders
 _log = logging.getLogger(__name__)
 
 
-def load_custom_senders(paths: Iterable[Path]) -> tuple[Sender, ...]:
+def load_custom_senders(paths: Iterable[FileSource]) -> tuple[Sender, ...]:
     """Load an installation's custom sender files, and log any problems with their examples.
 
     A failing example does not stop the server, because the file may still parse real alerts correctly.

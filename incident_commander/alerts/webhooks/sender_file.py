@@ -3,7 +3,8 @@
 import json
 import re
 from collections.abc import Iterable, Iterator
-from functools import cache
+from dataclasses import replace
+from functools import cache, partial
 from pathlib import Path
 from typing import Annotated, Literal
 
@@ -11,6 +12,7 @@ from pydantic import AfterValidator, Field, JsonValue, PlainValidator, PrivateAt
 
 from incident_commander.core.alert import Severity
 from incident_commander.core.base import Value
+from incident_commander.core.files.file_copy import FileSource
 from incident_commander.core.files.toml import Location, TomlFile
 
 from ..parsing.fields import read_seconds
@@ -188,13 +190,15 @@ def load_built_in_senders() -> tuple[Sender, ...]:
     return load_senders([BUILT_IN])
 
 
-def load_senders(paths: Iterable[Path]) -> tuple[Sender, ...]:
+def load_senders(paths: Iterable[FileSource]) -> tuple[Sender, ...]:
     """Load the given sender files. For a folder, load its `.toml` files in the order of their names.
+
+    The saved senders are one text, with a `[senders.NAME]` table in place of each file.
 
     Raises:
         SenderFileError: A file is missing or invalid.
     """
-    return tuple(map(_load, find_sender_files(paths)))
+    return tuple(_validate(file) for path in paths for file in _read(path))
 
 
 def find_sender_files(paths: Iterable[Path]) -> list[Path]:
@@ -214,8 +218,23 @@ def _files(path: Path) -> Iterator[Path]:
         raise SenderFileError(f"{path} cannot be read: {error.strerror}; give this user access to it") from error
 
 
-def _load(path: Path) -> Sender:
-    file = TomlFile.read(path, SenderFileError, docs="docs/how-to/sender-files.md")
+class _SavedSenders(Value):
+    senders: dict[str, dict[str, object]] = {}
+
+
+def _read(path: FileSource) -> Iterator[TomlFile]:
+    read = partial(TomlFile.read, error=SenderFileError, docs="docs/how-to/sender-files.md")
+    if isinstance(path, Path):
+        yield from map(read, find_sender_files([path]))
+    elif path.is_saved:
+        file = read(path)
+        for name, table in file.validate_as(_SavedSenders).senders.items():
+            yield replace(file, path=replace(path, label=f"the saved sender {name}"), content=table)
+    else:
+        yield from map(read, path.members)
+
+
+def _validate(file: TomlFile) -> Sender:
     sender = file.validate_as(Sender, context=file)
     if lacking := _lacking(sender):
         raise file.mistake(*lacking)

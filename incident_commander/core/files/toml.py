@@ -48,8 +48,8 @@ def load_toml(path: Path, model: type[Model], error: Callable[[str], Exception] 
     return TomlFile.read(path, error).validate_as(model)
 
 
-def read_file_text(path: Path, error: Callable[[str], Exception], setting: str = "") -> str:
-    """Return the text of a configuration file. Raises `error` if it is missing, too large or not plain text."""
+def read_file_copy(path: Path, error: Callable[[str], Exception], setting: str = "") -> FileCopy:
+    """Read a configuration file. Raises `error` if it is missing or too large."""
     remedy = f"; correct or unset {setting}" if setting else ""
     try:
         with path.open("rb") as file:
@@ -58,9 +58,15 @@ def read_file_text(path: Path, error: Callable[[str], Exception], setting: str =
         raise error(f"{path} cannot be read: {failure.strerror}{remedy}") from failure
     if len(raw) > MAX_TOML_BYTES:
         raise error(f"{path} has more than {MAX_TOML_BYTES:,} bytes{remedy}")
-    if raw.startswith((b"{\\rtf", b"PK\x03\x04")):
+    return FileCopy(str(path), decode_and_clean_text(raw), path.parent, raw=raw)
+
+
+def read_file_text(path: FileSource, error: Callable[[str], Exception], setting: str = "") -> str:
+    """Return the text of a configuration file. Raises `error` if it is missing, too large or not plain text."""
+    copy = path if isinstance(path, FileCopy) else read_file_copy(path, error, setting)
+    if copy.read_bytes().startswith((b"{\\rtf", b"PK\x03\x04")):
         raise error(f"{path} is not TOML: it is a formatted document, so save it as plain text")
-    return decode_and_clean_text(raw)
+    return copy.text
 
 
 def parse_toml(text: str) -> dict[str, Any]:
@@ -100,7 +106,7 @@ class TomlFile:
         Args:
             setting: The environment variable that specified the path.
         """
-        text = path.text if isinstance(path, FileCopy) else read_file_text(path, error, setting)
+        text = read_file_text(path, error, setting)
         try:
             return cls(path, text, parse_toml(text), error, docs)
         except TomlError as failure:

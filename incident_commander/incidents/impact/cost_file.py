@@ -6,9 +6,9 @@ The file has one row for each service and cost item, with a price range and the 
 import re
 from collections.abc import Collection, Iterable, Mapping
 from decimal import Decimal
-from pathlib import Path
 from typing import cast, get_args
 
+from incident_commander.core.files.file_copy import FileCopy, FileSource
 from incident_commander.core.files.toml_text import suggest_similar_word
 from incident_commander.core.impact import ANY_SERVICE, Costs, Item, Price, Range
 from incident_commander.core.settings import BadSettings
@@ -38,7 +38,7 @@ class CostFileError(BadSettings):
     """Raised when the cost file cannot be used. The message gives the file, the line and the cause."""
 
 
-def load_costs(path: Path | None, known: Collection[str] = ()) -> Costs:
+def load_costs(path: FileSource | None, known: Collection[str] = ()) -> Costs:
     """Read the cost file. If `path` is None, return an empty set of prices.
 
     Args:
@@ -50,6 +50,8 @@ def load_costs(path: Path | None, known: Collection[str] = ()) -> Costs:
     if path is None:
         return Costs()
     try:
+        if isinstance(path, FileCopy):
+            return read_costs(path.read_bytes(), known)
         with path.open("rb") as file:
             return read_costs(file.read(MAX_COST_FILE_BYTES + 1), known)
     except OSError as error:

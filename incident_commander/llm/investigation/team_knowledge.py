@@ -57,7 +57,7 @@ class TeamKnowledge:
         Raises:
             BadSettings: a prefix, a header or the file of MCP servers is invalid.
         """
-        servers = () if settings.mcp_servers_file is None else load_servers(settings.mcp_servers_file)
+        servers = load_servers(file) if (file := settings.find_file("mcp")) else ()
         return cls(folder=settings.runbooks_dir, sites=RunbookSites.of(settings), servers=servers)
 
     @asynccontextmanager

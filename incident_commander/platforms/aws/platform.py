@@ -168,7 +168,7 @@ class AwsPlatform(Platform):
         elif setting == "cloudwatch_metrics":
             from .telemetry import load_readings
 
-            load_readings(settings.cloudwatch_metrics)
+            load_readings(settings.find_file("cloudwatch_metrics"))
 
     async def check_for_doctor(self, settings: Settings) -> Sequence[HealthRow]:
         from .doctor import check_aws_accounts, check_resources_file

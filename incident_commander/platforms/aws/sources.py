@@ -73,7 +73,7 @@ def create_account_sources(
             accounts=tuple(account for account in named.accounts.values() if account.read),
             regions=tuple(settings.aws_regions),
             services=named.services,
-            metrics=settings.cloudwatch_metrics,
+            metrics=settings.find_file("cloudwatch_metrics"),
             handlers=handlers,
             listed=named.listed,
             stated=stated | {resource.service for resource in named.resources},

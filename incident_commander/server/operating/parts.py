@@ -169,17 +169,17 @@ def _check_tracker(settings: Settings) -> None:
 def _check_status_page(settings: Settings) -> None:
     from incident_commander.web.views.reports.status.file import load_status_file
 
-    load_status_file(settings.status_file)
+    load_status_file(settings.find_file("status"))
 
 
 def _read_resource_names(settings: Settings) -> JsonValue:
-    return dict(get_platform("aws").load_service_names(settings)) if settings.resources_file else None
+    return dict(get_platform("aws").load_service_names(settings)) if settings.find_file("resources") else None
 
 
 def _snapshot_topology(settings: Settings) -> JsonValue:
     from incident_commander.telemetry.topology_file import TopologyFile
 
-    return TopologyFile(settings.topology_file).dump_statements() if settings.topology_file else None
+    return TopologyFile(file).dump_statements() if (file := settings.find_file("topology")) else None
 
 
 def _check_source(name: str, settings: Settings) -> None:
@@ -207,19 +207,19 @@ def _check_jaeger(settings: Settings) -> None:
 def _check_queries(settings: Settings) -> None:
     from incident_commander.telemetry.prometheus.queries import load_queries
 
-    load_queries(settings.prometheus_queries)
+    load_queries(settings.find_file("prometheus_queries"))
 
 
 def _check_datadog_metrics(settings: Settings) -> None:
     from incident_commander.telemetry.datadog.readings import load_readings
 
-    load_readings(settings.datadog_metrics)
+    load_readings(settings.find_file("datadog_metrics"))
 
 
 def _check_repositories(settings: Settings) -> None:
     from incident_commander.telemetry.connected import create_deploy_diffs
 
-    if settings.repositories.strip():
+    if settings.find_repositories():
         create_deploy_diffs(settings, None)
 
 
@@ -254,8 +254,8 @@ def _check_runbook_links(settings: Settings) -> None:
 def _check_mcp_servers(settings: Settings) -> None:
     from incident_commander.llm.investigation.mcp_tools.servers_file import load_servers
 
-    if settings.mcp_servers_file is not None:
-        load_servers(settings.mcp_servers_file)
+    if file := settings.find_file("mcp"):
+        load_servers(file)
 
 
 def _usable_sender_files(settings: Settings) -> Mapping[str, list[Path]]:
@@ -329,7 +329,7 @@ PARTS = (
         "costs",
         ("cost_file",),
         "The last valid prices apply. If there are none, incidents get no cost.",
-        lambda settings: load_costs(settings.cost_file),
+        lambda settings: load_costs(settings.find_file("costs")),
         off=_set(),  # Unsetting the file would replace the recorded prices with an industry average.
         reloads=True,
     ),
@@ -404,7 +404,7 @@ PARTS = (
         "sender files",
         ("alert_senders",),
         "The other sender files still apply. If an alert cannot be read without it, its sender is asked to retry.",
-        lambda settings: load_senders(settings.alert_senders),
+        lambda settings: load_senders(settings.find_senders()),
         off=_usable_sender_files,
     ),
     OptionalPart(

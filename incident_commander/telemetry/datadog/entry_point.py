@@ -16,7 +16,7 @@ def add_datadog(sources: Sources, settings: Settings) -> Sources:
         site=settings.datadog_site,
         url=settings.datadog_url,
         env=settings.datadog_env,
-        metrics=settings.datadog_metrics,
+        metrics=settings.find_file("datadog_metrics"),
     )
     new = (DatadogSource(at),)
     return sources.append_sources(Sources(every=new, metrics=new, logs=new))

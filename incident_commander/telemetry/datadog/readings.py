@@ -9,6 +9,7 @@ from typing import Annotated, Literal, Self
 from pydantic import Field, ValidationError, model_validator
 
 from incident_commander.core.base import Value
+from incident_commander.core.files.file_copy import FileSource
 from incident_commander.core.files.toml import TomlFile, explain_validation_error, load_toml
 
 from ..source import SourceMisconfigured
@@ -135,7 +136,7 @@ def _existing(
             yield reading
 
 
-def load_readings(path: Path | None = None) -> DatadogReadings:
+def load_readings(path: FileSource | None = None) -> DatadogReadings:
     """Load the built-in and user-supplied definitions. The user's definitions take precedence.
 
     Raises:

@@ -5,10 +5,10 @@ import time
 from collections.abc import Awaitable, Sequence
 from dataclasses import dataclass
 from decimal import Decimal
-from pathlib import Path
 from typing import TypeVar
 
 from incident_commander.core.diagnosis.risk import Capacities, Capacity
+from incident_commander.core.files.file_copy import FileSource
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import Gap, Incomplete, LogRecord, MetricSeries, Signal, Window, get_result_gaps
 from incident_commander.core.texts.wording import format_count
@@ -44,7 +44,7 @@ class DatadogAt:
     site: str = "datadoghq.com"
     url: str = ""
     env: str = ""
-    metrics: Path | None = None
+    metrics: FileSource | None = None
 
 
 class DatadogSource(HttpSource):

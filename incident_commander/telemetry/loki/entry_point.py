@@ -16,7 +16,7 @@ def add_loki(sources: Sources, settings: Settings) -> Sources:
         basic_auth=read_secret_setting(settings.loki_basic_auth),
         tenant=settings.loki_tenant,
         match=settings.loki_match,
-        queries=settings.prometheus_queries,
+        queries=settings.find_file("prometheus_queries"),
     )
     new = (LokiSource(at),)
     return sources.append_sources(Sources(every=new, logs=new))

@@ -1,9 +1,9 @@
 """Provides Loki as a source of logs, and reports the health of that source."""
 
 from dataclasses import dataclass
-from pathlib import Path
 from urllib.parse import urlsplit
 
+from incident_commander.core.files.file_copy import FileSource
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import LogRecord, Suspect, Window
 from incident_commander.core.utilities.breaker import Breaker
@@ -34,7 +34,7 @@ class LokiAt:
     basic_auth: str = ""
     tenant: str = ""
     match: str = ""
-    queries: Path | None = None
+    queries: FileSource | None = None
 
 
 class LokiSource(HttpSource):

@@ -16,7 +16,7 @@ def add_prometheus(sources: Sources, settings: Settings) -> Sources:
         basic_auth=read_secret_setting(settings.prometheus_basic_auth),
         headers=read_header_setting(settings.prometheus_headers),
         match=settings.prometheus_match,
-        queries=settings.prometheus_queries,
+        queries=settings.find_file("prometheus_queries"),
         sigv4=settings.prometheus_sigv4,
     )
     new = (PrometheusSource(at),)

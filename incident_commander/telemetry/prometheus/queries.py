@@ -11,6 +11,7 @@ from typing import Self
 from pydantic import Field, ValidationError, model_validator
 
 from incident_commander.core.base import Value
+from incident_commander.core.files.file_copy import FileSource
 from incident_commander.core.files.toml import TomlFile, explain_validation_error, load_toml
 from incident_commander.core.telemetry import ServiceKind
 
@@ -137,7 +138,7 @@ class Queries(Value):
         )
 
 
-def load_queries(path: Path | None = None) -> Queries:
+def load_queries(path: FileSource | None = None) -> Queries:
     """Load the built-in and user-supplied queries. The user's queries take precedence.
 
     Raises:

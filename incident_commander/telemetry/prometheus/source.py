@@ -6,11 +6,11 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from decimal import Decimal
 from functools import partial
-from pathlib import Path
 from urllib.parse import urlsplit
 
 from incident_commander.core.alert import DEMO_RUN_LABEL, Alert
 from incident_commander.core.diagnosis.risk import Capacities, Capacity
+from incident_commander.core.files.file_copy import FileSource
 from incident_commander.core.ports import QueryFailed, SourceUnavailable
 from incident_commander.core.telemetry import (
     AlertSignal,
@@ -70,7 +70,7 @@ class PrometheusAt:
     basic_auth: str = ""
     headers: tuple[tuple[str, str], ...] = ()
     match: str = ""
-    queries: Path | None = None
+    queries: FileSource | None = None
     run: str = ""
     sigv4: str = ""
     is_saved: bool = False

@@ -10,6 +10,7 @@ from typing import Literal
 from pydantic import TypeAdapter, ValidationError
 
 from incident_commander.core.base import ServiceName, Value
+from incident_commander.core.files.file_copy import FileCopy
 from incident_commander.core.files.text import decode_and_clean_text
 from incident_commander.core.files.toml import parse_toml
 from incident_commander.core.texts.messages import format_validation_error
@@ -49,17 +50,21 @@ RepositoryEntries = dict[str, str | _Entry]
 _Entries = TypeAdapter(RepositoryEntries)
 
 
-def load_repositories(setting: str, otherwise: Literal["github", "gitlab"]) -> Mapping[ServiceName, CodeRepository]:
+def load_repositories(
+    setting: str | FileCopy, otherwise: Literal["github", "gitlab"]
+) -> Mapping[ServiceName, CodeRepository]:
     """Return the repository of each service.
 
     Args:
-        setting: A JSON object, or the path of a TOML or JSON file.
+        setting: A JSON object, or the path or the copy of a TOML or JSON file.
         otherwise: The default host for entries that do not specify one.
 
     Raises:
         SourceMisconfigured: The setting cannot be read, or an entry is invalid.
     """
-    place, document = _document(setting.strip())
+    place, document = (
+        (setting.label, _parse_file(setting)) if isinstance(setting, FileCopy) else _document(setting.strip())
+    )
     try:
         entries = _Entries.validate_python(document)
     except ValidationError as error:
@@ -88,14 +93,19 @@ def _document(setting: str) -> tuple[str, object]:
             ) from error
     path = Path(setting).expanduser()
     try:
-        text = decode_and_clean_text(path.read_bytes())
-        return str(path), json.loads(text) if path.suffix == ".json" else parse_toml(text)
+        return str(path), _parse_file(FileCopy(str(path), decode_and_clean_text(path.read_bytes())))
     except OSError as error:
         raise SourceMisconfigured(
             f"IC_REPOSITORIES is {setting!r}, which cannot be read ({error.strerror}); give a file or a JSON object"
         ) from error
+
+
+def _parse_file(file: FileCopy) -> object:
+    is_json = file.label.endswith(".json") or file.text.lstrip().startswith("{")
+    try:
+        return json.loads(file.text) if is_json else parse_toml(file.text)
     except (ValueError, RecursionError) as error:
-        raise SourceMisconfigured(f"{path} is neither TOML nor JSON ({error}); correct it") from error
+        raise SourceMisconfigured(f"{file} is neither TOML nor JSON ({error}); correct it") from error
 
 
 def _repository(place: str, entry: _Entry, otherwise: Literal["github", "gitlab"]) -> CodeRepository:

@@ -8,6 +8,7 @@ from urllib.parse import urlsplit
 
 from pydantic import SecretStr
 
+from incident_commander.core.files.file_copy import FileCopy
 from incident_commander.core.ports import ChangesPort
 from incident_commander.core.privacy.redaction import redact_diff
 from incident_commander.core.telemetry import Change, Gap, Incomplete, Window, get_result_gaps
@@ -42,10 +43,10 @@ class RepositoriesAt:
     """The settings for accessing the services' repositories.
 
     Attributes:
-        repositories: The value of IC_REPOSITORIES.
+        repositories: The value of IC_REPOSITORIES, or a copy of its file.
     """
 
-    repositories: str
+    repositories: str | FileCopy
     github_url: str
     gitlab_url: str
     github_token: SecretStr | None = None

@@ -40,7 +40,7 @@ class SavedPrometheus:
 
     def source(self, settings: Settings) -> PrometheusSource:
         """Create the telemetry source. It never uses the credentials that are configured for IC_PROMETHEUS_URL."""
-        match, queries = settings.prometheus_match, settings.prometheus_queries
+        match, queries = settings.prometheus_match, settings.find_file("prometheus_queries")
         at = PrometheusAt(self.url, self.token, self.basic_auth, match=match, queries=queries, is_saved=True)
         return PrometheusSource(at)
 

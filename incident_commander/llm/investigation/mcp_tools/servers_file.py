@@ -11,6 +11,7 @@ from typing import Annotated, Self
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
 from incident_commander.core.files.env_file import read_env_file
+from incident_commander.core.files.file_copy import FileSource
 from incident_commander.core.files.toml import Location, TomlFile
 from incident_commander.core.settings import BadSettings
 
@@ -80,7 +81,7 @@ class _File(BaseModel):
     servers: dict[Annotated[str, Field(pattern=r"^[A-Za-z0-9_-]{1,24}$")], _Entry] = Field({}, max_length=MAX_SERVERS)
 
 
-def load_servers(path: Path) -> tuple[McpServer, ...]:
+def load_servers(path: FileSource) -> tuple[McpServer, ...]:
     """Return the servers in a file. `${NAME}` is expanded from the environment variables or from `.env`.
 
     Raises:

@@ -4,7 +4,6 @@ import asyncio
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
-from pathlib import Path
 from typing import TypeVar
 
 from incident_commander.core.alert import Alert
@@ -13,6 +12,7 @@ from incident_commander.core.aws.sdk import Aws, AwsAccount, AwsError, Handlers,
 from incident_commander.core.aws.sdk.answers import AwsResponse
 from incident_commander.core.aws.sdk.listed import ListedResource
 from incident_commander.core.base import JsonObject, ServiceName
+from incident_commander.core.files.file_copy import FileSource
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.store import Database
 from incident_commander.core.telemetry import (
@@ -80,7 +80,7 @@ class AwsAt:
     accounts: tuple[AwsAccount, ...] = ()
     regions: tuple[str, ...] = ()
     services: Mapping[str, ServiceName] = field(default_factory=dict)
-    metrics: Path | None = None
+    metrics: FileSource | None = None
     handlers: Handlers | None = None
     listed: tuple[ListedResource, ...] = ()
     stated: frozenset[str] = frozenset()

@@ -65,7 +65,7 @@ class Investigating:
 
     def __init__(self, assistance: Assistance, tools: Tools, settings: Settings) -> None:
         self._assistance, self._authorise_call = assistance, tools.authorise_call
-        self._settings = settings.model_copy(update={"mcp_servers_file": None})  # they are never passed on
+        self._settings = settings.with_files({"mcp": None})  # they are never passed on
         self._readings: dict[IncidentId, _Reading] = {}
         self._lock = asyncio.Lock()
 

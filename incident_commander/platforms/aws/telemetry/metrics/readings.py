@@ -2,9 +2,9 @@
 
 import re
 from collections.abc import Collection
-from pathlib import Path
 
 from incident_commander.core.base import Value
+from incident_commander.core.files.file_copy import FileSource
 from incident_commander.core.files.toml import TomlFile
 from incident_commander.platforms.aws.resource_types import list_types_by_metrics_rank
 from incident_commander.platforms.aws.resource_types.account import APPLICATION_METRIC_SETS, RATIOS
@@ -54,7 +54,7 @@ class CloudWatchReadings(Value):
         return 0 <= rank < len(self.sets) and any(each.metric in metrics for each in self.sets[rank].metrics)
 
 
-def load_readings(path: Path | None = None) -> CloudWatchReadings:
+def load_readings(path: FileSource | None = None) -> CloudWatchReadings:
     """Load the built-in and user-supplied definitions. The user's definitions take precedence.
 
     Raises:

@@ -3,13 +3,13 @@
 import re
 from collections.abc import Iterable
 from fnmatch import fnmatchcase
-from pathlib import Path
 from typing import Annotated
 
 from pydantic import BeforeValidator, Field, StringConstraints, field_validator
 
 from incident_commander.core.alert import Severity
 from incident_commander.core.base import Value
+from incident_commander.core.files.file_copy import FileSource
 from incident_commander.core.files.toml import TomlFile
 from incident_commander.core.incident import Incident
 from incident_commander.core.settings import BadSettings
@@ -67,7 +67,7 @@ class StatusFile(Value):
         )
 
 
-def load_status_file(path: Path | None) -> StatusFile | None:
+def load_status_file(path: FileSource | None) -> StatusFile | None:
     """Read the status file, or return None if `path` is None.
 
     Raises BadSettings if the file is invalid. The message gives the line and the cause.
