@@ -22,7 +22,6 @@ from .web.ui.serving import open_page_services
 from .web.views.operations import Operations
 from .web.views.recording.demo_runs import DemoRuns
 from .web.views.recording.folder import RecordingsFolder
-from .web.views.reports.status.file import load_status_file
 
 COLLECTION_THRESHOLDS = (2_000, 1, 250)
 """The thresholds of Python's garbage collector.
@@ -59,11 +58,8 @@ async def services() -> AsyncIterator[None]:
     for warning in (*warn_of_open_intake(settings), *warn_of_open_reading(settings)):
         logging.getLogger(__name__).warning(warning)
     recordings = Recordings(DemoRuns(), RecordingsFolder(settings.recordings_dir))
-    status = load_status_file(settings.status_file)
     prepare_routes(commander.api)
-    async with open_page_services(
-        create_live_sockets(app), response, recordings, commander.permission, final=(), status_file=status
-    ):
+    async with open_page_services(create_live_sockets(app), response, recordings, commander.permission, final=()):
         # Exclude everything loaded so far from garbage collection, which would block the event loop for over 0.1 s.
         gc.collect()
         gc.freeze()

@@ -117,7 +117,7 @@ class Intake:
     ) -> None:
         self.expiry = expiry
         self._database = database
-        self._names = names or {}
+        self.names = names or {}
         self._environments = environments
         self._opened = opened
         self._waiting = 0
@@ -249,9 +249,9 @@ class Intake:
 
     def _rename_service(self, alert: Alert) -> Alert:
         """Return the alert with its service renamed to the name that telemetry and actions use."""
-        if former := self._names.get(alert.labels.get(FORMER_SERVICE, "")):
+        if former := self.names.get(alert.labels.get(FORMER_SERVICE, "")):
             return alert.updated({"service": former, "labels": alert.labels | {FORMER_SERVICE: former}})
-        known = self._names.get(alert.service or "")
+        known = self.names.get(alert.service or "")
         return alert.model_copy(update={"service": known}) if known and alert.traits.own_monitoring else alert
 
     async def _tell(self, incident_id: IncidentId) -> None:

@@ -137,6 +137,10 @@ class SqsConsumer:
         self._places = asyncio.Semaphore(MAX_CONCURRENT_MESSAGES)
         self.state = QueueState(self._queue.title, "ok", "not asked yet")
 
+    def use_client(self, aws: Aws) -> None:
+        """Make the next calls with another client."""
+        self._aws = aws
+
     async def run(self) -> None:
         """Receive and process messages until the task is cancelled. Failures are logged and retried."""
         pause = self._pause_seconds
@@ -289,6 +293,14 @@ class SqsConsumers:
     def __init__(self, ways: Sequence[tuple[SqsQueue, Aws]], intake: Intake, topics: Collection[str] = ()) -> None:
         self._ways = ways
         self._consumers = [SqsConsumer(queue, intake, aws, topics) for queue, aws in ways]
+
+    def use_clients(self, ways: Sequence[tuple[SqsQueue, Aws]]) -> None:
+        """Switch to other clients for the same queues. The earlier ones are closed when their calls have ended."""
+        earlier, self._ways = self._ways, ways
+        for consumer, (_, before), (_, aws) in zip(self._consumers, earlier, ways, strict=True):
+            if aws is not before:
+                consumer.use_client(aws)
+                asyncio.get_running_loop().call_later(LIMITS.reads * VISIBILITY_SECONDS, before.close)
 
     def report_refusals(self, report: ReportRefusal) -> None:
         """Set the function that is called when a message, or a part of one, is refused."""

@@ -20,6 +20,7 @@ from .diagnosis.risk import CapacityPort
 from .diagnosis.scores import Scores
 from .event import Update
 from .extensions.choice import PluginChoice
+from .files.sections import SECTIONS, SectionName
 from .fixes.ballot import Voter
 from .fixes.plan import Action, ApprovalAnswer, Authorisation, Check, Plan, Receipt
 from .fixes.policy import Circumstances, Notice
@@ -420,6 +421,10 @@ class Environment:
             are used.
         with_accounts: A function that takes this environment and the IDs of AWS accounts, and returns it without the
             sources of all other accounts. None if there is no more than one source of AWS.
+        configuration: A digest of the policy and of the systems that actions can change.
+        file_sections: The sections that files define. The others are changed on the Setup page.
+        find_successor: Applies any change of the configuration, and returns the environment that has replaced this one,
+            or None if none has. None if the configuration cannot change.
     """
 
     clock: Clock
@@ -453,6 +458,9 @@ class Environment:
     explain_not_live: Callable[[Action], Awaitable[str]] | None = None
     is_policy_saved: bool = False
     read_runbooks: Callable[[], Awaitable[tuple[ServiceRunbook, ...]]] | None = None
+    configuration: str = ""
+    file_sections: frozenset[SectionName] = frozenset(SECTIONS)
+    find_successor: "Callable[[], Awaitable[Environment | None]] | None" = None
 
 
 class UnknownDemoRun(Exception):

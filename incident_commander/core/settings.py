@@ -717,6 +717,13 @@ class Settings(BaseSettings):
         changed._off = {**self._off, **dict.fromkeys(names, off)}
         return changed
 
+    def with_part_on(self, name: str) -> Self:
+        """Return a copy in which the part that has this setting is as it was configured, even if it is broken."""
+        off = self._off.get(name)
+        changed = self.model_copy(update=off.configured if off else None)
+        changed._off = {setting: other for setting, other in self._off.items() if other is not off}
+        return changed
+
     def with_nothing_off(self) -> Self:
         """Return a copy with the same values, in which no part is marked as switched off."""
         changed = self.model_copy()
@@ -724,7 +731,7 @@ class Settings(BaseSettings):
         return changed
 
     def switched_off(self, name: str) -> SwitchedOff | None:
-        """Return why the part that has this setting is off, or None if it was not broken when the server started."""
+        """Return why the part that has this setting is off, or None if it is on."""
         return self._off.get(name)
 
     def with_saved(self, values: Mapping[str, object]) -> Self:

@@ -1,4 +1,4 @@
-"""Describes a part of the configuration that was broken when the server started."""
+"""Describes a part of the configuration that is off because it is broken."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field

@@ -16,6 +16,7 @@ from abc import ABC, abstractmethod
 from datetime import timedelta
 from typing import Literal, NamedTuple, Protocol
 from uuid import UUID, uuid5
+from weakref import WeakKeyDictionary
 
 from incident_commander.core.base import JsonObject, Value
 from incident_commander.core.files.sections import SectionName
@@ -43,6 +44,8 @@ A change can take a few seconds to appear in the results of AWS's list calls.
 """
 
 _TOKENS = UUID("8b0c6b2e-4f35-4f5b-9d0c-6f1f3b7f9a51")
+_BUSY: WeakKeyDictionary[Database, dict[str, asyncio.Lock]] = WeakKeyDictionary()
+"""The lock of each resource. An executor shares them with the one that it replaces, which may still be acting."""
 
 
 class Impossible(ActionFailed):
@@ -129,7 +132,7 @@ class JournalExecutor(ABC):
         self._database = database
         self._clock = clock
         self._poll = poll
-        self._busy: dict[str, asyncio.Lock] = {}
+        self._busy = _BUSY.setdefault(database, {})
 
     @abstractmethod
     def offers(self, action: Action) -> bool:

@@ -12,6 +12,7 @@ from incident_commander.core.base import IncidentId
 from incident_commander.core.event import Event, NewEvent
 from incident_commander.core.fixes.ballot import Round
 from incident_commander.core.fixes.manual import ORDER_RUNNER, Order
+from incident_commander.core.fixes.plan import BROKEN_POLICY_RULE, NOT_SET_UP_RULE
 from incident_commander.core.incident import Incident, Stage
 from incident_commander.core.reason_codes import ReasonCode, read_coded_reason
 from incident_commander.core.record import IncidentRecord, reopens_incident
@@ -147,7 +148,8 @@ class FollowUp:
         self._due: dict[IncidentId, datetime] = {}
         self._started: dict[IncidentId, int] = {}
         self._all_due: datetime | None = None
-        self._started_at = database.now()
+        self._configuration: tuple[str, bool] | None = None
+        self._configured = Due("The server has restarted.", database.now(), scheduled=True)
         self._hurry = asyncio.Event()
         self._unsubscribe: Callable[[], None] = lambda: None
 
@@ -159,6 +161,13 @@ class FollowUp:
     def close(self) -> None:
         """Unsubscribe from changes of incidents."""
         self._unsubscribe()
+
+    def use_configuration(self, digest: str, *, can_act: bool) -> None:
+        """Note the configuration in use. If it has changed, the incidents that wait for a person are checked again."""
+        if self._configuration not in (None, (digest, can_act)):
+            self._configured = Due("The configuration was reloaded.", self._database.now(), scheduled=True)
+            self._changed.update(self._due)
+        self._configuration = digest, can_act
 
     @property
     def due_at(self) -> datetime | None:
@@ -309,9 +318,25 @@ class FollowUp:
     async def _find_due(self, unit: Unit, incident: Incident, last: LatestInvestigation, now: datetime) -> Due | None:
         due = await _why_again(unit, incident, last, now, self._longest)
         is_waiting = incident.status == "escalated" and (due is None or due.at > now)
-        if is_waiting and self._started_at <= now and await _may_be_set_up(unit, incident, last, self._started_at):
-            return Due("The server has restarted.", now, scheduled=True)
+        if is_waiting and (sooner := await self._find_check_after_change(unit, incident, last, now)):
+            return sooner if due is None or sooner.at < due.at else due
         return due
+
+    async def _find_check_after_change(
+        self, unit: Unit, incident: Incident, last: LatestInvestigation, now: datetime
+    ) -> Due | None:
+        """Return another look at an incident whose fix may be possible since the configuration was loaded."""
+        loaded_at = self._configured.at
+        if last.began_at is None or not last.began_at < loaded_at <= now:
+            return None
+        if (checked := await read_last_check(unit, incident.id)) is None:
+            return None
+        if self._configuration and checked.conditions.configuration != self._configuration[0]:
+            return Due("The policy or configuration has changed.", max(now, last.began_at + APART))
+        decisions = await unit.ledger.newest_of(incident.id, ("authorisation.decided",), 1)
+        decided = IncidentRecord(incident, decisions).authorisation
+        was_blocked = decided is not None and decided.rule in (NOT_SET_UP_RULE, BROKEN_POLICY_RULE)
+        return self._configured._replace(at=now) if was_blocked and checked.at < loaded_at else None
 
     async def _begin(
         self, incident_id: IncidentId, newest: LatestInvestigation, reason: str, code: ReasonCode = ""
@@ -480,15 +505,6 @@ async def _list_checks_after_wait(unit: Unit, incident: Incident, since: datetim
     must_wait = await explain_wait_for_other_fix(unit, record, plan, now, needs_approval=needs_approval)
     at = max(now + CHECK_OTHER_FIX_EVERY if must_wait else now, since + APART)
     return [Due("The fix no longer needs to wait for that of another incident.", at)]
-
-
-async def _may_be_set_up(unit: Unit, incident: Incident, last: LatestInvestigation, started_at: datetime) -> bool:
-    """Return whether nothing was set up to run an incident's fix, and the server has started since it was checked."""
-    if last.began_at is None or last.began_at >= started_at:
-        return False
-    decisions = await unit.ledger.newest_of(incident.id, ("authorisation.decided",), 1)
-    checked = await read_last_check(unit, incident.id) if IncidentRecord(incident, decisions).lacks_setup else None
-    return checked is not None and checked.at < started_at
 
 
 async def _opened_last(unit: Unit, incident: Incident) -> datetime:

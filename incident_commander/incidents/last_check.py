@@ -40,14 +40,14 @@ _LAST_CHECKS = KeyFamily("checked/{}", LastCheck, is_masked=True, empty_is_missi
 
 
 async def read_incident_conditions(
-    unit: Unit, incident: Incident, environment: Environment, configuration: str, now: datetime
+    unit: Unit, incident: Incident, environment: Environment, now: datetime
 ) -> DecisionInputs:
     """Return an incident's conditions at the given time."""
     return DecisionInputs(
         severity=incident.severity,
         silenced=await is_silenced(unit, incident.id, now),
         notices=environment.policy.notices(now),
-        configuration=configuration,
+        configuration=environment.configuration,
     )
 
 

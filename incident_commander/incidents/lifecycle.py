@@ -19,13 +19,14 @@ from incident_commander.core.demo import WAS_RESET
 from incident_commander.core.fixes.approval_options import find_agents_option
 from incident_commander.core.fixes.plan import ApprovalAnswer
 from incident_commander.core.incident import FIX_PREFIX, Stage
-from incident_commander.core.ports import Environments
+from incident_commander.core.ports import Environment, Environments
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
 from incident_commander.core.store.upkeep.outage import retry_during_outage
 from incident_commander.core.texts.wording import format_duration
 
 from .ending import RESPONSE_FAILED
+from .fixing.present_rights import explain_withdrawn_right
 from .follow_up import is_due
 from .last_check import read_late_check_time
 from .risks.stages import RiskStages, explain_settled_risk
@@ -111,6 +112,7 @@ class Lifecycle:
         self._restarted: frozenset[str] = frozenset()
         self._turns: dict[tuple[IncidentId, int], asyncio.Event] = {}
         self._interruptions = Interruptions()
+        self._acting_in: dict[tuple[IncidentId, int], Environment] = {}
 
     @contextlib.asynccontextmanager
     async def running(self, system_database_url: str, executor_id: str) -> AsyncIterator[None]:
@@ -259,9 +261,12 @@ class Lifecycle:
             return
         self._end_turn(incident_id, first_round)
         after: tuple[tuple[Stage, StageWork], ...] = (("execute", stages.execute), ("verify", stages.verify))
-        for stage, work in after:
-            if await self._step(incident_id, stage, work, first_round) == "stop":
-                return
+        try:
+            for stage, work in after:
+                if await self._step(incident_id, stage, work, first_round) == "stop":
+                    return
+        finally:
+            self._acting_in.pop((incident_id, first_round), None)
 
     async def _decide(self, incident_id: IncidentId, first_round: int) -> bool:
         """Run rounds of voting. Return True once a certified plan may run, or False if there is nothing to do."""
@@ -338,13 +343,14 @@ class Lifecycle:
             if not record.incident.held_open and not await unit.alerts.any_firing(incident_id):
                 return "All alerts have cleared."
             late_at = await read_late_check_time(unit, incident_id)
+        environment = await self._environments.environment(record.incident.practice_run)
+        if reason := await explain_withdrawn_right(self._database, self._stages.gate, record, environment):
+            return reason
         asked_at = record.of_kind("approval.requested")[-1].recorded_at
         may_have_late_records = late_at is not None and late_at <= self._database.now()
         if not may_have_late_records and not is_due(asked_at, datetime.now(UTC) - _LISTEN, datetime.now(UTC)):
             return ""
-        return await self._stages.other_cause(
-            record, await self._environments.environment(record.incident.practice_run)
-        )
+        return await self._stages.other_cause(record, environment)
 
     async def _expired(self, plan: Digest | None, reason: str) -> ApprovalAnswer:
         return ApprovalAnswer(
@@ -374,6 +380,9 @@ class Lifecycle:
             if settled := _find_settled_result(record, stage, round, is_ordered=is_ordered):
                 return settled
             context = await open_context(self._database, self._environments, record, stage, round, part)
+            if stage in ("execute", "verify") and context.environment.find_successor is not None:
+                # A fix is verified and undone where it began, even if the configuration changes meanwhile.
+                context.environment = self._acting_in.setdefault((incident_id, round), context.environment)
             if self._pace is not None:
                 context = await self._pace(context, part)
             following = await self._work(context, work, is_ordered=is_ordered)

@@ -59,9 +59,7 @@ class Recheck:
             return "The last investigation was incomplete."
         async with database.read() as unit:
             before = await read_last_check(unit, incident_id)
-            conditions = await read_incident_conditions(
-                unit, record.incident, environment, self.stages.configuration, now
-            )
+            conditions = await read_incident_conditions(unit, record.incident, environment, now)
             events = await unit.ledger.newest_of(INSTALLATION, tuple(_INSTALLATION_CHANGES), _MAX_CHANGES)
         if before is None:
             return "The last investigation was run by an earlier version."

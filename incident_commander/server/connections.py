@@ -3,7 +3,8 @@
 The AWS client is slow to import, so it is imported only if an AWS service is configured.
 """
 
-from collections.abc import Callable, Iterable
+import hashlib
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, cast
 
@@ -12,7 +13,7 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.configuration.permission import explain_file_precedence
 from incident_commander.core.extensions.entry_points import load_built_in_entry_points
 from incident_commander.core.extensions.platforms import list_platforms
-from incident_commander.core.files.sections import SectionName
+from incident_commander.core.files.sections import SECTIONS, SectionName
 from incident_commander.core.ports import ChangesPort, Clock, Environment, Policy
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database
@@ -32,6 +33,7 @@ from incident_commander.oncall.routes.routing import Routing
 from incident_commander.oncall.routes.routing_file import RoutingFile, load_routing
 from incident_commander.platforms.platform import Platform, get_platform
 from incident_commander.telemetry.connected import create_configured_sources
+from incident_commander.telemetry.kept_sources import KeptSources
 from incident_commander.telemetry.repositories import EarlierDeploys
 from incident_commander.telemetry.sources import (
     Sources,
@@ -50,18 +52,23 @@ if TYPE_CHECKING:
 
 
 def create_telemetry_sources(
-    settings: Settings, changes: ChangesPort, earlier: EarlierDeploys | None = None, saved: Saved = NOTHING_SAVED
+    settings: Settings,
+    changes: ChangesPort,
+    earlier: EarlierDeploys | None = None,
+    saved: Saved = NOTHING_SAVED,
+    kept: KeptSources | None = None,
 ) -> Sources:
     """Create the configured telemetry sources, including what was saved on the Setup page.
 
     Args:
         changes: The changes that were reported through the API.
         earlier: A reader for the earlier deployments among those changes, or None if deployments are not recorded.
+        kept: The sources of the previous configuration. Those whose settings are the same are used again.
 
     Raises:
         SourceMisconfigured, PlatformFileError: A setting, or a file that it refers to, is invalid.
     """
-    sources = add_saved_corrections(create_configured_sources(settings, changes, earlier), saved.services)
+    sources = add_saved_corrections(create_configured_sources(settings, changes, earlier, kept), saved.services)
     return add_prometheus_source(sources, saved.prometheus.source(settings)) if saved.prometheus else sources
 
 
@@ -71,19 +78,45 @@ def create_live_environment(
     """Create the environment for real incidents, and return it together with its executor, if any.
 
     Args:
-        without_file: The policy to use if IC_POLICY_FILE is not set.
+        without_file: The policy to use if none is configured.
     """
+    executor = executor_of(settings, catalogue, database, WallClock(lambda: database.now()))
+    return combine_live_environment(settings, sources, executor, catalogue, database, without_file), executor
+
+
+def combine_live_environment(
+    settings: Settings,
+    sources: Sources,
+    executor: JournalExecutor | RoutingExecutor | None,
+    catalogue: Catalogue,
+    database: Database,
+    without_file: Policy,
+) -> Environment:
+    """Return the environment for real incidents that has these sources, this executor and the configured policy."""
     policy = load_policy(file) if (file := settings.find_file("policy")) else without_file
-    live = replace(sources.live(policy, WallClock(lambda: database.now())), plugins=settings.plugin_choice())
-    live = replace(live, is_policy_saved=_are_saved(settings, "policy"))
-    executor = executor_of(settings, catalogue, database, live.clock)
+    live = replace(
+        sources.live(policy, WallClock(lambda: database.now())),
+        plugins=settings.plugin_choice(),
+        is_policy_saved=_are_saved(settings, "policy"),
+        configuration=_compute_action_digest(settings),
+        file_sections=frozenset(name for name, section in SECTIONS.items() if settings.is_set(section.setting)),
+    )
     if executor is None:
-        return live, None
+        return live
     policy = PersonForIrreversible(live.policy, catalogue, executor.irreversible, executor.list_places)
     for platform in list_platforms(Platform):
         live = platform.add_action_ports(live, settings)
     live = replace(live, offers=executor.offers, explain_not_live=executor.explain_not_live, listing=executor.listing)
-    return replace(live, executor=executor, policy=policy), executor
+    return replace(live, executor=executor, policy=policy)
+
+
+def _compute_action_digest(settings: Settings) -> str:
+    """Return a digest of the settings that determine which actions are proposed and allowed."""
+    files = [settings.find_file("policy"), settings.find_file("resources"), settings.find_file("clusters")]
+    if hosts := settings.find_file("hosts"):  # Without any, the digest stays what earlier versions stored.
+        files.append(hosts)
+    contents = [file and file.read_bytes() for file in files]
+    return hashlib.sha256(repr((settings.ai == "aws", contents)).encode()).hexdigest()[:16]
 
 
 def executor_of(
@@ -172,13 +205,18 @@ def create_queue_clients(settings: Settings) -> "tuple[tuple[SqsQueue, Aws], ...
     return tuple(clients)
 
 
-def create_sqs_consumers(settings: Settings, intake: Intake) -> "SqsConsumers | None":
+def create_sqs_consumers(
+    settings: Settings, intake: Intake, clients: "Sequence[tuple[SqsQueue, Aws]] | None" = None
+) -> "SqsConsumers | None":
     """Create the consumers for the configured SQS queues. Return None if there are no queues.
+
+    Args:
+        clients: The result of `create_queue_clients`, if the caller already has it.
 
     Raises:
         BadQueue: a queue URL is invalid.
     """
-    ways = create_queue_clients(settings)
+    ways = create_queue_clients(settings) if clients is None else clients
     if not ways:
         return None
     from incident_commander.alerts.sqs import SqsConsumers

@@ -66,7 +66,7 @@ async def build_health_rows(
         *build_plugin_health_rows(settings),
         *(build_queue_rows(queues.list_states()) if queues is not None else ()),
         *_model_rows(model),
-        HealthRow.valid("policy", str(settings.policy_file)) if settings.policy_file else NO_POLICY,
+        HealthRow.valid("policy", str(policy)) if (policy := sources.settings.find_file("policy")) else NO_POLICY,
     )
     rows = _with_problems(rows, configured_parts())
     # Errors quote commands with backticks for the terminal, and these rows are shown on pages.

@@ -41,7 +41,12 @@ _RECORDS: dict[type, TypeAdapter[object]] = {kind: TypeAdapter(kind) for kind in
 
 def add_plugin_sources(sources: Sources, settings: Settings) -> Sources:
     """Add the telemetry sources of the configured plugins after the existing sources."""
-    added = [PluginSource(each) for each in load_plugins("telemetry_sources", settings) if each.value is not None]
+
+    def create() -> list[PluginSource]:
+        plugins = load_plugins("telemetry_sources", settings)
+        return [PluginSource(plugin) for plugin in plugins if plugin.value is not None]
+
+    added = sources.kept.obtain("plugins", None, create)
     return replace(
         add_change_sources(sources, [each for each in added if each.has("changes")]),
         every=(*sources.every, *added),

@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import AsyncIterator, Callable, Collection, Sequence
 from contextlib import asynccontextmanager
-from dataclasses import dataclass, fields, replace
+from dataclasses import dataclass, field, fields, replace
 from typing import Any
 
 from pydantic import SecretStr
@@ -28,6 +28,7 @@ from incident_commander.core.ports import (
 )
 from incident_commander.core.telemetry import Change, LogSearch, Window
 
+from .kept_sources import KeptSources
 from .log_files.source import LogFilesSource
 from .merging import MergedChanges, MergedLogs, MergedMetrics, MergedTopology, MergedTraces, PlacedMetrics
 from .prometheus import PrometheusSource
@@ -53,6 +54,7 @@ class Sources:
         adapt_changes: A function that takes a source of changes and the skipped accounts. It returns a source that
             omits the changes of those accounts, and uses the other accounts' names for the services.
         scanners: The functions that create a scan for risks if it needs the topology of all sources.
+        kept: Provides the sources that a change of the configuration has not affected.
     """
 
     every: tuple[Source, ...] = ()
@@ -68,6 +70,7 @@ class Sources:
     hosts: FleetSource | None = None
     adapt_changes: Callable[[ChangesPort, Collection[str]], ChangesPort] | None = None
     scanners: tuple[Callable[[TopologyPort], CapacityPort], ...] = ()
+    kept: KeptSources = field(default_factory=KeptSources, compare=False)
 
     def live(self, policy: Policy, clock: Clock | None = None) -> Environment:
         """Return the environment for live incidents, which reads its telemetry from these sources."""

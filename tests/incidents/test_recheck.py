@@ -24,7 +24,7 @@ from incident_commander.incidents.stage_context import load_record
 from incident_commander.incidents.summaries.summariser import Summariser
 from incident_commander.incidents.voting.ballots import VotersHere
 from incident_commander.oncall.silences import SilenceAsked, end_silence, set_silence
-from incident_commander.server.composition import Commander, environments
+from incident_commander.server.composition import Commander
 from incident_commander.telemetry.sources import Sources
 from incident_commander.telemetry.unconfigured import build_live_environment
 from incident_commander.web.views.pages.incident.data import IncidentData
@@ -55,7 +55,8 @@ class Watched:
         if shop is not None:
             ports = SimpleNamespace(metrics=self.metrics, topology=AsyncMock(return_value=TOPOLOGY))
             patch.setattr(
-                environments, "create_telemetry_sources", lambda *_: Sources(metrics=(ports,), topology=(ports,))
+                "incident_commander.server.composition.loading.create_telemetry_sources",
+                lambda *_: Sources(metrics=(ports,), topology=(ports,)),
             )
             patch.setattr(stages.base, "collect_telemetry", self._observe)
 
@@ -285,6 +286,32 @@ def test_a_fix_that_nothing_could_run_is_offered_as_soon_as_the_server_restarts_
     assert (blocked.request, build_story(blocked).fix.remedy_place) == (None, "fixes")
     watched.set_up_fixes()
     assert asyncio.run(restart()).rounds[-1].reason.startswith("The server has restarted.")
+
+
+async def test_an_edited_policy_offers_a_blocked_fix_and_withdraws_it_without_a_restart(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    watched, policy = Watched(monkeypatch, OVERLOADED), tmp_path / "policy.toml"
+    watched.set_up_fixes()
+    monkeypatch.setattr(lifecycle, "_LISTEN", timedelta(milliseconds=50))
+    monkeypatch.setattr(follow_up, "APART", timedelta(0))
+    monkeypatch.setattr("incident_commander.server.composition.lifetime.RELOAD_SECONDS", 0.05)
+    monkeypatch.setattr("incident_commander.server.operating.section_files.SETTLE_SECONDS", 0.05)
+
+    async def asked() -> IncidentRecord | None:
+        return record if (record := await watched.record()).request else None
+
+    async def answered() -> IncidentRecord | None:
+        return record if (record := await watched.record()).approvals else None
+
+    policy.write_text(POLICY.format("deny"))
+    async with watched.served(sqlite_home(tmp_path), policy_file=policy):
+        assert (await watched.open()).request is None
+        policy.write_text(POLICY.format("needs_approval"))
+        assert (await first(watched.serving, asked)).rounds[-1].reason == "The policy or configuration has changed."
+        policy.write_text(POLICY.format("deny"))
+        withdrawn = (await first(watched.serving, answered)).approvals[0]
+        assert (withdrawn.answer, withdrawn.reason) == ("expired", "The configuration no longer allows this fix.")
 
 
 def test_a_new_policy_leads_to_an_approval_request_that_stores_nothing_while_it_waits(

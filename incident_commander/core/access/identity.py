@@ -92,7 +92,7 @@ class Identity:
         """
         token = request.headers.get("authorization", "").partition(" ")[2].strip()
         is_personal = not token or token.startswith(PREFIXES["token"]) or self._has_personal_credential(request)
-        hides_something = self.nobody.log_access is not None or self.settings.hosts_file is not None
+        hides_something = self.nobody.log_access is not None or self.settings.find_file("hosts") is not None
         return await self.or_nobody(request) if is_personal or hides_something else self.nobody
 
     async def by_password(self, name: str, password: str, client: str) -> Account:

@@ -28,18 +28,37 @@ class ConfigurationSection:
         setting: The setting that names the file. If it is set, the saved section is not used.
         title: What messages call the section, after "the".
         grants_access: Whether it says which systems the server contacts, or what it may change there.
+        file_keys: The keys in the section whose values are the paths of other files.
     """
 
     setting: str
     title: str
     grants_access: bool = False
+    file_keys: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class SectionProblem:
+    """Why the present version of a section is not in use.
+
+    Attributes:
+        reason: What is wrong, as a sentence without secrets.
+        uses_last_good: Whether the last valid version applies instead. Otherwise, the section is off.
+        is_saved: Whether the section is in the database.
+    """
+
+    reason: str
+    uses_last_good: bool = False
+    is_saved: bool = False
 
 
 SECTIONS: dict[SectionName, ConfigurationSection] = {
     "policy": ConfigurationSection("policy_file", "policy", grants_access=True),
     "resources": ConfigurationSection("resources_file", "list of AWS accounts and resources", grants_access=True),
-    "clusters": ConfigurationSection("kubernetes_file", "list of clusters", grants_access=True),
-    "hosts": ConfigurationSection("hosts_file", "list of hosts", grants_access=True),
+    "clusters": ConfigurationSection(
+        "kubernetes_file", "list of clusters", grants_access=True, file_keys=("kubeconfig",)
+    ),
+    "hosts": ConfigurationSection("hosts_file", "list of hosts", grants_access=True, file_keys=("read_key", "act_key")),
     # A policy's rules can depend on the names, kinds and tiers in the topology.
     "topology": ConfigurationSection("topology_file", "topology", grants_access=True),
     "costs": ConfigurationSection("cost_file", "list of costs"),
@@ -51,3 +70,5 @@ SECTIONS: dict[SectionName, ConfigurationSection] = {
     "cloudwatch_metrics": ConfigurationSection("cloudwatch_metrics", "list of CloudWatch metrics"),
     "datadog_metrics": ConfigurationSection("datadog_metrics", "list of Datadog metrics"),
 }
+SYSTEM_SECTIONS: tuple[SectionName, ...] = ("resources", "clusters", "hosts")
+"""The sections that list the systems on which actions can run."""

@@ -373,6 +373,8 @@ class Receipt(Value):
 
 TRUST_RULE = "trust"
 """The rule name that is reported when the trust level determines the decision."""
+BROKEN_POLICY_RULE = "broken-policy"
+"""The rule that refuses every action while the configuration cannot be used."""
 NOT_SET_UP_RULE = "not-set-up"
 """The rule name that is reported when a plan is permitted, but nothing is set up to run it."""
 

@@ -30,7 +30,7 @@ from typing import Literal, NamedTuple, Protocol
 from incident_commander.core.fixes.action_classes import find_action_class
 from incident_commander.core.fixes.ballot import Certificate
 from incident_commander.core.fixes.manual import Order
-from incident_commander.core.fixes.plan import Action, ApprovalAnswer, Authorisation, Plan, Receipt
+from incident_commander.core.fixes.plan import BROKEN_POLICY_RULE, Action, ApprovalAnswer, Authorisation, Plan, Receipt
 from incident_commander.core.fixes.policy import Circumstances
 from incident_commander.core.incident import Incident
 from incident_commander.core.ports import ActionFailed, Clock, Executor, Policy, SourceUnavailable, TopologyPort
@@ -276,7 +276,7 @@ class Gate:
         register. The `earlier_steps` count towards the limits as if they had just run.
         """
         if plan.action is not None and incident.traits.world == "live" and (reason := self._why_blocked()):
-            return Authorisation(decision="deny", rule="broken-policy", reason=reason)
+            return Authorisation(decision="deny", rule=BROKEN_POLICY_RULE, reason=reason)
         now = await site.clock.now()
         history = await entry.history(incident, compute_rate_window_start(self._catalogue, now), without)
         history += tuple(build_past_action(action, incident, now) for action in earlier_steps)

@@ -18,6 +18,7 @@ from incident_commander.fixes.journal import UNDO
 from incident_commander.fixes.policy.gate import Disputed, Gate, GateRefused
 
 from ..stage_context import StageContext
+from .present_rights import apply_present_rights
 
 ASK_AGAIN_AFTER = (timedelta(seconds=15), timedelta(minutes=1))
 """The delays, on the incident's clock, between attempts to determine whether an action was applied.
@@ -79,16 +80,7 @@ async def run_plan_action(
         key = build_step_key(idempotency_key, position)
         if position:
             await _note_request(context, "action.requested", plan, position, {"action": action, "idempotency_key": key})
-        execute = partial(
-            gate.execute,
-            plan,
-            certificate,
-            context.incident,
-            context.environment,
-            key,
-            approval=approval,
-            position=position,
-        )
+        execute = partial(_execute_step, context, gate, plan, certificate, key, approval, position)
         acted = _recall_failure(context, "action", plan, position) or await _once(
             context, "action", plan, position, key, execute
         )
@@ -99,6 +91,19 @@ async def run_plan_action(
         if not acted.done:
             return acted
     return Acted(done=True, said=_SAID["action"]["applied"])
+
+
+async def _execute_step(
+    context: StageContext,
+    gate: Gate,
+    plan: Plan,
+    certificate: Certificate | Order,
+    key: str,
+    approval: ApprovalAnswer | None,
+    position: int,
+) -> Receipt:
+    site = await apply_present_rights(context.environment, plan.all_steps[position], key)
+    return await gate.execute(plan, certificate, context.incident, site, key, approval=approval, position=position)
 
 
 async def roll_back_action(

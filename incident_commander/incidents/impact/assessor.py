@@ -4,10 +4,10 @@ import asyncio
 import time
 from collections.abc import Collection, Iterator, Sequence
 from datetime import UTC, datetime, timedelta
-from pathlib import Path
 
 from incident_commander.core.base import IncidentId, Value
 from incident_commander.core.event import INSTALLATION, Event, EventKind, NewEvent
+from incident_commander.core.files.file_copy import FileSource
 from incident_commander.core.health import HealthRow
 from incident_commander.core.impact import NOTHING, Assessment, Costs
 from incident_commander.core.ports import Environment, SourceUnavailable, read_or
@@ -29,7 +29,7 @@ ROW = "costs"
 NOT_PRODUCTION = frozenset(("staging", "development", "test", "sandbox"))
 """The environments in which outages are assumed to have no cost."""
 PRICES_SECONDS = 30.0
-"""The interval at which the cost file is read."""
+"""The interval at which an unchanged cost file is compared with the recorded prices."""
 
 _USUAL = timedelta(hours=1)
 _DETAILED = timedelta(hours=6)
@@ -54,7 +54,7 @@ class Assessor:
         self,
         database: Database,
         live: Environment,
-        cost_file: Path | None,
+        cost_file: FileSource | None,
         named: Collection[str],
         rows: dict[str, HealthRow],
     ) -> None:
@@ -62,6 +62,7 @@ class Assessor:
         self._live = live
         self._file = cost_file
         self._named = named
+        self._unusable = ""
         self._rows = rows
         self._refused: tuple[Costs, float] | None = None
         self._is_file_broken = False
@@ -71,6 +72,10 @@ class Assessor:
         """Switch to a different set of telemetry sources."""
         self._live = live
 
+    def use_file(self, cost_file: FileSource | None, named: Collection[str], unusable: str = "") -> None:
+        """Switch to another version of the cost file. `unusable` says why there is none, if it is broken."""
+        self._file, self._named, self._unusable = cost_file, named, unusable
+
     async def read_prices(self) -> None:
         """Record the cost file in the ledger if it has changed.
 
@@ -79,6 +84,8 @@ class Assessor:
         async with self._database.read() as unit:
             recorded = await _prices(unit)
         try:
+            if self._unusable:
+                raise CostFileError(self._unusable)
             costs = await asyncio.to_thread(load_costs, self._file)
             if costs != recorded and not await self._record(costs, recorded):
                 return
@@ -89,7 +96,9 @@ class Assessor:
             return
         self._refused = None
         self._is_file_broken = False
-        if self._file is not None:
+        if self._file is None:
+            self._rows.pop(ROW, None)
+        else:
             self._rows[ROW] = HealthRow(name=ROW, state="ok", detail=text.format_count(len(costs.prices), "price"))
 
     async def assess(self, record: IncidentRecord) -> None:

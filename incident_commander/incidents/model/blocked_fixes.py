@@ -1,6 +1,5 @@
 """Finds the settings that keep a fix from running, whether a model or the built-in checks would propose it."""
 
-import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
@@ -15,7 +14,7 @@ from incident_commander.core.ports import Environment
 from incident_commander.core.store import Database
 from incident_commander.core.telemetry import Observations
 from incident_commander.core.texts.proposal_texts import DRY_RUN, FIX_BLOCKED, FIX_NOT_ALLOWED
-from incident_commander.core.texts.wording import add_full_stop, join_sentences, join_with_and
+from incident_commander.core.texts.wording import add_full_stop, join_sentences
 from incident_commander.fixes.actions.kind import get_action_kind
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.supported import is_supported
@@ -31,9 +30,6 @@ from incident_commander.fixes.policy.authority import (
 from incident_commander.fixes.policy.policy import NO_MATCHING_RULE, NOT_ALLOWED_RULES
 
 from ..workers import Workers
-
-_SERVER_FILE = re.compile(r"IC_[A-Z]+_FILE")
-"""The files that the server reads only when it starts. A host's probe reads its own file for each request."""
 
 
 async def split_blocked_fixes(
@@ -79,7 +75,7 @@ async def explain_dry_run(plan: Plan, environment: Environment) -> str:
         return ""
     settings = await environment.explain_not_live(plan.action)
     is_dry_run = "`live" in settings or advise_turning_on(plan.action) in settings  # A missing key is no dry run.
-    return join_sentences(DRY_RUN, settings, _advise_restart(settings)) if is_dry_run else ""
+    return join_sentences(DRY_RUN, settings) if is_dry_run else ""
 
 
 def refuse_without_executor(plan: Plan, environment: Environment) -> Authorisation | None:
@@ -89,12 +85,12 @@ def refuse_without_executor(plan: Plan, environment: Environment) -> Authorisati
         return None
     workloads = (check.workload for check in plan.checks if check.service == action.target)
     if get_action_kind(action).is_allowed_by_target:
-        setting = _advise_hosts(action)
+        setting = _advise_hosts(action, environment)
     elif workload := next(filter(None, workloads), None):
-        setting = _advise_cluster(action, workload.namespace)
+        setting = _advise_cluster(action, workload.namespace, environment)
     else:
-        setting = _advise_resource(action)
-    reason = join_sentences(FIX_BLOCKED, setting, _advise_restart(setting))
+        setting = _advise_resource(action, environment)
+    reason = join_sentences(FIX_BLOCKED, setting)
     return Authorisation(decision="deny", rule=NOT_SET_UP_RULE, reason=reason)
 
 
@@ -104,7 +100,7 @@ def require_executor(decided: Authorisation, plan: Plan, environment: Environmen
 
 
 async def add_missing_settings(decided: Authorisation, plan: Plan, environment: Environment) -> Authorisation:
-    """If no rule of the policy allows a plan, also name its other missing settings, so one restart is enough."""
+    """If no rule of the policy allows a plan, also name its other missing settings, so one change is enough."""
     if decided.decision != "deny" or decided.rule != NO_MATCHING_RULE or plan.action is None:
         return decided
     if environment.explain_not_live is None or not environment.offers(plan.action):
@@ -112,9 +108,7 @@ async def add_missing_settings(decided: Authorisation, plan: Plan, environment: 
     if not (by_executor := await environment.explain_not_live(plan.action)):
         return decided
     settings = _join_remedies(_advise_rule(plan.action, environment), by_executor)
-    return decided.updated(
-        {"reason": join_sentences(add_full_stop(decided.reason), settings, _advise_restart(settings))}
-    )
+    return decided.updated({"reason": join_sentences(add_full_stop(decided.reason), settings)})
 
 
 async def explain_forbidden_steps(
@@ -153,13 +147,13 @@ class _Configuration:
         if environment.executor is not None and environment.offers(action):
             by_executor = await environment.explain_not_live(action) if environment.explain_not_live else ""
         else:
-            by_executor = _explain_missing_executor(action, self.catalogue[action.name], self.telemetry)
+            by_executor = _explain_missing_executor(action, self.catalogue[action.name], self.telemetry, environment)
             if fix.blocked_by and not get_action_kind(action).is_allowed_by_target:
                 by_executor = ""  # The platform has already named its own setting.
             elif not by_executor:
                 return None
         settings = _join_remedies(fix.blocked_by, by_executor, self._explain_denial(fix))
-        return fix.updated({"blocked_by": join_sentences(settings, _advise_restart(settings))})
+        return fix.updated({"blocked_by": settings})
 
     def decide(self, plan: Plan, position: int) -> Authorisation:
         """Apply the policy and the rate limits to one step of a plan, as if the steps before it had just run."""
@@ -192,33 +186,40 @@ def _advise_rule(action: Action, environment: Environment) -> str:
     return f"Add a rule to IC_POLICY_FILE that allows {action.name} on {action.listed_target} at this time."
 
 
-def _advise_hosts(action: Action) -> str:
+def _advise_hosts(action: Action, environment: Environment) -> str:
+    if "hosts" not in environment.file_sections:
+        return _advise_connecting(f"the host of {action.target}")
     return f"Set up actions in IC_HOSTS_FILE, and add {action.name} to `live` there."
 
 
-def _advise_cluster(action: Action, namespace: str) -> str:
+def _advise_cluster(action: Action, namespace: str, environment: Environment) -> str:
+    if "clusters" not in environment.file_sections:
+        return _advise_connecting(f"the namespace {namespace}")
     return f"Add {namespace} to `act_in`, and {action.name} to `actions` and `live`, in IC_KUBERNETES_FILE."
 
 
-def _advise_resource(action: Action) -> str:
+def _advise_resource(action: Action, environment: Environment) -> str:
+    if "resources" not in environment.file_sections:
+        return _advise_connecting(f"the system that runs {action.target}")
     return f"List the resource of {action.target} in IC_RESOURCES_FILE, and add {action.name} to `live` there."
 
 
-def _advise_restart(settings: str) -> str:
-    files = list(dict.fromkeys(_SERVER_FILE.findall(settings.replace("the resources file", "IC_RESOURCES_FILE"))))
-    return f"Restart the server after you change {join_with_and(files)}." if files else ""
+def _advise_connecting(system: str) -> str:
+    return f"On the Setup page, connect {system} under Your systems, and allow this fix under Fixes."
 
 
-def _explain_missing_executor(action: Action, spec: ActionSpec, telemetry: Observations) -> str:
+def _explain_missing_executor(
+    action: Action, spec: ActionSpec, telemetry: Observations, environment: Environment
+) -> str:
     """Name the setting with which the target's platform would run an action. It is empty if there is none."""
     if get_action_kind(action).is_allowed_by_target:
-        return _advise_hosts(action)
+        return _advise_hosts(action, environment)
     if running := find_running_workload(telemetry.clusters, action.target):
-        return _advise_cluster(action, running.workload.namespace) if spec.patches else ""
+        return _advise_cluster(action, running.workload.namespace, environment) if spec.patches else ""
     resources = (resource for account in telemetry.accounts for resource in account.resources)
     is_on_aws = any(resource.service == action.target for resource in resources)
     # A webhook can run any general action, so elsewhere only the undo of a recorded release is worth naming.
     is_fitting = is_on_aws or get_action_kind(action).undoes_release
     if is_fitting and (spec.cure_only or (spec.on and is_supported(action, frozenset(), telemetry))):
-        return _advise_resource(action)
+        return _advise_resource(action, environment)
     return ""

@@ -6,13 +6,13 @@ approval.
 
 import asyncio
 from collections.abc import Callable
-from functools import partial
+from contextlib import AbstractAsyncContextManager
 from typing import TypeVar
 
 from incident_commander.core.base import IncidentId
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.fixes.plan import Action
-from incident_commander.core.ports import Policy
+from incident_commander.core.ports import Environment, Policy
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store.manual_changes import record_manual_change, require_open_real_incident
 from incident_commander.core.texts import wording as text
@@ -34,12 +34,12 @@ class Assistance:
     """
 
     def __init__(self, stages: Stages, connect: Callable[[], Sources], policy: Policy) -> None:
-        self.database, self._stages, self.live = (
-            stages.database,
-            stages,
-            partial(open_live_environment, connect, policy),
-        )
+        self.database, self._stages, self._connect, self.policy = stages.database, stages, connect, policy
         self._diagnosing = asyncio.Lock()
+
+    def live(self) -> AbstractAsyncContextManager[Environment]:
+        """Open a live environment with sources of its own."""
+        return open_live_environment(self._connect, self.policy)
 
     async def diagnose(self, incident_id: IncidentId) -> Diagnosis:
         """Diagnose an incident from current telemetry without storing the result."""

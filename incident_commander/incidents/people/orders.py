@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 from incident_commander.core.base import Digest, IncidentId, ServiceName
+from incident_commander.core.files.sections import SYSTEM_SECTIONS
 from incident_commander.core.fixes.action_names import HOST_ACTIONS
 from incident_commander.core.fixes.manual import Order
 from incident_commander.core.fixes.plan import Action, ApprovalAnswer, Authorisation, Plan
@@ -146,6 +147,8 @@ def _require_offered(action: Action, environment: Environment) -> None:
     files = "IC_RESOURCES_FILE and IC_KUBERNETES_FILE"
     if environment.host_services is not None:
         files = "IC_RESOURCES_FILE, IC_KUBERNETES_FILE and the policy file of the service's host"
+    if environment.file_sections.isdisjoint(SYSTEM_SECTIONS):
+        files = "Your systems and Fixes on the Setup page"
     raise NotPossible(f"nothing is set up to run this: {text.describe_action(action)}; see {files}")
 
 

@@ -4,6 +4,7 @@ import asyncio
 import logging
 import secrets
 import time
+from collections.abc import Callable
 from datetime import datetime, timedelta
 from typing import cast
 
@@ -45,7 +46,7 @@ class Dispatcher:
         self._heard: dict[str, tuple[int, float]] = {}
         self._awaited: set[str] = set()
 
-    async def run(self, own: Terms, sources: SourceGroup, read_here: Read) -> None:
+    async def run(self, read_terms: Callable[[], Terms], sources: SourceGroup, read_here: Read) -> None:
         """Tell the queue which slots the followers offer, until cancelled. `read_here` replaces a failed follower."""
         connections = create_workflow_pool(self._url)
         self._client = client = create_workflow_client(self._url, SCHEMA, connections)
@@ -56,7 +57,9 @@ class Dispatcher:
             await sources.check()
             while True:
                 states = sources.list_states()
-                await self._look(client, own.with_sources(states), leader_reads_all=can_read_all_sources(states))
+                await self._look(
+                    client, read_terms().with_sources(states), leader_reads_all=can_read_all_sources(states)
+                )
                 if time.monotonic() > tidy_at:
                     tidy_at = time.monotonic() + FORGOTTEN_SECONDS
                     await self._tidy(client)

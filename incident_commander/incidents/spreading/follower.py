@@ -61,7 +61,7 @@ class Follower:
         self._workflow = workflow
         self._create_offer: Callable[[], Awaitable[None]] | None = None
 
-    async def run(self, own: Terms, started: Callable[[], None]) -> None:
+    async def run(self, read_terms: Callable[[], Terms], started: Callable[[], None]) -> None:
         """Take work until cancelled."""
         if self._create_offer is None:
             DBOS.workflow(name=READ)(self._workflow)
@@ -76,6 +76,7 @@ class Follower:
                     with SetWorkflowID(name):
                         await self._create_offer()
                     await DBOS.register_queue_async(name, polling_interval_sec=_POLL_SECONDS)
+                own = read_terms()
                 slots = self._slots if await self._is_fit(own) else 0
                 offer = FollowerOffer(
                     beat=beat,

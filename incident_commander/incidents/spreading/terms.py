@@ -8,6 +8,8 @@ from pathlib import Path
 from pydantic import SecretStr
 
 from incident_commander.core.base import Value
+from incident_commander.core.files.file_copy import FileCopy
+from incident_commander.core.files.sections import SECTIONS
 from incident_commander.core.settings import Settings
 from incident_commander.telemetry.source import SourceState
 
@@ -34,14 +36,17 @@ class Terms(Value):
 
     @classmethod
     def of(cls, settings: Settings) -> "Terms":
-        """Return this worker's terms without its sources. This reads files, so it blocks."""
-        chosen = {f"IC_{name.upper()}": value for name, value in settings if name.startswith(_SOURCE_SETTINGS)}
+        """Return this worker's terms without its sources. The first call reads the program's files, so it blocks."""
+        values = dict(settings) | {
+            section.setting: file for name, section in SECTIONS.items() if (file := settings.find_file(name))
+        }
+        chosen = {f"IC_{name.upper()}": value for name, value in values.items() if name.startswith(_SOURCE_SETTINGS)}
         # Each worker may have its own credentials.
         digests = {name: _digest(each) for name, each in chosen.items() if each and not isinstance(each, SecretStr)}
         return cls(code=_code(), settings=digests)
 
     def shared_digest(self) -> str:
-        """Return a digest of the terms that do not change while the worker runs."""
+        """Return a digest of the terms without the states of the sources."""
         return _digest({"code": self.code, **self.settings})
 
     def with_sources(self, states: Sequence[SourceState]) -> "Terms":
@@ -71,7 +76,7 @@ def can_read_all_sources(states: Sequence[SourceState]) -> bool:
 
 
 def _digest(value: object) -> str:
-    if isinstance(value, Path):
+    if isinstance(value, Path | FileCopy):
         value = value.read_bytes()
     elif isinstance(value, SecretStr):  # such as a header that selects a tenant
         value = value.get_secret_value()

@@ -27,7 +27,7 @@ class ActionStages(BaseStages):
         """Register the checks, then run the action once, through the gate."""
         plan, certificate = get_decided_plan(context)
         key = f"{context.incident.id}/{certificate.round}/{plan.digest[:16]}"
-        # The server may have restarted with other settings since the decision. A fix that has started is completed.
+        # The configuration may have changed since the decision. A fix that has started is completed.
         has_started = any(
             event.payload["idempotency_key"] == key for event in context.record.of_kind("action.requested")
         )

@@ -84,9 +84,7 @@ class AnalysisStages(BaseStages):
             await self._wait_for_model(context, case, found)
             return "go_on"
         async with self.database.write() as unit:
-            conditions = await read_incident_conditions(
-                unit, context.incident, context.environment, self.configuration, case.now
-            )
+            conditions = await read_incident_conditions(unit, context.incident, context.environment, case.now)
             await note_investigation(unit, context.incident.id, case.now, conditions)
             await store_suspect_keys(unit, context.incident.id, case.alerts, found)
         if self.same_cause is not None and found.cause is not None:

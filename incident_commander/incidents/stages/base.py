@@ -47,8 +47,6 @@ class BaseStages:
         models: The services of the connected language model.
         same_cause: Merges incidents that have the same cause. If None, incidents are not merged.
         assess: Records what a real incident cost. If None, costs are not recorded.
-        configuration: A digest of the policy and of the resources that actions can change. A change to it triggers new
-            investigations.
         learning: Provides the weights for diagnosing real incidents. If None, the default weights are used.
         read_elsewhere: Has another worker read and diagnose an incident, if the incident holds a slot of that worker.
         summarise: Requests the summary of a case for the Investigate tab, without waiting for it.
@@ -71,7 +69,6 @@ class BaseStages:
     models: ModelsInUse = field(default_factory=ModelsInUse)
     same_cause: SameCause | None = None
     assess: Callable[[IncidentRecord], Awaitable[None]] | None = None
-    configuration: str = ""
     learning: Learning | None = None
     read_elsewhere: Read = skip_remote_reading
     summarise: Callable[[Case, Diagnosis | None], None] = lambda case, diagnosis: None

@@ -1,7 +1,7 @@
 """Adds a team's runbooks and tools to an investigation."""
 
 import asyncio
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -41,12 +41,17 @@ class IncidentKnowledge:
 
 @dataclass(frozen=True, slots=True)
 class TeamKnowledge:
-    """Finds the runbooks for an incident's alerts, and connects the team's tools."""
+    """Finds the runbooks for an incident's alerts, and connects the team's tools.
+
+    Attributes:
+        list_servers: Returns the MCP servers in place of `servers`, if they can change while the server runs.
+    """
 
     knowledge_base: Retriever | None = None
     folder: Path | None = None
     sites: RunbookSites = field(default_factory=RunbookSites)
     servers: tuple[McpServer, ...] = ()
+    list_servers: Callable[[], tuple[McpServer, ...]] | None = None
 
     @classmethod
     def of(cls, settings: Settings) -> Self:
@@ -70,7 +75,8 @@ class TeamKnowledge:
         (linked, unread), (found, unsearched) = await asyncio.gather(
             self.sites.read_linked_runbooks(() if asked.practice else alerts), search.about(alerts)
         )
-        async with open_mcp_tools(() if asked.practice else self.servers) as offers:
+        servers = self.list_servers() if self.list_servers else self.servers
+        async with open_mcp_tools(() if asked.practice else servers) as offers:
             yield IncidentKnowledge(
                 runbooks=tuple(linked or found),
                 tools=(*search.tools(), *(tool for offer in offers for tool in offer.tools)),

@@ -21,7 +21,9 @@ from .telemetry.names import AwsServiceNames
 def add_configured_accounts(sources: Sources, settings: Settings) -> Sources:
     """Add the configured AWS accounts and regions to the telemetry sources."""
     stated = frozenset(service.name for service in get_file_topology(sources).services)
-    return add_aws_sources(sources, create_account_sources(settings, stated=stated))
+    inputs = settings.find_file("resources"), settings.find_file("cloudwatch_metrics"), stated
+    accounts = sources.kept.obtain("aws", inputs, lambda: create_account_sources(settings, stated=stated))
+    return add_aws_sources(sources, accounts)
 
 
 async def choose_aws_sources(settings: Settings, handlers: Handlers | None = None) -> tuple[AwsSource, ...]:

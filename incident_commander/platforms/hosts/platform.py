@@ -81,7 +81,8 @@ class HostsPlatform(Platform):
         from .sources import add_host_sources
         from .telemetry.source import HostsSource
 
-        return add_host_sources(sources, HostsSource(fleet))
+        hosts = sources.kept.obtain("hosts", settings.find_file("hosts"), lambda: HostsSource(fleet))
+        return add_host_sources(sources, hosts)
 
     def load_fixes(self) -> PlatformFixes:
         from .fixes import HostFixes

@@ -83,7 +83,10 @@ class KubernetesPlatform(Platform):
         from .sources import add_kubernetes_sources
         from .telemetry import KubernetesSource
 
-        return add_kubernetes_sources(sources, [KubernetesSource(Kube(*named)) for named in clusters.items()])
+        def create() -> list[KubernetesSource]:
+            return [KubernetesSource(Kube(*named)) for named in clusters.items()]
+
+        return add_kubernetes_sources(sources, sources.kept.obtain("clusters", settings.find_file("clusters"), create))
 
     def load_connector(self) -> Connector:
         from .connecting.connector import KubernetesConnector

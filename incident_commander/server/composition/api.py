@@ -1,12 +1,11 @@
 """Collects the services that the HTTP API needs."""
 
-from collections.abc import Sequence
 from functools import partial
 
 from incident_commander.alerts import Sns, SnsOverHttps, SnsTrust, hash_routing_key
-from incident_commander.alerts.sources import AlertEndpoint, any_sender
+from incident_commander.alerts.sources import any_sender
 from incident_commander.alerts.sources.plugins import build_plugin_endpoints
-from incident_commander.alerts.webhooks.examples import load_custom_senders
+from incident_commander.alerts.webhooks.sender_file import Sender
 from incident_commander.core.access import Authenticator
 from incident_commander.core.access.slack_signature import SlackSignatures
 from incident_commander.core.settings import Settings
@@ -21,6 +20,7 @@ from ..configuration_file.parts.part import ConfiguredInstallation
 from ..configuration_file.service import ConfigurationFile
 from .environments import AllEnvironments
 from .foundation import Foundation
+from .loading import LoadedSections
 from .people import SlackServices
 from .response import Response
 
@@ -39,6 +39,20 @@ def collect_api_services(
     """Return the services of the API. If `sns` is None, the real Amazon SNS is used."""
     settings = base.settings
     plugins = build_plugin_endpoints(settings)
+    senders, incomplete_paths = list[Sender](), set[str]()
+    assistance = Assistance(response.stages, environments.connect, environments.connections.environment.policy)
+
+    def use_sections(loaded: LoadedSections) -> None:
+        senders[:] = loaded.senders
+        assistance.policy = loaded.environment.policy
+        if "senders" in environments.connections.section_problems or loaded.settings.switched_off("alert_senders"):
+            incomplete_paths.add(any_sender.ENDPOINT.path)
+        else:
+            incomplete_paths.discard(any_sender.ENDPOINT.path)
+
+    if settings.switched_off("plugin_options"):
+        incomplete_paths.update(endpoint.path for endpoint in plugins)
+    environments.reloader.follow(use_sections)
     return ApiServices(
         response.intake,
         operations.database,
@@ -46,8 +60,8 @@ def collect_api_services(
         access,
         sns=SnsTrust(SnsOverHttps() if sns is None else sns, settings.sns_topics),
         plugin_endpoints=plugins,
-        incomplete_paths=_incomplete_paths(settings, plugins),
-        senders=load_custom_senders(settings.alert_senders),
+        incomplete_paths=incomplete_paths,
+        senders=senders,
         pagerduty_integrations=frozenset(
             hash_routing_key(key.get_secret_value()) for key in settings.pagerduty_routing_keys
         ),
@@ -58,7 +72,7 @@ def collect_api_services(
         permission=permission,
         overrides=operations.overrides,
         notifications=operations.notifications,
-        assistance=Assistance(response.stages, environments.connect, environments.connections.environment.policy),
+        assistance=assistance,
         configuration=_build_configuration(base, operations),
         leads=lambda: base.leadership.leads,
     )
@@ -72,11 +86,6 @@ def _build_configuration(base: Foundation, operations: Operations) -> Configurat
 
     installation = ConfiguredInstallation(base.database, base.settings, operations.notifications, base.ladder)
     return ConfigurationFile(installation, operations.setup.sections, refresh)
-
-
-def _incomplete_paths(settings: Settings, plugins: Sequence[AlertEndpoint]) -> frozenset[str]:
-    endpoints = {"alert_senders": (any_sender.ENDPOINT,), "plugin_options": plugins}
-    return frozenset(endpoint.path for name in endpoints if settings.switched_off(name) for endpoint in endpoints[name])
 
 
 def _slack_app(settings: Settings, slack: SlackServices) -> SlackApp | None:

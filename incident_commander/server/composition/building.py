@@ -67,11 +67,12 @@ def build_commander(
     access = Authenticator(token, Attempts())
     base = build_foundation(settings, awaited=awaited)
     environments = build_environments(base, assumptions, services, without)
-    models = build_models(base, recorded_model)
+    models = build_models(base, environments.reloader, recorded_model)
     environments.connections.followers.append(models.live.use)
     response = build_response(base, environments, models, memory or settings.memory)
     operations, slack = build_operations(base, environments, models, response)
     permission = Permission(Identity(settings, base.database, access))
+    environments.reloader.follow(lambda loaded: setattr(permission.identity, "settings", loaded.settings))
     lost_alerts = LostAlerts(operations.notifications.warn)
     if response.queues is not None:
         response.queues.report_refusals(lost_alerts.report)
@@ -102,7 +103,7 @@ def build_commander(
         token=token,
         access=access,
         api=api,
-        executor=environments.executor,
+        reloader=environments.reloader,
         asking=slack.asking,
         sources=environments.connections,
         queues=response.queues,

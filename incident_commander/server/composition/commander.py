@@ -35,6 +35,7 @@ from incident_commander.web.views.recording.recorder import RunRecorder
 from ..operating.jobs import Job
 from ..operating.leadership import Leadership
 from ..operating.part_monitor import PartMonitor
+from .reloading import SectionReloader
 
 if TYPE_CHECKING:
     from incident_commander.alerts.sqs import SqsConsumers
@@ -70,7 +71,7 @@ class Commander:
     token: TokenSource
     access: Authenticator
     api: FastAPI
-    executor: "JournalExecutor | RoutingExecutor | None"
+    reloader: SectionReloader
     asking: SlackAsking | None
     sources: LiveConnections
     queues: "SqsConsumers | None"
@@ -84,3 +85,8 @@ class Commander:
     model_queue: Job
     slack_threads: SlackThreads | None
     scanner: RiskScanner
+
+    @property
+    def executor(self) -> "JournalExecutor | RoutingExecutor | None":
+        """The executor for the systems that are connected now, or None if no action can run on any."""
+        return self.reloader.loaded.executor

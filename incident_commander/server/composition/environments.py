@@ -10,17 +10,13 @@ from fastapi import FastAPI
 
 from incident_commander.core.base import JsonObject, RunId
 from incident_commander.core.ports import Environment
-from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database
 from incident_commander.core.telemetry import Signal
 from incident_commander.demo.runs.scoring import HindsightScorer, RunHindsight
 from incident_commander.demo.simulator import POLICY_FILE, Assumptions, DemoCompany
 from incident_commander.demo.simulator.topology import Company
-from incident_commander.fixes.journal import JournalExecutor
 from incident_commander.fixes.policy.irreversible import PersonForIrreversible
-from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.fixes.policy.policy_file import load_policy
-from incident_commander.fixes.routing import RoutingExecutor
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.telemetry.recorded_changes import RecordedChanges
 from incident_commander.telemetry.sources import Sources
@@ -30,8 +26,9 @@ from incident_commander.web.setup.live import LiveConnections
 from incident_commander.web.setup.saved import NOTHING_SAVED
 from incident_commander.web.ui.hosting.cache import get_cache_folder
 
-from ..connections import create_live_environment, create_routing, create_telemetry_sources
+from ..connections import create_routing, create_telemetry_sources
 from .foundation import Foundation
+from .reloading import SectionReloader
 
 
 class OwnEndpoint:
@@ -63,7 +60,7 @@ class AllEnvironments:
     database: Database
     connections: LiveConnections
     connect: Callable[[], Sources]
-    executor: JournalExecutor | RoutingExecutor | None
+    reloader: SectionReloader
     routing: Routing
     company: DemoCompany
     own_endpoint: OwnEndpoint
@@ -88,16 +85,9 @@ def build_environments(
     """Create the environments. The arguments are described in the docstring of `build`."""
     settings, database = base.settings, base.database
     reported = RecordedChanges(database)
-
-    def build(settings: Settings) -> tuple[Sources, Environment, JournalExecutor | RoutingExecutor | None]:
-        sources = create_telemetry_sources(settings, reported, reported.deploys_before)
-        for account in sources.aws:
-            account.keep_readings_in(database)
-        return sources, *create_live_environment(settings, sources, base.catalogue, database, DenyAll())
-
-    sources, live, executor = build(settings)
     routing = create_routing(settings, NOTHING_SAVED)  # `running` adds what is saved, once the database is open
-    connections = LiveConnections(database, settings, sources, live, routing, lambda changed: build(changed)[:2])
+    reloader = SectionReloader(base, reported, routing)
+    connections = reloader.connections
 
     def connect() -> Sources:
         return create_telemetry_sources(connections.settings, reported, reported.deploys_before, connections.saved)
@@ -108,4 +98,4 @@ def build_environments(
     company = DemoCompany(
         database, policy, own_endpoint.post, lambda: datetime.now(UTC), hindsight, assumptions, services
     )
-    return AllEnvironments(database, connections, connect, executor, routing, company, own_endpoint, without)
+    return AllEnvironments(database, connections, connect, reloader, routing, company, own_endpoint, without)

@@ -24,6 +24,7 @@ from incident_commander.incidents.workers import Workers
 
 from ..operating.leadership import Leadership
 from ..operating.part_monitor import PartMonitor
+from ..operating.section_versions import SectionVersions
 
 JUDGES_REST_SECONDS = 30.0
 """How long the processes that score demo runs and verify the ledger stay alive after their last job."""
@@ -34,6 +35,7 @@ class Foundation:
     """The services that depend on nothing but the settings.
 
     Attributes:
+        settings: The settings with which the server started. `sections` follows their files.
         analysts: The worker processes in which the agents run.
         judges: The worker process that scores demo runs, repeats votes and forecasts risks.
         verifiers: The worker process that verifies the ledger. That can take minutes, so it has no other job.
@@ -43,6 +45,7 @@ class Foundation:
     settings: Settings
     database: Database
     leadership: Leadership
+    sections: SectionVersions
     parts: PartMonitor
     catalogue: Catalogue
     ladder: Ladder
@@ -70,11 +73,13 @@ def build_foundation(settings: Settings, *, awaited: bool) -> Foundation:
     """
     database, catalogue, analysts = build_database(settings), load_catalogue(), Workers(settings.analysis_processes)
     load_all(settings)
+    sections = SectionVersions(settings)
     return Foundation(
         settings=settings,
         database=database,
         leadership=Leadership(database),
-        parts=PartMonitor(settings, database),
+        sections=sections,
+        parts=PartMonitor(settings, database, sections),
         catalogue=catalogue,
         ladder=load_installed_ladder(catalogue),
         quorum=load_quorum_rule(),

@@ -20,7 +20,7 @@ from incident_commander.web.setup.live import RELOAD_SECONDS
 
 from ..operating import remasking, retention
 from ..operating.data_folder import prepare_data_folder
-from ..operating.jobs import Job, create_periodic_job, run_background_jobs
+from ..operating.jobs import Job, create_following_job, create_periodic_job, run_background_jobs
 from ..operating.leader import create_leader_lock, join_election
 from ..operating.leadership import REPORT_SECONDS
 from ..process import ensure_installation_id
@@ -50,14 +50,13 @@ async def open_worker(commander: Commander, *, wait: bool = True) -> AsyncIterat
     prepare_data_folder(settings)
     await asyncio.to_thread(upgrade_schema, settings.resolved_database_url())
     await commander.company.lead(False)
-    await commander.parts.take_snapshots()
     await database.open()
     async with contextlib.AsyncExitStack() as stack:
         stack.push_async_callback(database.close)
-        await commander.parts.store_snapshots()
         await commander.notifications.load_saved_routes(read_calendars=False)  # before anybody is paged
         await commander.overrides.load()
         await commander.sources.reload()
+        await commander.parts.take_snapshots()
         await commander.operations.personal_channels.load()
         for pool in (commander.analysts, commander.judges, commander.verifiers):
             pool.open()
@@ -66,12 +65,13 @@ async def open_worker(commander: Commander, *, wait: bool = True) -> AsyncIterat
             create_periodic_job(OTHERS_SECONDS, database.announce_others),
             create_periodic_job(TIDY_SECONDS, commander.company.tick),
             create_periodic_job(LOAD_SECONDS, commander.overrides.load),
-            create_periodic_job(RELOAD_SECONDS, commander.sources.reload),
+            create_periodic_job(RELOAD_SECONDS, commander.sources.reload_saved),
+            create_periodic_job(RELOAD_SECONDS, commander.reloader.reload),
             create_periodic_job(RELOAD_SECONDS, commander.operations.personal_channels.load),
             create_periodic_job(RELOAD_SECONDS, commander.model.prepare),
             *optional.create_part_watch_jobs(commander),
             commander.analysts.warm,
-            commander.sources.check,
+            partial(optional.check_new_sources, commander),
             commander.lost_alerts.run,
             lambda: commander.notifications.stand_by(lambda: leadership.leads),
             lambda: commander.notifications.reload(lambda: leadership.leads),
@@ -82,9 +82,7 @@ async def open_worker(commander: Commander, *, wait: bool = True) -> AsyncIterat
         if commander.queues is not None:
             stack.callback(commander.queues.close)
             jobs.append(commander.queues.run)
-        if commander.executor is not None:
-            stack.push_async_callback(commander.executor.close)
-        stack.push_async_callback(commander.sources.close)
+        stack.push_async_callback(commander.reloader.close)
         stack.push_async_callback(commander.company.close)
         investigations = optional.Investigations(commander, ensure_installation_id(settings.data_dir), TIDY_SECONDS)
         jobs.append(partial(spreading.follow_leader, commander))
@@ -112,7 +110,11 @@ async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[N
             expiry.LOOK_SECONDS, expiry.Expiry(commander.database, intake, commander.notifications.routing).look
         ),
         investigations,
-        create_periodic_job(PRICES_SECONDS, commander.assessor.read_prices),
+        create_following_job(
+            PRICES_SECONDS,
+            commander.assessor.read_prices,
+            lambda: commander.reloader.loaded.settings.find_file("costs"),
+        ),
         create_periodic_job(STORE_SECONDS, partial(commander.operations.results.count_all, store=True)),
         commander.notifications.run,
         create_periodic_job(notices.LOOK_SECONDS, commander.operations.absences.look),

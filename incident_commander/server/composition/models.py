@@ -1,7 +1,7 @@
 """Creates the services that use the connected language model, and replaces them when the model changes."""
 
 import asyncio
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 
 from incident_commander.core.access.senders import is_sender_authenticated
@@ -15,6 +15,7 @@ from incident_commander.web.setup.live_model import LiveModel
 
 from .foundation import Foundation
 from .recorded_model import RecordedModel
+from .reloading import SectionReloader
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,9 +38,10 @@ class ConnectedModels:
         await queue.run(lambda: self.in_use.investigations is investigations)
 
 
-def build_models(base: Foundation, recorded: RecordedModel | None = None) -> ConnectedModels:
+def build_models(base: Foundation, reloader: SectionReloader, recorded: RecordedModel | None = None) -> ConnectedModels:
     """Create the services without calling a model."""
-    live, in_use = LiveModel(base.database, base.settings, base.message_text), ModelsInUse()
+    without_servers = base.settings.with_files({"mcp": None})  # Each investigation asks for the present ones.
+    live, in_use = LiveModel(base.database, without_servers, base.message_text), ModelsInUse()
 
     def connect() -> None:
         settings, services = live.settings, live.services
@@ -49,9 +51,11 @@ def build_models(base: Foundation, recorded: RecordedModel | None = None) -> Con
         # No stage waits for a model of another endpoint.
         is_aws = settings.ai == "aws"
         in_use.advisor = AiAdvisor(services, settings.ai_practice, settings.memory != "off") if is_aws else None
+        knowledge = replace(services.investigator.knowledge, list_servers=lambda: reloader.loaded.mcp_servers)
+        investigator = replace(services.investigator, knowledge=knowledge)
         in_use.investigations = ModelInvestigations(
             base.database,
-            services.investigator if recorded is None else recorded.investigator(base.database),
+            investigator if recorded is None else recorded.investigator(base.database),
             services.guard,
             base.analysts,
             base.catalogue,

@@ -11,7 +11,7 @@ from incident_commander.incidents.fixing.order_watch import OrderWatch
 from incident_commander.telemetry.sources import REFRESH_SECONDS
 
 from ..operating import part_monitor, retention
-from ..operating.jobs import Job, create_periodic_job, run_background_jobs
+from ..operating.jobs import Job, create_following_job, create_periodic_job, run_background_jobs
 from ..operating.optional_parts import keep_part_running
 from ..operating.part_notices import PartNotices, Problems
 from ..operating.traces import open_tracer
@@ -97,7 +97,9 @@ class Investigations:
             partial(follow_up.fill, lifecycle.queue),
             partial(lifecycle.queue.run, follow_up.follow),
             lambda: follow_up.watch(commander.sources),
-            create_periodic_job(REFRESH_SECONDS, commander.sources.refresh),
+            create_following_job(
+                REFRESH_SECONDS, commander.sources.refresh, lambda: commander.sources.sources.infrastructure
+            ),
             create_periodic_job(retention.EVERY_SECONDS, lifecycle.engine.forget),
             partial(spreading.dispatch_work, commander),
             commander.model_queue,
@@ -111,6 +113,17 @@ class Investigations:
                 await lifecycle.engine.watch()
         finally:
             follow_up.close()
+
+
+async def check_new_sources(commander: Commander) -> None:
+    """Test each source once, at the start or when it has been connected, until cancelled."""
+    checked = commander.sources.sources.every
+    await commander.sources.check()
+    while True:
+        present = commander.reloader.loaded.sources.every
+        await asyncio.gather(*(source.check() for source in present if source not in checked))
+        checked = present
+        await asyncio.sleep(part_monitor.LOOK_SECONDS)
 
 
 async def run_tracing(commander: Commander) -> None:

@@ -138,6 +138,7 @@ def build_operations(
         conversations=Conversations(database, None),
         live_queries=LiveQueries(stages, environments, environments.connect),
     )
+    environments.reloader.follow(lambda loaded: setattr(operations, "status_file", loaded.status_file))
     model.follow(partial(_use_model, operations, environments, models, response))
     return operations, SlackServices(slack, asking, _threads(base, operations, slack))
 

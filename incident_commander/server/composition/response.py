@@ -1,6 +1,5 @@
 """Creates the services that take an incident from its first alert to its postmortem."""
 
-import hashlib
 from dataclasses import dataclass, replace
 from datetime import timedelta
 from functools import partial
@@ -11,7 +10,6 @@ from incident_commander.core.access.senders import is_sender_authenticated
 from incident_commander.core.base import IncidentId
 from incident_commander.core.diagnosis.memory import MemoryMode
 from incident_commander.core.health import HealthRow
-from incident_commander.core.settings import Settings
 from incident_commander.core.store import build_workflow_database_url
 from incident_commander.demo.runs.driver import DemoDriver
 from incident_commander.demo.runs.pacing import apply_pacing
@@ -36,9 +34,10 @@ from incident_commander.incidents.voting.quarantine import Quarantine
 from incident_commander.incidents.workflows.queue import InvestigationQueue
 from incident_commander.oncall.channels import AppriseNotifier
 
-from ..connections import create_sqs_consumers, load_service_names
+from ..connections import create_sqs_consumers
 from .environments import AllEnvironments
 from .foundation import Foundation
+from .loading import LoadedSections
 from .models import ConnectedModels
 
 if TYPE_CHECKING:
@@ -71,10 +70,10 @@ def build_response(
     async def opened(incident_id: IncidentId) -> None:
         await follow_up.queue_new_incident(incident_id)
 
-    names, exports = load_service_names(settings), dict[str, HealthRow]()
-    intake = Intake(database, environments, opened, names, timedelta(hours=settings.alert_expiry_hours))
-    assessor = Assessor(database, environments.connections.environment, settings.cost_file, names.values(), exports)
-    environments.connections.listeners.append(assessor.use)
+    connections, loaded, exports = environments.connections, environments.reloader.loaded, dict[str, HealthRow]()
+    intake = Intake(database, environments, opened, loaded.names, timedelta(hours=settings.alert_expiry_hours))
+    assessor = Assessor(database, connections.environment, None, (), exports)
+    connections.listeners.append(assessor.use)
     memory, learning = LocalMemory(database, mode), Learning(database)
     workflows = build_workflow_database_url(settings.resolved_workflow_database_url(), with_limits=True)
     waiting = InvestigationQueue(settings.concurrent_investigations, lambda: intake.in_storm)
@@ -89,7 +88,18 @@ def build_response(
     )
     recheck = Recheck(stages, environments)
     follow_up = FollowUp(database, lifecycle.take_turn, changed=recheck.change, update_proposals=proposals.update)
-    queues = create_sqs_consumers(settings, intake)
+    queues = create_sqs_consumers(settings, intake, loaded.queue_clients)
+
+    def use_sections(loaded: LoadedSections) -> None:
+        intake.names = loaded.names
+        problem = connections.section_problems.get("costs")
+        unusable = problem.reason if problem and not problem.uses_last_good else ""
+        assessor.use_file(loaded.settings.find_file("costs"), loaded.names.values(), unusable)
+        follow_up.use_configuration(loaded.environment.configuration, can_act=not base.parts.why_no_actions())
+        if queues is not None:
+            queues.use_clients(loaded.queue_clients)
+
+    environments.reloader.follow(use_sections)
     return Response(
         intake, queues, stages, lifecycle, dispatcher, follow_up, summariser, memory, learning, assessor, exports
     )
@@ -126,15 +136,6 @@ def _stages(
         models=models.in_use,
         same_cause=SameCause(database, merge_incidents),
         assess=assessor.assess,
-        configuration=_configuration(settings, with_ai=settings.ai == "aws"),
         learning=learning,
         is_sender_authenticated=partial(is_sender_authenticated, settings),
     )
-
-
-def _configuration(settings: Settings, *, with_ai: bool) -> str:
-    """Return a digest of the settings that determine which actions are proposed and allowed."""
-    files = [settings.policy_file, settings.resources_file, settings.kubernetes_file]
-    if settings.hosts_file is not None:  # Without one, the digest stays what earlier versions stored.
-        files.append(settings.hosts_file)
-    return hashlib.sha256(repr((with_ai, [file and file.read_bytes() for file in files])).encode()).hexdigest()[:16]

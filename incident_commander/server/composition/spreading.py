@@ -33,7 +33,7 @@ async def dispatch_work(commander: Commander) -> None:
             await commander.sources.check()
 
     if _is_possible(commander):
-        terms = await asyncio.to_thread(Terms.of, commander.settings)
+        terms = await _follow_terms(commander)
         async with run_background_jobs(create_periodic_job(CHECK_SOURCES_SECONDS, check_again)):
             await commander.dispatcher.run(terms, commander.sources, read)
 
@@ -52,7 +52,7 @@ async def follow_leader(commander: Commander) -> None:
     follower = Follower(commander.database, url, settings.concurrent_investigations, sources, read, problems)
 
     async def part(started: Callable[[], None]) -> None:
-        await follower.run(await asyncio.to_thread(Terms.of, settings), started)
+        await follower.run(await _follow_terms(commander), started)
 
     async def work() -> None:
         # Wait for another worker to report as the leader. A single worker that has lost its lock has nobody to follow.
@@ -73,6 +73,20 @@ async def follow_leader(commander: Commander) -> None:
         await until(leads=False)
         async with run_background_jobs(work, create_periodic_job(CHECK_SOURCES_SECONDS, check_again)):
             await until(leads=True)
+
+
+async def _follow_terms(commander: Commander) -> Callable[[], Terms]:
+    """Return a function that gives the terms of the configuration that is in use."""
+    used = commander.sources.settings
+    terms = await asyncio.to_thread(Terms.of, used)
+
+    def read() -> Terms:
+        nonlocal used, terms
+        if used is not commander.sources.settings:
+            used, terms = commander.sources.settings, Terms.of(commander.sources.settings)
+        return terms
+
+    return read
 
 
 def _is_possible(commander: Commander) -> bool:

@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import logging
+import time
 from collections.abc import AsyncIterator, Awaitable, Callable
 
 from prometheus_client import Counter
@@ -12,6 +13,7 @@ from incident_commander.core.store.upkeep.outage import is_outage, summarise_dat
 Job = Callable[[], Awaitable[object]]
 
 RESTART_SECONDS = 2.0
+_INPUT_SECONDS = 1.0
 
 _FAILURES = Counter("ic_job_failures", "Failures of background jobs, each of which is started again")
 _log = logging.getLogger(__name__)
@@ -41,6 +43,20 @@ def create_periodic_job(seconds: float, *steps: Job) -> Job:
             for step in steps:
                 await _succeeds(step)
             await asyncio.sleep(seconds)
+
+    return repeat
+
+
+def create_following_job(seconds: float, step: Job, read_input: Callable[[], object]) -> Job:
+    """Return a job that repeats a step after a pause, and as soon as `read_input` returns another value."""
+
+    async def repeat() -> None:
+        while True:
+            used = read_input()
+            await _succeeds(step)
+            due_at = time.monotonic() + seconds
+            while read_input() == used and time.monotonic() < due_at:  # noqa: ASYNC110 - an input has no event
+                await asyncio.sleep(min(seconds, _INPUT_SECONDS))
 
     return repeat
 

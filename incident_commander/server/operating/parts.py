@@ -20,8 +20,11 @@ from incident_commander.core.extensions.entry_points import (
     load_built_in_entry_points,
 )
 from incident_commander.core.extensions.platforms import list_platforms
+from incident_commander.core.files.file_copy import FileCopy
 from incident_commander.core.files.sections import SECTIONS, SectionName
+from incident_commander.core.privacy.redaction import redact_secrets
 from incident_commander.core.settings import BadSettings, Settings, get_setting_default
+from incident_commander.core.texts.wording import add_full_stop
 from incident_commander.fixes.policy.policy_file import load_policy
 from incident_commander.incidents.impact.cost_file import load_costs
 from incident_commander.llm.endpoints.endpoint import build_model_endpoint
@@ -68,7 +71,6 @@ class OptionalPart:
             more than the configured ones could have, or send data anywhere else.
         snapshot: Returns what is stored while the part works, for use while it is broken.
         last_good_effect: Replaces `effect` if such a snapshot is used.
-        reloads: Whether a repaired file applies without a restart.
         guards_actions: Whether it limits actions, so that no action may start while it is broken.
         group: The name of its row in `doctor`, if that is not `name`.
     """
@@ -81,7 +83,6 @@ class OptionalPart:
     off: Callable[[Settings], Mapping[str, object]] | None = field(default=None, kw_only=True)
     snapshot: Callable[[Settings], JsonValue] | None = field(default=None, kw_only=True)
     last_good_effect: str = field(default="", kw_only=True)
-    reloads: bool = field(default=False, kw_only=True)
     guards_actions: bool = field(default=False, kw_only=True)
     group: str = field(default="", kw_only=True)
 
@@ -182,6 +183,20 @@ def _snapshot_topology(settings: Settings) -> JsonValue:
     return TopologyFile(file).dump_statements() if (file := settings.find_file("topology")) else None
 
 
+def _snapshot_copies(name: SectionName, settings: Settings) -> JsonValue:
+    """Return the text of each file of a section by its path. Only sections that grant no access may be restored so."""
+    copy = settings.find_file(name)
+    if not isinstance(copy, FileCopy) or copy.is_saved:
+        return None
+    return {file.label: file.text for file in copy.members or (copy,)}
+
+
+def restore_file_copies(snapshot: JsonValue) -> tuple[FileCopy, ...]:
+    """Return the files in the snapshot of a section that grants no access."""
+    texts = snapshot if isinstance(snapshot, dict) else {}
+    return tuple(FileCopy(label, str(text), Path(label).parent) for label, text in texts.items())
+
+
 def _check_source(name: str, settings: Settings) -> None:
     """Create the built-in telemetry source that has this entry point."""
     from incident_commander.telemetry.sources import Sources
@@ -276,8 +291,11 @@ def _build_source_parts() -> Iterator[OptionalPart]:
             yield _source(title, settings, partial(_check_source, name))
 
 
-def _queries(name: str, setting: str, check: Callable[[Settings], object]) -> OptionalPart:
-    return OptionalPart(name, (setting,), "Only the built-in queries are used.", check, group="telemetry")
+def _queries(name: str, section: SectionName, check: Callable[[Settings], object]) -> OptionalPart:
+    settings, snapshot = (SECTIONS[section].setting,), partial(_snapshot_copies, section)
+    return OptionalPart(
+        name, settings, "Only the built-in queries are used.", check, snapshot=snapshot, group="telemetry"
+    )
 
 
 _NO_ACTIONS = "No new action can run, but actions can still be rolled back."
@@ -304,7 +322,6 @@ ROUTES = OptionalPart(
     _check_routes,
     off=_set(),
     snapshot=_snapshot_routes,
-    reloads=True,
     group="notifications",
 )
 PARTS = (
@@ -331,7 +348,6 @@ PARTS = (
         "The last valid prices apply. If there are none, incidents get no cost.",
         lambda settings: load_costs(settings.find_file("costs")),
         off=_set(),  # Unsetting the file would replace the recorded prices with an industry average.
-        reloads=True,
     ),
     OptionalPart(
         "slack",
@@ -347,7 +363,13 @@ PARTS = (
         _check_tracker,
         group="notifications",
     ),
-    OptionalPart("status page", ("status_file",), "There is no status page.", _check_status_page),
+    OptionalPart(
+        "status page",
+        ("status_file",),
+        "There is no status page.",
+        _check_status_page,
+        snapshot=partial(_snapshot_copies, "status"),
+    ),
     OptionalPart(
         "resources file",
         ("resources_file",),
@@ -406,6 +428,7 @@ PARTS = (
         "The other sender files still apply. If an alert cannot be read without it, its sender is asked to retry.",
         lambda settings: load_senders(settings.find_senders()),
         off=_usable_sender_files,
+        snapshot=partial(_snapshot_copies, "senders"),
     ),
     OptionalPart(
         "queues",
@@ -470,6 +493,16 @@ PARTS = (
 """The parts that do not prevent a start, in the order in which they are checked."""
 
 
+def get_section_part(name: SectionName) -> OptionalPart:
+    """Return the part that a section configures."""
+    return next(part for part in PARTS if SECTIONS[name].setting in part.settings)
+
+
+def format_part_problem(reason: str) -> str:
+    """Return an error as a sentence that pages and notices may show."""
+    return add_full_stop(redact_secrets(reason).replace("`", '"'))
+
+
 def find_section_problem(settings: Settings, name: SectionName) -> str:
     """Return why a section cannot be loaded, or an empty string if it can."""
-    return next(part for part in PARTS if SECTIONS[name].setting in part.settings).find_problem(settings)
+    return get_section_part(name).find_problem(settings)

@@ -18,5 +18,5 @@ def add_datadog(sources: Sources, settings: Settings) -> Sources:
         env=settings.datadog_env,
         metrics=settings.find_file("datadog_metrics"),
     )
-    new = (DatadogSource(at),)
+    new = (sources.kept.obtain("datadog", at, lambda: DatadogSource(at)),)
     return sources.append_sources(Sources(every=new, metrics=new, logs=new))

@@ -18,5 +18,5 @@ def add_loki(sources: Sources, settings: Settings) -> Sources:
         match=settings.loki_match,
         queries=settings.find_file("prometheus_queries"),
     )
-    new = (LokiSource(at),)
+    new = (sources.kept.obtain("loki", at, lambda: LokiSource(at)),)
     return sources.append_sources(Sources(every=new, logs=new))

@@ -16,5 +16,5 @@ def add_opensearch(sources: Sources, settings: Settings) -> Sources:
         basic_auth=read_secret_setting(settings.opensearch_basic_auth),
         api_key=read_secret_setting(settings.opensearch_api_key),
     )
-    new = (OpenSearchSource(at),)
+    new = (sources.kept.obtain("opensearch", at, lambda: OpenSearchSource(at)),)
     return sources.append_sources(Sources(every=new, logs=new))

@@ -19,5 +19,5 @@ def add_prometheus(sources: Sources, settings: Settings) -> Sources:
         queries=settings.find_file("prometheus_queries"),
         sigv4=settings.prometheus_sigv4,
     )
-    new = (PrometheusSource(at),)
+    new = (sources.kept.obtain("prometheus", at, lambda: PrometheusSource(at)),)
     return sources.append_sources(Sources(every=new, metrics=new, topology=new))

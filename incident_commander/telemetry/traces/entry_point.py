@@ -22,8 +22,6 @@ def add_traces(sources: Sources, settings: Settings) -> Sources:
         basic_auth=read_secret_setting(settings.jaeger_basic_auth),
         headers=read_header_setting(settings.jaeger_headers),
     )
-    new = (
-        *((create_tempo_source(tempo),) if tempo.url else ()),
-        *((create_jaeger_source(jaeger),) if jaeger.url else ()),
-    )
+    servers = ((tempo, create_tempo_source), (jaeger, create_jaeger_source))
+    new = sources.kept.obtain("traces", servers, lambda: tuple(create(at) for at, create in servers if at.url))
     return sources.append_sources(Sources(every=new, traces=new, topology=new))

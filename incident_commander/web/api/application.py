@@ -9,7 +9,6 @@ from incident_commander.incidents.people.permission import Permission
 from incident_commander.oncall.routes.editor import RoutesEditor
 from incident_commander.oncall.trial_mode.switch import TrialModeSwitch
 
-from ..views.reports.status.file import load_status_file
 from .acknowledge import build_acknowledge_router
 from .alerts.pagerduty import build_pagerduty_router
 from .alerts.routes import build_alerts_router
@@ -74,7 +73,6 @@ def build_api(services: ApiServices) -> FastAPI:
         Identity(Settings.model_construct(), services.database, services.access)
     )
     gate = RequestGate(permission, services.plugin_endpoints)
-    status = load_status_file(permission.identity.settings.status_file)
     app = FastAPIOffline(
         title="Incident Commander",
         description=_ABOUT,
@@ -101,8 +99,8 @@ def build_api(services: ApiServices) -> FastAPI:
         build_assignment_router(services),
         build_declaring_router(services),
         build_people_router(services),
-        build_postmortems_router(services.database, status),
-        build_status_page_router(services.database, status),
+        build_postmortems_router(services.database, lambda: services.operations.status_file),
+        build_status_page_router(services.database, lambda: services.operations.status_file),
         build_regrouping_router(services),
         build_action_items_router(services),
         build_approvals_router(services),

@@ -1,6 +1,6 @@
 """The services that the API's routes use."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence, Set
 from dataclasses import dataclass, field
 
 from incident_commander.alerts import Intake, SnsOverHttps, SnsTrust
@@ -58,8 +58,8 @@ class ApiServices:
         assistance: Backs the MCP endpoint. If None, the endpoint is omitted.
         notifications: Backs test pages and acknowledgement links. If None, their routes are omitted.
         overrides: Backs the routes for on-call schedules. If None, these routes are omitted.
-        senders: The installation's own sender files.
-        incomplete_paths: The alert endpoints whose sender file or plugin is switched off. A request that they cannot
+        senders: The installation's own senders. The server updates this and `incomplete_paths` in place.
+        incomplete_paths: The alert endpoints whose sender file or plugin is broken. A request that they cannot
             read is answered with status 503, so that its sender retries.
         configuration: Backs the routes for the configuration file. If None, these routes are omitted.
         plugin_endpoints: The alert endpoints that plugins provide.
@@ -80,8 +80,8 @@ class ApiServices:
     assistance: Assistance | None = None
     overrides: Overrides | None = None
     notifications: Notifications | None = None
-    senders: tuple[Sender, ...] = ()
-    incomplete_paths: frozenset[str] = frozenset()
+    senders: Sequence[Sender] = ()
+    incomplete_paths: Set[str] = frozenset()
     plugin_endpoints: tuple[AlertEndpoint, ...] = ()
     configuration: RemoteConfiguration | None = None
 

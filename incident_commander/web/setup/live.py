@@ -1,11 +1,11 @@
-"""Keeps a worker's telemetry sources and notification channels in sync with the saved settings."""
+"""Keeps a worker's telemetry sources and notification channels in sync with the configuration."""
 
 import asyncio
 import time
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import replace
 
-from incident_commander.core.configuration.stored import read_sections, read_sections_revision
+from incident_commander.core.files.sections import SectionName, SectionProblem
 from incident_commander.core.health import HealthRow
 from incident_commander.core.ports import Environment
 from incident_commander.core.settings import Settings
@@ -13,7 +13,7 @@ from incident_commander.core.store import Database
 from incident_commander.oncall.channels import BadChannel
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.telemetry.prometheus import PrometheusSource
-from incident_commander.telemetry.source import Source, SourceState
+from incident_commander.telemetry.source import SourceState
 from incident_commander.telemetry.sources import Sources, add_prometheus_source
 
 from .changes import NEW_METRICS
@@ -22,8 +22,8 @@ from .investigations import request_investigations
 from .saved import NOTHING_SAVED, Part, Saved, SavedChannel, SavedPrometheus, build_setting_problem_row, load_saved
 
 RELOAD_SECONDS = 1.0
-RETIRED_SECONDS = 3600.0
-"""How long a replaced source stays open, because a running investigation or verification might still be using it."""
+RETIRED_SECONDS = 4 * 3600.0
+"""How long a replaced source or executor stays open, because a running action or verification may still use it."""
 
 
 class LiveConnections:
@@ -34,23 +34,20 @@ class LiveConnections:
 
     Attributes:
         settings: The settings in effect, with the saved sections and the last valid version of each file.
-        environment: The environment of real incidents. It is replaced when Prometheus or a correction is saved.
+        environment: The environment of real incidents. It is replaced when the configuration changes.
+        section_problems: For each section whose present version is not in use, the reason and what applies instead.
+        reload_sections: Applies the changes of the files and of the saved sections. The server provides it.
         listeners: Callbacks that receive each new environment.
         followers: Callbacks that receive the saved settings after each reload.
     """
 
     def __init__(
-        self,
-        database: Database,
-        settings: Settings,
-        configured: Sources,
-        environment: Environment,
-        routing: Routing,
-        rebuild: Callable[[Settings], tuple[Sources, Environment]] | None = None,
+        self, database: Database, settings: Settings, configured: Sources, environment: Environment, routing: Routing
     ) -> None:
-        self._rebuild, self._revision = rebuild, 0
         self._database = database
-        self._settings = self.settings = settings
+        self.settings = settings
+        self.section_problems: Mapping[SectionName, SectionProblem] = {}
+        self.reload_sections: Callable[[], Awaitable[None]] = lambda: asyncio.sleep(0)
         self._configured = self.sources = configured
         self._routing = routing
         self.environment = environment
@@ -59,14 +56,19 @@ class LiveConnections:
         self.followers: list[Callable[[Saved], Awaitable[None]]] = []
         self._unusable: dict[Part, str] = {}
         self._prometheus: PrometheusSource | None = None
-        self._retired: list[tuple[float, Source]] = []
+        self._retired: list[tuple[float, Callable[[], Awaitable[None]]]] = []
         self._checking: asyncio.Task[SourceState] | None = None
         self._lock = asyncio.Lock()
 
     async def reload(self) -> None:
-        """Apply the saved settings if they have changed. Every worker calls this regularly."""
+        """Apply at once what was saved since this worker last looked."""
+        await self.reload_saved()
+        await self.reload_sections()
+
+    async def reload_saved(self) -> None:
+        """Apply the saved settings that belong to no section, if they have changed."""
         async with self._lock:
-            saved = await load_saved(self._database, self._settings)
+            saved = await load_saved(self._database, self.settings)
             if saved.channels != self.saved.channels:
                 self._notify(saved.channels)
             if saved.prometheus != self.saved.prometheus:
@@ -74,13 +76,27 @@ class LiveConnections:
             before, self.saved = self.saved, saved
             if (saved.prometheus, saved.services) != (before.prometheus, before.services):
                 self._combine()
-            await self._load_sections()
             if self.environment.listing is not None:
                 await self.environment.listing.refresh()
             for follower in self.followers:
                 await follower(saved)
             while self._retired and self._retired[0][0] < time.monotonic():
-                await self._retired.pop(0)[1].close()
+                await self._retired.pop(0)[1]()
+
+    def switch_to(self, settings: Settings, configured: Sources, environment: Environment) -> None:
+        """Use the sources and the environment of a changed configuration."""
+        before, self.settings = self.settings, settings
+        for source in self._configured.every:
+            if source not in configured.every:
+                self.retire(source.close)
+        self._configured, self.environment = configured, environment
+        if settings.find_file("prometheus_queries") != before.find_file("prometheus_queries"):
+            self._use(self.saved.prometheus)
+        self._combine()
+
+    def retire(self, close: Callable[[], Awaitable[None]]) -> None:
+        """Close something that was replaced, once no running work can need it."""
+        self._retired.append((time.monotonic() + RETIRED_SECONDS, close))
 
     async def investigate_again(self) -> None:
         """If metrics were just connected, request a new investigation of each open incident that has no root cause.
@@ -121,19 +137,8 @@ class LiveConnections:
         self.saved = replace(self.saved, prometheus=None)
         self._combine()
         while self._retired:
-            await self._retired.pop()[1].close()
+            await self._retired.pop()[1]()
         await self._configured.close()
-
-    async def _load_sections(self) -> None:
-        async with self._database.read(urgent=True) as unit:
-            if self._rebuild is None or await read_sections_revision(unit) == self._revision:
-                return
-            sections = await read_sections(self._database, unit)
-        settings, replaced = sections.apply_to(self._settings), self._configured.every
-        self._configured, self.environment = await asyncio.to_thread(self._rebuild, settings)
-        self._retired += [(time.monotonic() + RETIRED_SECONDS, source) for source in replaced]
-        self.settings, self._revision = settings, sections.revision
-        self._combine()
 
     def _notify(self, saved: Sequence[SavedChannel]) -> None:
         self._unusable.pop("notifications", None)
@@ -148,11 +153,11 @@ class LiveConnections:
     def _use(self, prometheus: SavedPrometheus | None) -> None:
         self._unusable.pop("metrics", None)
         try:
-            source = prometheus.source(self._settings) if prometheus else None
+            source = prometheus.source(self.settings) if prometheus else None
         except Exception as error:  # noqa: BLE001 - whatever is wrong with the source, alerts must still be paged
             source, self._unusable["metrics"] = None, f"The saved Prometheus cannot be used: {error}."
         if self._prometheus is not None:
-            self._retired.append((time.monotonic() + RETIRED_SECONDS, self._prometheus))
+            self.retire(self._prometheus.close)
         if self._checking is not None:
             self._checking.cancel()
         self._prometheus, self._checking = source, asyncio.create_task(source.check()) if source else None
@@ -172,6 +177,8 @@ class LiveConnections:
             rules=ports.rules,
             queries=ports.queries,
             capacities=ports.capacities,
+            routine_logs=ports.routine_logs,
+            with_accounts=ports.with_accounts,
         )
         for listener in self.listeners:
             listener(self.environment)

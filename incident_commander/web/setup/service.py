@@ -71,8 +71,8 @@ class Setup:
 
     @property
     def settings(self) -> Settings:
-        """The settings from the environment variables."""
-        return self.changes.settings
+        """The settings in effect, with the version of each section that is in use."""
+        return self.connections.settings
 
     async def metrics_rows(self) -> tuple[HealthRow, ...]:
         """Return the state of each metrics source, without waiting for a slow Prometheus server."""

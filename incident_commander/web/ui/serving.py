@@ -15,7 +15,6 @@ from incident_commander.incidents.people.permission import Permission
 
 from ..views.operations import Operations
 from ..views.pages.loading import Pages
-from ..views.reports.status.file import StatusFile
 from .live import Sockets, run_broadcaster
 from .recordings import Recordings
 from .services import Services, provide_access, provide_exhibits, provide_services
@@ -37,7 +36,6 @@ async def open_page_services(
     access: Permission,
     final: tuple[type[Exception], ...],
     retry_seconds: float = RETRY_SECONDS,
-    status_file: StatusFile | None = None,
 ) -> AsyncIterator[None]:
     """Provide the services for the pages until the `async with` block ends.
 
@@ -49,7 +47,7 @@ async def open_page_services(
             most errors are fixed outside this process. /ops shows the error until a retry succeeds.
     """
     stop, tried = asyncio.Event(), asyncio.Event()
-    pages = partial(Pages, recordings=recordings.folder, status_file=status_file)
+    pages = partial(Pages, recordings=recordings.folder)
     provide_exhibits(recordings)
     provide_access(access)
     supervising = asyncio.create_task(

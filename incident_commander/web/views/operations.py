@@ -53,6 +53,7 @@ from ..setup.service import Setup
 from .incident.conversations import Conversations
 from .incident.live_vote import LiveVote, build_live_vote
 from .incident.rounds import describe_quarantine
+from .reports.status.file import StatusFile
 from .usage import UsageReports
 
 FIRST_ALERT_SECONDS = 60.0
@@ -102,6 +103,7 @@ class Operations:
     risks: RiskService
     ledger_verifier: LedgerVerifier
     teams: Mapping[str, Sequence[str]]
+    status_file: StatusFile | None = None
 
     @cached_property
     def results(self) -> LedgerResults:

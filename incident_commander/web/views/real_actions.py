@@ -18,7 +18,7 @@ class RealActions(Value):
 async def check_real_actions(operations: Operations) -> RealActions:
     """Return the first reason why no action can run on real systems, if there is one."""
     live = await operations.environments.environment(None)
-    if operations.setup.settings.switched_off("policy_file"):
+    if "policy" in operations.setup.connections.section_problems:
         return RealActions(blocked="The policy file cannot be used.", href="/ops/setup#actions")
     if live.executor is None:
         return RealActions(blocked="No cluster or AWS account is set up for fixes.", href="/ops/setup#infrastructure")

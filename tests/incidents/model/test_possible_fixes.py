@@ -71,21 +71,18 @@ ON_HOST = RESTART.updated({"action": RESTART.action.updated({"hosts": (HostStep(
         (
             RESTART.updated({"action": RESTART.action.updated({"name": "rollback"})}),
             {"executor": None},
-            "List the resource of core-db in IC_RESOURCES_FILE, and add rollback to `live` there. "
-            "Restart the server after you change IC_RESOURCES_FILE.",
+            "List the resource of core-db in IC_RESOURCES_FILE, and add rollback to `live` there.",
         ),
         (
             ON_HOST,
             {"executor": None},
-            "Set up actions in IC_HOSTS_FILE, and add restart to `live` there. "
-            "Restart the server after you change IC_HOSTS_FILE.",
+            "Set up actions in IC_HOSTS_FILE, and add restart to `live` there.",
         ),
         (RESTART, {"explain_not_live": not_live}, "Add restart to `live`."),
         (
             RESTART,
             {"explain_not_live": not_live, "policy": FilePolicy(name="empty")},
-            "Add restart to `live`. Add a rule to IC_POLICY_FILE that allows restart on core-db at this time. "
-            "Restart the server after you change IC_POLICY_FILE.",
+            "Add restart to `live`. Add a rule to IC_POLICY_FILE that allows restart on core-db at this time.",
         ),
     ],
 )

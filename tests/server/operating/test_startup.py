@@ -72,6 +72,8 @@ def quick_looks(monkeypatch):
     monkeypatch.setattr("incident_commander.server.composition.optional.Investigations._run", idle)
     monkeypatch.setattr("incident_commander.incidents.workers.Workers.warm", lambda _: asyncio.sleep(0))
     monkeypatch.setattr("incident_commander.server.operating.part_monitor.LOOK_SECONDS", 0.05)
+    monkeypatch.setattr("incident_commander.server.composition.lifetime.RELOAD_SECONDS", 0.05)
+    monkeypatch.setattr("incident_commander.server.operating.section_files.SETTLE_SECONDS", 0.05)
     monkeypatch.setattr("incident_commander.server.composition.optional.FILE_SETTLE_SECONDS", 0)
     monkeypatch.setattr("incident_commander.oncall.routes.reloading.LOOK_EVERY_SECONDS", 0.05)
 
@@ -250,10 +252,11 @@ async def test_a_policy_that_breaks_is_reported_and_allows_no_new_action_until_i
 
         os.remove("policy.toml")
         async with server(**variables) as serving:
-            await reported(serving, "policy", "Correct it, and then restart the server")
+            await reported(serving, "policy", "The corrected file applies without a restart")
+            assert "the policy cannot be used" in (await serving.stages.gate.decide(held, plan, place)).reason
             write("policy.toml", policy)
-            await reported(serving, "policy", "stays off until you restart")
-            assert "until the server is restarted" in (await serving.stages.gate.decide(held, plan, place)).reason
+            await reported(serving, "policy", None)
+            assert (serving.parts.why_no_actions(), serving.sources.environment.policy.name) == ("", "shop")
 
 
 @pytest.mark.usefixtures("quick_looks", "has_run")

@@ -114,7 +114,7 @@ class HostExecutor(JournalExecutor):
             raise ActionFailed(f"nothing was changed: {error}") from error
         dry_run = (
             f"dry run: {describe_action(action)}. Each host allows this. "
-            f"To run it for real, add {action.name!r} to 'live' in IC_HOSTS_FILE, and restart the server"
+            f"To run it for real, add {action.name!r} to 'live' in IC_HOSTS_FILE"
         )
         return Prepared(_resource_of(action), task, start, {}, "" if is_live else dry_run)
 

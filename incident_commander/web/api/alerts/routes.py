@@ -93,7 +93,7 @@ def create_alert_parser(
     """Return the endpoint's parser for the body of a request."""
 
     def read(body: JsonValue) -> Parsed:
-        return endpoint.read(Post(body, request.headers, datetime.now(UTC), services.senders))
+        return endpoint.read(Post(body, request.headers, datetime.now(UTC), tuple(services.senders)))
 
     return partial(_read_or_postpone, read) if endpoint.path in services.incomplete_paths else read
 

@@ -1,5 +1,6 @@
 """Routes to download a postmortem, list its versions, and publish the public postmortem."""
 
+from collections.abc import Callable
 from typing import Annotated
 
 from fastapi import APIRouter, Query, Request, Response
@@ -33,7 +34,7 @@ class Versions(BaseModel):
     versions: tuple[Version, ...]
 
 
-def build_postmortems_router(database: Database, status: StatusFile | None) -> APIRouter:
+def build_postmortems_router(database: Database, read_status_file: Callable[[], StatusFile | None]) -> APIRouter:
     """Create the routes below `/api/incidents/{incident_id}/postmortem`."""
     router = APIRouter(prefix="/api/incidents/{incident_id}/postmortem", tags=["incidents"], responses=REFUSALS)
 
@@ -49,14 +50,14 @@ def build_postmortems_router(database: Database, status: StatusFile | None) -> A
         within = request.user.rights.within("read")
         visible = redact_record(record, within, is_signed_in=request.user.is_signed_in)
         pins = await load_visible_pins(database, IncidentId(incident_id), within)
-        shown = load_postmortem(visible, audience, status, version, pins, figure)
+        shown = load_postmortem(visible, audience, read_status_file(), version, pins, figure)
         name = "public-postmortem" if audience == "public" else f"{incident_id}-postmortem"
         return await build_download_response(shown.markdown, name, format, None if audience == "public" else figure)
 
     @router.get("/versions", summary="Every edit of the postmortem")
     async def versions(incident_id: IncidentKey, audience: Audience = "internal") -> Versions:
         record = await load_record(database, IncidentId(incident_id))
-        return Versions(versions=load_postmortem(record, audience, status).versions)
+        return Versions(versions=load_postmortem(record, audience, read_status_file()).versions)
 
     @router.post("/public", summary=publish_postmortem.__doc__, openapi_extra=build_model_body_schema(PostmortemAsked))
     async def publish(incident_id: IncidentKey, request: Request, operator: Acting) -> Versions:

@@ -4,6 +4,7 @@ import asyncio
 import logging
 import math
 import time
+from collections.abc import Callable
 from datetime import UTC, datetime
 from typing import Annotated
 
@@ -32,38 +33,39 @@ _log = logging.getLogger(__name__)
 class _CachedSite:
     """Caches the status page's files. Requests that arrive during a rebuild share its result, including any failure."""
 
-    def __init__(self, database: Database, file: StatusFile) -> None:
-        self._database, self._file = database, file
+    def __init__(self, database: Database) -> None:
+        self._database = database
+        self._file: StatusFile | None = None
         self._lock = asyncio.Lock()
         self._files: dict[str, bytes] | None = None
         self._read_at = -math.inf
 
-    async def files(self) -> dict[str, bytes] | None:
+    async def files(self, file: StatusFile) -> dict[str, bytes] | None:
         """Return the files by name, or None if the database cannot be read."""
         async with self._lock:
-            if time.monotonic() - self._read_at >= FRESH_SECONDS:
-                self._files, self._read_at = await self._read(), time.monotonic()
+            if file != self._file or time.monotonic() - self._read_at >= FRESH_SECONDS:
+                self._files, self._file, self._read_at = await self._read(file), file, time.monotonic()
             return self._files
 
-    async def _read(self) -> dict[str, bytes] | None:
+    async def _read(self, file: StatusFile) -> dict[str, bytes] | None:
         try:
             async with asyncio.timeout(_PATIENCE_SECONDS), self._database.read() as unit:
-                return build_status_site(await read_status(unit, self._file, datetime.now(UTC)))
+                return build_status_site(await read_status(unit, file, datetime.now(UTC)))
         except (SQLAlchemyError, DatabaseClosed, OSError) as error:
             _log.error("the status page cannot be read: %r", error)
             return None
 
 
-def build_status_page_router(database: Database, file: StatusFile | None) -> APIRouter:
+def build_status_page_router(database: Database, read_file: Callable[[], StatusFile | None]) -> APIRouter:
     """Create the routes for `/status/` and its files. The routes return 404 if no status file is configured."""
-    router, cached = APIRouter(tags=["status page"]), _CachedSite(database, file) if file else None
+    router, cached = APIRouter(tags=["status page"]), _CachedSite(database)
 
     @router.head("/status/{name}", include_in_schema=False)
     @router.get("/status/{name}", summary="A file of the status page", response_class=Response, responses=_ANSWERS)
     async def named(name: Annotated[str, Path(examples=["feed.atom", "status.json"])]) -> Response:
-        if cached is None:
+        if (file := read_file()) is None:
             raise HTTPException(404, "the status page is off; IC_STATUS_FILE turns it on")
-        files = await cached.files()
+        files = await cached.files(file)
         if files is None:
             retry = {"Retry-After": str(FRESH_SECONDS)}
             return Response("The status is not known at the moment. Try again soon.\n", 503, retry, "text/plain")
@@ -81,6 +83,6 @@ def build_status_page_router(database: Database, file: StatusFile | None) -> API
     @router.get("/status", summary="Leads to /status/", response_class=Response, responses=_ANSWERS)
     async def without_slash() -> Response:
         # The address is relative, so that it also holds below a sub-path.
-        return RedirectResponse("status/") if cached else await named(INDEX)
+        return RedirectResponse("status/") if read_file() else await named(INDEX)
 
     return router

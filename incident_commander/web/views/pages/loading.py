@@ -45,7 +45,6 @@ from ..ops import OpsView, SilenceRow
 from ..real_actions import check_real_actions
 from ..recording.folder import RecordingsFolder
 from ..reports.postmortems import load_visible_pins
-from ..reports.status.file import StatusFile
 from ..trial_mode import build_trial_mode_view
 from .address import BACKTEST, RECORDING, PageAddress, build_incident_href, is_within
 from .attention import News, find_newest_announcement
@@ -73,7 +72,6 @@ class Pages:
 
     operations: Operations
     recordings: RecordingsFolder
-    status_file: StatusFile | None = None
     _dashboards: LRUCache[tuple[tuple[str, ...] | None, bool, LogAccess, tzinfo], Dashboard] = field(
         default_factory=lambda: LRUCache(_MAX_DASHBOARDS), init=False
     )
@@ -226,7 +224,9 @@ class Pages:
         pins = await load_visible_pins(operations.database, incident.id, address.within) if has_pins else ()
         if address.tab == "postmortem":
             view |= OpsView(
-                postmortem=build_postmortem_view(data.record, data.snapshot, address, self.status_file, pins),
+                postmortem=build_postmortem_view(
+                    data.record, data.snapshot, address, self.operations.status_file, pins
+                ),
                 action_items=list_action_items(data.record),
                 tracker=operations.action_items.tracker,
             )

@@ -56,8 +56,7 @@ async def test_a_cure_that_a_host_does_not_allow_names_every_setting(seen, name,
     assert blocked.description == fix
     assert blocked.blocked_by == (
         f"Add {name} to `allow` under [service appd] in /etc/incident-commander/probe.ini on app-1. "
-        f"Add {name} to `live` in IC_HOSTS_FILE. Add a rule to IC_POLICY_FILE that allows {name} on app at this time. "
-        "Restart the server after you change IC_HOSTS_FILE and IC_POLICY_FILE."
+        f"Add {name} to `live` in IC_HOSTS_FILE. Add a rule to IC_POLICY_FILE that allows {name} on app at this time."
     )
 
 
@@ -88,7 +87,7 @@ async def test_the_approval_of_a_dry_run_begins_by_saying_so():
     assert await explain_dry_run(plan, ON_HOSTS) == ""
     notice = await explain_dry_run(plan, NOT_LIVE)
     assert notice.startswith(DRY_RUN)
-    assert notice.endswith("Restart the server after you change IC_HOSTS_FILE.")
+    assert notice.endswith("to `live` in IC_HOSTS_FILE.")
     request = ApprovalRequest(plan=plan.digest, expires_at=NOW + timedelta(hours=1), reason=f"A rule asks. {notice}")
     asked = ("approval.requested", "policy", story.json(request), 3.0)
     record = IncidentRecord(story.incident("awaiting_approval", None), story.events(*events, asked))

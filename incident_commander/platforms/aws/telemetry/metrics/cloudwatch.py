@@ -233,7 +233,7 @@ class CloudWatchMetrics:
                 f"{self._place.name}: CloudWatch rejected {format_shortened_list(names, _NAMED)}: "
                 f"{next(iter(self._invalid.values()))}"
             )[:600],
-            remedy="correct its statistic in IC_CLOUDWATCH_METRICS or in its alarm, and restart",
+            remedy="correct its statistic in IC_CLOUDWATCH_METRICS or in its alarm",
         )
 
     def _gaps_of(self, listing: MetricListing) -> Iterator[Gap]:

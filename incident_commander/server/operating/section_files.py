@@ -1,0 +1,128 @@
+"""Reads the files of one section when they change, and decides when they have been written completely."""
+
+import time
+from collections.abc import Hashable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from incident_commander.alerts.webhooks.sender_file import SenderFileError, find_sender_files
+from incident_commander.core.files.file_copy import FileCopy
+from incident_commander.core.files.sections import SECTIONS, SectionName
+from incident_commander.core.files.toml import TomlError, parse_toml, read_file_copy
+from incident_commander.core.settings import get_setting_variable
+
+SETTLE_SECONDS = 1.5
+"""How long a file must stay the same before it is used, because an editor may still be writing it."""
+CUT_SHORT_SETTLE_SECONDS = 10.0
+"""The same for a file that is missing or has only lost its end, which is how an unfinished write looks."""
+
+
+@dataclass(frozen=True, slots=True)
+class UnreadableFile:
+    """A file or a folder that cannot be read. `label` is its path."""
+
+    label: str
+    reason: str
+
+
+Reading = tuple[FileCopy | UnreadableFile, ...]
+"""The content of a section's files at one moment. Only the senders can have more than one file."""
+
+
+class SectionFiles:
+    """Watches a section's files, or its saved text, and the files that these refer to. Its methods block.
+
+    Args:
+        paths: The files and folders in the section's setting. Without any, the section can be saved.
+
+    Attributes:
+        settled: The newest content that can be taken as complete.
+    """
+
+    def __init__(self, name: SectionName, paths: Sequence[Path]) -> None:
+        self._name, self.paths = name, paths
+        self._saved: FileCopy | None = None
+        self._keys = ""
+        self._states: dict[Path, Hashable] = {}
+        self.settled = self._newest = self._read()
+        # The server may have started in the middle of a write.
+        self._settles_at = time.monotonic() + SETTLE_SECONDS if paths else None
+
+    @property
+    def is_settling(self) -> bool:
+        """Whether a file may be in the middle of being written."""
+        return self._settles_at is not None
+
+    def look(self, saved: FileCopy | None, keys: str) -> None:
+        """Update `settled`, given the saved text and a digest of the made keys. Unchanged files are not read."""
+        has_changed = any(read_file_state(path) != state for path, state in self._states.items())
+        if (saved, keys) != (self._saved, self._keys):
+            self._saved, self._keys, has_changed = saved, keys, True
+            if not self.paths:  # The database never holds half a text.
+                self.settled = self._read()
+        if not has_changed and self._settles_at is None:
+            return
+        earlier, self._newest, now = self._newest, self._read(), time.monotonic()
+        if has_changed and self._newest == self.settled:
+            self._settles_at = None
+        elif has_changed or self._newest != earlier:
+            self._settles_at = now + (CUT_SHORT_SETTLE_SECONDS if self._is_cut_short() else SETTLE_SECONDS)
+        elif self._settles_at is not None and now >= self._settles_at:
+            self.settled, self._settles_at = self._newest, None
+
+    def _is_cut_short(self) -> bool:
+        before = {file.label: file.text for file in self.settled if isinstance(file, FileCopy)}
+        now = {file.label: file.text for file in self._newest if isinstance(file, FileCopy)}
+        return any(self._may_lack_end(now.get(label, ""), text) for label, text in before.items())
+
+    def _may_lack_end(self, text: str, before: str) -> bool:
+        # Whatever else was edited in a policy, its missing lines could hold a denial.
+        has_lost_rules = self._name == "policy" and text.count("\n") < before.count("\n")
+        return has_lost_rules or (text != before and before.startswith(text))
+
+    def _read(self) -> Reading:
+        # The states come first, so that a write during the reading is noticed at the next look.
+        self._states = {path: read_file_state(path) for path in self.paths}
+        files = [self._saved] if self._saved else [file for path in self.paths for file in self._read_path(path)]
+        return tuple(self._add_references(file) if isinstance(file, FileCopy) else file for file in files)
+
+    def _read_path(self, path: Path) -> Iterator[FileCopy | UnreadableFile]:
+        try:
+            files = find_sender_files([path]) if self._name == "senders" else [path.expanduser()]
+        except (SenderFileError, RuntimeError) as error:
+            yield UnreadableFile(str(path), str(error))
+            return
+        for file in files:
+            try:
+                yield read_file_copy(file, TomlError, get_setting_variable(SECTIONS[self._name].setting))
+            except TomlError as error:
+                yield UnreadableFile(str(file), str(error))
+
+    def _add_references(self, file: FileCopy) -> FileCopy:
+        keys = SECTIONS[self._name].file_keys
+        try:
+            named = list(_find_values(parse_toml(file.text), keys)) if keys else []
+        except TomlError:
+            named = []  # The section's loader reports the mistake.
+        paths = [Path(name) if name.startswith("~") else file.parent / name for name in named]
+        states = {path: read_file_state(path) for path in paths}
+        self._states |= states
+        return replace(file, references=(self._keys, *states.values()))
+
+
+def read_file_state(path: Path) -> Hashable:
+    """Return a value that changes whenever a file, or a file directly in a folder, is changed or replaced."""
+    try:
+        path = path.expanduser()
+        files = (path, *sorted(path.glob("*.[tT][oO][mM][lL]"))) if path.is_dir() else (path,)
+        return tuple((stat.st_ino, stat.st_size, stat.st_ctime_ns) for stat in map(Path.stat, files))
+    except (OSError, RuntimeError, ValueError) as error:
+        return str(error)
+
+
+def _find_values(table: dict[str, object], keys: Sequence[str]) -> Iterator[str]:
+    for key, value in table.items():
+        if isinstance(value, dict):
+            yield from _find_values(value, keys)
+        elif key in keys and isinstance(value, str):
+            yield value
