@@ -83,7 +83,7 @@ def test_from_the_search_to_the_postmortem(server, viewer, axe):
         expect(state).to_contain_text(shown)
         press(page, "Undo")
         expect(state).to_have_text("Acknowledged by Ada Lovelace")
-    expect(press(page, "More", "Run a fix").get_by_role("link")).to_have_attribute("href", "/ops/setup#actions")
+    expect(press(page, "More", "Run a fix").get_by_role("link")).to_have_attribute("href", "/ops/setup#fixes")
     assert axe(page) == []
     page.keyboard.press("Escape")
 

@@ -19,11 +19,11 @@ async def check_real_actions(operations: Operations) -> RealActions:
     """Return the first reason why no action can run on real systems, if there is one."""
     live = await operations.environments.environment(None)
     if "policy" in operations.setup.connections.section_problems:
-        return RealActions(blocked="The policy file cannot be used.", href="/ops/setup#actions")
+        return RealActions(blocked="The policy file cannot be used.", href="/ops/setup#fixes")
     if live.executor is None:
-        return RealActions(blocked="No cluster or AWS account is set up for fixes.", href="/ops/setup#infrastructure")
+        return RealActions(blocked="No cluster or AWS account is set up for fixes.", href="/ops/setup#systems")
     if not _allows_any(live.policy):
-        return RealActions(blocked="No policy rule allows a fix.", href="/ops/setup#actions")
+        return RealActions(blocked="No policy rule allows a fix.", href="/ops/setup#fixes")
     if all(row.level in ("observe", "advise") for row in await operations.trust.rows() if row.world == "live"):
         return RealActions(blocked="Every fix below is set to Observe or Advise.", href="/ops/settings?tab=trust")
     return RealActions()

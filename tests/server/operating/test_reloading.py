@@ -188,7 +188,7 @@ async def test_a_file_that_a_section_refers_to_counts_as_a_change():
 async def test_a_step_starts_under_the_present_rights_but_on_the_executor_that_can_undo_it():
     resource = (
         f'live = ["scale_out"]\n{ACCOUNT}[[resources]]\nservice = "{sites.SCALE.action.target}"\naccount = "main"\n'
-        'type = "ecs_service"\ncluster = "shop"\nname = "shop"\n'
+        'type = "ecs_service"\ncluster = "shop"\nname = "shop"\nmax_count = 9\n'
     )
     write("policy.toml", ALLOW)
     async with opened(policy_file="policy.toml") as serving:

@@ -200,7 +200,7 @@ async def test_actions_may_run_only_with_a_target_and_a_policy_that_allows_one(t
     for environment in (live, replace(live, executor=practice.executor), practice):
         with patch.object(operations, "environments", Mock(environment=AsyncMock(return_value=environment))):
             found.append((await check_real_actions(operations)).href)
-    assert found == ["/ops/setup#infrastructure", "/ops/setup#actions", ""]
+    assert found == ["/ops/setup#systems", "/ops/setup#fixes", ""]
 
 
 @pytest.mark.parametrize(("role", "closed"), [("responder:cart", True), ("viewer", False)])

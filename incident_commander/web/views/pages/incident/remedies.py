@@ -10,7 +10,7 @@ from incident_commander.incidents.collecting.observe import has_telemetry, lacke
 from ..address import PATHS
 from .data import IncidentData
 
-METRICS, ACTIONS = "/ops/setup#metrics", "/ops/setup#actions"
+METRICS, ACTIONS = "/ops/setup#metrics", "/ops/setup#fixes"
 
 
 class Remedy(Value):
