@@ -166,7 +166,7 @@ class FollowUp:
         """Note the configuration in use. If it has changed, the incidents that wait for a person are checked again."""
         if self._configuration not in (None, (digest, can_act)):
             self._configured = Due("The configuration was reloaded.", self._database.now(), scheduled=True)
-            self._changed.update(self._due)
+            self._changed.update(self._known)
         self._configuration = digest, can_act
 
     @property
