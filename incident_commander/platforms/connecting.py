@@ -34,12 +34,14 @@ class ConnectionStep(Value):
     Attributes:
         command: A command to copy, if there is one.
         file_name, file_text: A file to read and download, if there is one.
+        is_alternative: Whether the step can be taken instead of the one before it.
     """
 
     sentence: str
     command: str = ""
     file_name: str = ""
     file_text: str = ""
+    is_alternative: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,6 +75,7 @@ class ConnectionQuestion(Value):
 class TestedConnection:
     """A system that passed its test, and the change that saves it. `result` says what was found there."""
 
+    name: str
     change: SectionChange
     result: str
     rows: tuple[HealthRow, ...] = ()

@@ -25,7 +25,7 @@ from tests.web.api.acting import TOKEN
 # A fix is verified only after the service has kept running for a minute.
 pytestmark = [pytest.mark.e2e, pytest.mark.full, pytest.mark.usefixtures("external_programs")]
 
-MAX_CLICKS, MAX_FIELDS = 30, 4
+MAX_CLICKS, MAX_FIELDS = 28, 4
 VERIFIED_MS = 300_000
 SHOP = """#!/usr/bin/python3 -IS
 import signal, socket
@@ -108,6 +108,7 @@ def test_a_new_admin_gets_a_host_fixed_from_the_pages_alone(host, admin):
         allow_restart_and_drill(admin, host)
         setup = dict(admin.effort)
         fix_a_crash(admin, host, alerts_path)
+        break_and_disconnect(admin.laptop, admin.viewer)
     print(f"\nSetup: {setup}. With the first fix: {dict(admin.effort)}.")
     assert admin.effort["clicks"] <= MAX_CLICKS
     assert admin.effort["fields"] <= MAX_FIELDS
@@ -166,6 +167,8 @@ def connect_host(admin: Admin, host: PrivateHost, address: str) -> None:
     admin.press(hosts, "Test and connect")
     assert re.search(r"Fingerprint: +(\S+)", printed)[1] == hosts.locator(".compared").inner_text()
     admin.sees(admin.laptop, "fingerprint")
+    hosts.get_by_role("button", name="Test and connect").click()  # This mistake is not counted.
+    expect(hosts.get_by_role("alert")).to_contain_text("Nothing was saved.")
     admin.click(hosts.get_by_label("The fingerprints match"))
     admin.press(hosts, "Test and connect")
     expect(admin.laptop.locator("#system-result")).to_contain_text("The host probe found shop")
@@ -206,6 +209,24 @@ def fix_a_crash(admin: Admin, host: PrivateHost, alerts_path: str) -> None:
     events = admin.server.act("GET", f"/api/incidents/{incident}/timeline", None).json()["events"]
     assert {event["payload"]["met"] for event in events if event["kind"] == "check.judged"} == {True}
     admin.sees(admin.phone, "resolved")
+
+
+def break_and_disconnect(page: Page, viewer: Viewer) -> None:
+    """Check that the steps say when they have broken, and that a visitor learns nothing about the host."""
+    hosts, dialog = page.locator("[data-platform=hosts]"), page.locator("dialog[open]")
+    page.locator("#systems-title").click()
+    hosts.get_by_role("button", name="Replace keys").click()
+    dialog.get_by_role("button", name="Replace keys").click()
+    expect(hosts.locator(".instructions")).to_be_visible()
+    hosts.get_by_role("button", name="Test", exact=True).click()
+    expect(page.locator("#system-result")).to_have_text("The test of web-1 failed.")
+    visitor = viewer.open("/ops/setup#systems")
+    expect(visitor.locator("#systems summary").first).to_contain_text("There is a problem with a connected system.")
+    assert "127.0.0.1" not in visitor.locator("#systems").inner_text()
+    hosts.get_by_role("button", name="Disconnect").click()
+    dialog.get_by_role("button", name="Disconnect").click()
+    expect(page.locator("#systems summary").first).to_contain_text("No system is connected yet.")
+    expect(page.locator("#fixes summary").first).to_contain_text("The drill passed, but no fix can run now.")
 
 
 def approve_on_phone(admin: Admin, title: str) -> None:

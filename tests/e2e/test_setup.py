@@ -53,6 +53,25 @@ def connect_a_model(page):
     expect(step).to_contain_text("No language model is connected.")
 
 
+def paste_a_wrong_kubeconfig(page, axe):
+    open_step(page, "systems")
+    form = page.locator("[data-platform=kubernetes]")
+    form.get_by_role("button", name="Connect").click()
+    form.get_by_label("Namespaces", exact=True).fill("shop")
+    form.get_by_role("button", name="Show the instructions").click()
+    with page.expect_download() as download:
+        form.get_by_role("button", name="Download").first.click()
+    assert "namespace: shop" in download.value.path().read_text()
+    form.get_by_role("textbox", name="Kubeconfig").fill("s3cret")
+    form.get_by_role("button", name="Test and connect").click()
+    expect(form.get_by_role("alert")).to_contain_text("kubeconfig")
+    expect(form.get_by_role("textbox", name="Kubeconfig")).to_have_value("s3cret")
+    assert axe(page) == []
+    form.get_by_role("button", name="Change the options").click()
+    expect(form.get_by_label("Namespaces", exact=True)).to_have_value("shop")
+    form.get_by_role("button", name="Cancel").click()
+
+
 def open_step(page, name):
     """Go to a step or to a part of one, as a link from another page does."""
     page.evaluate("name => location.hash = name", name)
@@ -97,6 +116,7 @@ def test_a_newcomer_gets_a_first_real_notification(fresh, axe, tmp_path):
         expect(page.locator(f"#{step} #{released}")).to_be_visible()
 
     connect_a_model(page)
+    paste_a_wrong_kubeconfig(page, axe)
 
     with receiving() as receiver:
         open_step(page, "notifications")

@@ -113,10 +113,8 @@ class SystemConnections:
         tested = await connector.test(self._build_context(), {**answers, "confirmed": form.get("confirmed", "")})
         if isinstance(tested, ConnectionQuestion):
             return tested
-        before = set(await self._list_systems(connector))
         await self._save(tested.change)
-        for name, _ in set(await self._list_systems(connector)) - before:
-            await self._record(platform, name, tested.rows)
+        await self._record(platform, tested.name, tested.rows)
         return tested
 
     async def check(self, platform: str, name: str) -> Sequence[HealthRow]:
@@ -151,19 +149,19 @@ class SystemConnections:
             raise NotSaved("The server has made no keys for this kind of system, so there are none to replace.")
         await self._save(change)
         detail = "The keys were replaced. Follow the instructions for connecting it again, and then test it."
-        for name, _ in await self._list_systems(connector):
+        for name in await self._list_names(connector):
             await self._record(platform, name, [HealthRow(name=name, state="down", detail=detail)])
 
     async def _find_owner(self, platform: str, name: str) -> Connector:
         connector = await find_connector(platform)
         await self.connections.reload()
-        if name not in dict(await self._list_systems(connector)):
+        if name not in await self._list_names(connector):
             raise NotSaved("This system is no longer connected.")
         return connector
 
-    async def _list_systems(self, connector: Connector) -> list[tuple[str, str]]:
+    async def _list_names(self, connector: Connector) -> list[str]:
         systems = await asyncio.to_thread(connector.list_systems, self.connections.settings)
-        return [(system.name, system.detail) for system in systems]
+        return [system.name for system in systems]
 
     async def _save(self, change: SectionChange) -> None:
         if not explain_file_precedence(self.sections.settings, "policy"):

@@ -103,7 +103,8 @@ async def test_the_team_is_ready_when_a_test_page_has_reached_somebody_who_can_a
         await operations.notifications.send_test("ben", "Ada")
         assert await read_step() == ("problem", "The last test page to ben failed. Send it again to see why.")
         await team.visitor().post("/api/session/invitation", json={"invitation": invitation, "password": PASSWORD})
-        assert await read_step() == ("done", "A page has reached ana, who can approve fixes.")
+        status = "A page has reached ana, who can approve fixes. Its links may not open on a phone."
+        assert await read_step() == ("done", status)
 
 
 async def test_refused_alerts_break_the_first_step(tmp_path):

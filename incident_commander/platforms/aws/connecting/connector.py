@@ -114,7 +114,7 @@ class AwsConnector(Connector):
         result += _describe_instances(await count_instances(account), settings, are_wanted=has_instances)
         store = partial(store_discovery, account=account, discovery=surveyed.discovery, now=get_utc_now())
         change = SectionChange(f"connected the AWS account {account.id} in {_describe(account)}", edits, also=store)
-        return TestedConnection(change, result, surveyed.problems)
+        return TestedConnection(name, change, result, surveyed.problems)
 
     def list_systems(self, settings: Settings) -> Sequence[ConnectedSystem]:
         accounts = _load_file(settings).accounts

@@ -113,7 +113,7 @@ class HostConnector(Connector):
             f"connected the host {name} at {address}",
             {"hosts": lambda section: _add_host(section, name, address, host_key)},
         )
-        return TestedConnection(change, describe_new_host(name, report), list_report_warnings(name, report))
+        return TestedConnection(name, change, describe_new_host(name, report), list_report_warnings(name, report))
 
     def list_systems(self, settings: Settings) -> Sequence[ConnectedSystem]:
         file = _load_file(settings)

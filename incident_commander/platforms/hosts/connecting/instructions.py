@@ -35,6 +35,7 @@ def build_install_steps(script: str, server_url: str) -> tuple[ConnectionStep, .
             command=f"sudo sh {SCRIPT_NAME}",
             file_name=SCRIPT_NAME,
             file_text=script,
+            is_alternative=True,
         ),
     )
 

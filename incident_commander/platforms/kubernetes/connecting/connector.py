@@ -102,7 +102,7 @@ class KubernetesConnector(Connector):
         place = f"{entry.name} ({describe_location(cluster)})"
         summary = f"connected the Kubernetes cluster {place} for {describe_namespaces(cluster.namespaces)}, {rights}"
         change = SectionChange(summary, {"clusters": entry.write})
-        return TestedConnection(change, join_sentences(access.result, note), access.rows)
+        return TestedConnection(entry.name, change, join_sentences(access.result, note), access.rows)
 
     def list_systems(self, settings: Settings) -> Sequence[ConnectedSystem]:
         systems = []

@@ -185,6 +185,7 @@ def _render_instruction(step: ConnectionStep) -> rx.Component:
         rx.el.p(step.sentence),
         rx.cond(step.file_name != "", file),
         rx.cond(step.command != "", render_command(step.command, label=step.sentence)),
+        class_name=rx.cond(step.is_alternative, "alternative", ""),
     )
 
 

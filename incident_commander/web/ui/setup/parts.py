@@ -43,13 +43,13 @@ def status_of(name: str) -> ChecklistStep:
     return step
 
 
-def render_mark(state: rx.Var[str] | str) -> rx.Component:
+def render_mark(state: rx.Var[str] | str, to_do: str = "circle-dashed") -> rx.Component:
     """Render the icon for a step's state, with a text alternative for screen readers."""
     sign = rx.match(
         state,
         ("done", render_icon("circle-check")),
         ("problem", render_icon("circle-alert")),
-        render_icon("circle-dashed"),
+        render_icon(to_do),
     )
     words = rx.match(state, ("done", "Done: "), ("problem", "Needs attention: "), "To do: ")
     return rx.el.span(sign, rx.el.span(words, class_name="sr-only"), class_name="step-mark", data_state=state)
@@ -57,8 +57,11 @@ def render_mark(state: rx.Var[str] | str) -> rx.Component:
 
 def render_setup_step(name: str, purpose: str, *content: rx.Component) -> rx.Component:
     """Render a step that shows its live status, and its content on request. Opening a step closes the others."""
-    title = f"{list(STEPS).index(name) + 1}. {STEPS[name]}" if name in STEPS else PARTS[name]
-    heading = rx.el.h2(render_mark(status_of(name).state), title, id=f"{name}-title")
+    if name in STEPS:
+        mark, title = render_mark(status_of(name).state), f"{list(STEPS).index(name) + 1}. {STEPS[name]}"
+    else:
+        mark, title = render_mark(status_of(name).state, to_do="sparkles"), PARTS[name]
+    heading = rx.el.h2(mark, title, id=f"{name}-title")
     details = _render_details(name, heading, purpose, *content, _render_way_on(name), custom_attrs={"name": "step"})
     return rx.el.section(details, id=name, class_name="panel step", aria_labelledby=f"{name}-title")
 

@@ -244,7 +244,7 @@ async def _test(step: str, form: Form, report: Callable[[str], Awaitable[None]],
         case "alerts":
             summary = (
                 "The test alert opened an incident, which was closed again. Nobody was notified. To finish this step, "
-                "send an alert from your monitoring."
+                "send an alert from your monitoring, or with one of the commands below."
             )
             return SetupResult(summary=summary, href=build_incident_href(await setup.test_alerts(by)))
         case "metrics":

@@ -6,8 +6,8 @@ from incident_commander.core.health import ON_CALL_PATH, HealthRow
 
 from ..account.channels import AddDevice
 from ..account.channels_state import ChannelsState
-from ..account.phone import render_phone_code, render_phone_code_button
-from ..components.browser import CreateOwnAccount
+from ..account.phone import PhoneState, render_phone_code, render_phone_code_button
+from ..components.browser import CreateOwnAccount, WhenShown
 from ..components.commands import render_command
 from ..components.health import render_health_rows
 from ..components.help import render_help_link
@@ -52,7 +52,7 @@ def _render_task(name: str, title: str, is_done: rx.Var[bool] | bool, content: r
 def _render_account() -> rx.Component:
     name = rx.el.strong(OperatorState.operator)
     create = rx.fragment(
-        rx.el.p("The operator token cannot sign in a phone. Choose a password for an admin account named ", name, "."),
+        rx.el.p("To approve fixes in your own name, choose a password for the admin account ", name, "."),
         CreateOwnAccount.create(operator=OperatorState.operator, on_signed_in=OperatorState.reconnect),
     )
     taken = rx.el.p(
@@ -92,6 +92,7 @@ def _render_phone() -> rx.Component:
         ),
         rx.el.div(render_phone_code_button(), add, class_name="buttons"),
         render_phone_code(),
+        WhenShown.create(on_shown=PhoneState.hide_code, key=_TEAM.devices),  # A new device has used the code up.
     )
     return rx.fragment(
         render_muted_text("A phone needs a public HTTPS address to get push notifications and to approve fixes."),
@@ -104,7 +105,7 @@ def _render_phone() -> rx.Component:
 
 def _render_rotation() -> rx.Component:
     link = rx.el.a("Open On call", href=ON_CALL_PATH)
-    first = rx.fragment(
+    form = rx.fragment(
         render_muted_text(
             "If you have added a device, your name is enough. Otherwise, enter a channel URL, such as an ntfy topic. "
             "Texts, calls and email need Twilio or a mail server, which you connect in ",
@@ -113,8 +114,9 @@ def _render_rotation() -> rx.Component:
         ),
         rx.cond(OnCallState.first_fields, rx.el.div(render_first_form(is_short=True), id="first-setup")),
     )
+    first = rx.cond(_TEAM.may_create_account, render_muted_text("Create your account first."), form)
     return rx.el.div(
-        rx.cond(_TEAM.has_routes, render_muted_text("The routes page ", _TEAM.people, ". ", link), first),
+        rx.cond(_TEAM.has_routes, render_muted_text("The routes include ", _TEAM.people, ". ", link), first),
         render_invitations(),
         class_name="on-call column",
     )

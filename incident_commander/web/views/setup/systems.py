@@ -54,7 +54,7 @@ async def list_system_kinds(setup: Setup) -> tuple[SystemKind, ...]:
         of_platform = tests.platforms.get(platform, {})
         kind = await asyncio.to_thread(_describe_kind, platform, connector, setup.connections.settings, of_platform)
         kinds.append(kind.updated({"locked": await setup.sections.explain_locked(*connector.sections)}))
-    return tuple(kinds)
+    return tuple(sorted(kinds, key=lambda kind: kind.title))
 
 
 def build_systems_step(

@@ -49,11 +49,15 @@ async def build_team_step(operations: Operations, notifications: ChecklistStep) 
         return ChecklistStep(state="problem", status=notifications.status)
     approvers = _list_paged_approvers(operations)
     async with operations.database.read() as unit:
-        accepted = await read_channel_tests(unit)
+        accepted, address = (
+            await read_channel_tests(unit),
+            await describe_public_address(operations.setup.settings, unit),
+        )
         if approvers and not _list_reached(approvers, accepted):
             accepted = dict.fromkeys(await _list_recent_deliveries(unit), True) | accepted
     if reached := _list_reached(approvers, accepted):
-        return ChecklistStep(state="done", status=f"A page has reached {reached}, who can approve fixes.")
+        caveat = " Its links may not open on a phone." if address.state != "ok" else ""
+        return ChecklistStep(state="done", status=f"A page has reached {reached}, who can approve fixes.{caveat}")
     if failed := [person.name for person in approvers if accepted.keys() & person.channels]:
         names = format_shortened_list(failed, MAX_NAMES_SHOWN)
         return ChecklistStep(state="problem", status=f"The last test page to {names} failed. Send it again to see why.")
