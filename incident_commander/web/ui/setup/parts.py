@@ -4,7 +4,7 @@ from itertools import pairwise
 
 import reflex as rx
 
-from incident_commander.web.views.setup.checklist import ChecklistStep, Configured
+from incident_commander.web.views.setup.step import ChecklistStep, Configured
 
 from ..components.health import render_health_rows
 from ..components.help import render_help_link

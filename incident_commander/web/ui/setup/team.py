@@ -2,7 +2,7 @@
 
 import reflex as rx
 
-from incident_commander.core.health import ON_CALL_PATH, HealthRow
+from incident_commander.core.health import ON_CALL_PATH
 
 from ..account.channels import AddDevice
 from ..account.channels_state import ChannelsState
@@ -78,14 +78,13 @@ def _render_phone() -> rx.Component:
         ),
         render_command(_PUBLIC, label="Variables for a public address"),
     )
-    is_fit = _TEAM.address.state == "ok"
     add = AddDevice.create(push_key=ChannelsState.push_key, on_subscribed=ChannelsState.add_device)
     devices = rx.fragment(
         rx.cond(
             _TEAM.devices != "",
             rx.el.p("You get pages on ", rx.el.strong(_TEAM.devices), "."),
             rx.cond(
-                is_fit,
+                _TEAM.is_address_fit,
                 rx.el.p("Scan a QR code to sign in your phone, and then select Add this device on it."),
                 rx.el.p("To try it without a phone, add this device. Your browser then shows the pages."),
             ),
@@ -96,9 +95,9 @@ def _render_phone() -> rx.Component:
     )
     return rx.fragment(
         render_muted_text("A phone needs a public HTTPS address to get push notifications and to approve fixes."),
-        rx.el.div(render_health_rows(rx.Var.create([_TEAM.address]).to(list[HealthRow])), role="status"),
+        rx.el.div(render_health_rows(_TEAM.address_rows), role="status"),
         rx.cond(_TEAM.can_check_address, render_step_test_form("address", "Check the address")),
-        rx.cond(~is_fit, how),
+        rx.cond(~_TEAM.is_address_fit, how),
         rx.cond(_TEAM.has_account, devices),
     )
 

@@ -36,7 +36,8 @@ class TeamView(Value):
     has_account: bool = False
     may_create_account: bool = False
     devices: str = ""
-    address: HealthRow = HealthRow(name="", state="off", detail="")
+    address_rows: tuple[HealthRow, ...] = ()
+    is_address_fit: bool = False
     can_check_address: bool = False
     has_routes: bool = False
     people: str = ""
@@ -80,7 +81,8 @@ async def build_team_view(operations: Operations, admin: Operator) -> TeamView:
         has_account=admin.has_account,
         may_create_account=account is None or not (account.password_hash or account.subject or account.revoked),
         devices=", ".join(device.name for device in devices),
-        address=address,
+        address_rows=(address,),
+        is_address_fit=address.state == "ok",
         can_check_address=bool(settings.public_url),
         has_routes=routing.file is not None,
         people=format_shortened_list(list(routing.file.people), MAX_NAMES_SHOWN) if routing.file else "",
