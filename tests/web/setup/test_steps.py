@@ -119,8 +119,8 @@ async def test_refused_alerts_break_the_first_step(tmp_path):
 @pytest.mark.usefixtures("external_programs")
 async def test_keys_are_made_only_after_a_fresh_sign_in_and_anybody_can_fetch_the_installer(tmp_path):
     require_program("ssh")
-    async with team_in(tmp_path, anonymous="none") as team:
-        setup, path = team.commander.operations.setup, "/api/connect/hosts/install-host-probe.sh"
+    async with team_in(tmp_path, anonymous="none", public_url=f"{URL}/sub") as team:
+        setup, path = team.commander.operations.setup, "/sub/api/connect/hosts/install-host-probe.sh"
 
         def connect_as(minutes_ago):
             admin = Operator("Ada", "proof", signed_in_at=datetime.now(UTC) - timedelta(minutes=minutes_ago))
