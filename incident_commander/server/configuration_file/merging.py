@@ -14,6 +14,7 @@ from .documents import Content, KeyPath, format_key_path, format_toml_value, map
 
 MAX_SHOWN_CHARACTERS = 500
 """The length at which a value in the difference is cut, so that a long list does not hide the other changes."""
+MAX_KEPT_CHARACTERS = 80
 
 _CONDITIONS = ("services", "environments", "severities", "labels", "matchers", "hours")
 _RESOURCE = (
@@ -97,6 +98,15 @@ class ContentComparison:
         else:
             yield self._describe(before, after, path)
 
+    def describe_kept(self, content: Content, path: KeyPath) -> str:
+        """Name a key or an entry of a table. An entry without a name is shown, because its position may change."""
+        for key in path[1:]:
+            content = content[key]
+        if isinstance(path[-1], str):
+            return format_key_path(path)
+        shown = _format_entry_name(content) or f" {shorten_text(self._show(content, path), MAX_KEPT_CHARACTERS)}"
+        return format_key_path(path) + shown
+
     def _describe(self, before: Content, after: Content, path: KeyPath) -> str:
         if before is None:
             return f"+ {format_key_path(path)} = {self._show(after, path)}"
@@ -111,7 +121,7 @@ class ContentComparison:
             if number not in positions:
                 yield from self.compare(entry, None, (*path, number))
         for number, entry in enumerate(after):
-            name = format_entry_name(entry)
+            name = _format_entry_name(entry)
             lines = self.compare(earlier.get(number), entry, (*path, number))
             yield from (f"{line}  #{name}" if name and number in earlier else line for line in lines)
         if (order := [positions[old] for old in sorted(positions)]) != sorted(order):
@@ -122,7 +132,7 @@ class ContentComparison:
         return shorten_text(format_toml_value(hidden), MAX_SHOWN_CHARACTERS)
 
 
-def format_entry_name(entry: Content) -> str:
+def _format_entry_name(entry: Content) -> str:
     """Return the name of a list's entry after a space, such as ` "night"`, or an empty string if it has none."""
     name = entry.get("id") or entry.get("name") or entry.get("service") if isinstance(entry, dict) else None
     return f" {format_toml_value(name)}" if isinstance(name, str) else ""

@@ -10,7 +10,7 @@ from incident_commander.core.texts.messages import format_shortened_list
 
 from .documents import BadContent, Content, KeyPath, format_key_path, list_keys, walk_table_texts
 from .local_values import PlacedText, require_safe_from_api, resolve_local_paths
-from .merging import ContentComparison, ContentMerger, format_entry_name
+from .merging import ContentComparison, ContentMerger
 from .parts.part import ConfigurationDraft, TableChange, TableInEffect, TablePart
 from .parts.settings import describe_precedence
 from .references import SecretMasker, is_secret_value, replace_references
@@ -73,10 +73,11 @@ class FilePlanner:
             if any(path[:2] == error.path[:2] and len(path) > 2 for path in merger.kept) and len(error.path) == 3:
                 message += ". The keys that the file omits are kept, unless you use --prune"
             raise NotSaved(self._hide_secrets(message, part.name, merged)) from None
-        self.lines += ContentComparison(self._is_secret).compare(before.content, after, root)
+        comparison = ContentComparison(self._is_secret)
+        self.lines += comparison.compare(before.content, after, root)
         # The lists of the routes are independent, so --prune would not delete one that the file omits.
         kept = (path for path in merger.kept if part.name != "trust" and (part.name != "routes" or len(path) > 2))
-        self._kept += [format_key_path(path) + format_entry_name(_find(before.content, path)) for path in kept]
+        self._kept += [comparison.describe_kept(before.content, path) for path in kept]
         if self.folder is not None:
             self._remember_references(part.name, before.content, after)
 
@@ -136,13 +137,6 @@ class FilePlanner:
             if placed in earlier and placed in self._sources and (placed[0], source) not in self.masker.places:
                 self.lines.append(f"~ {format_key_path(path)}: the same value now comes from {source}")
         self.references[table] = references
-
-
-def _find(content: Content, path: KeyPath) -> Content:
-    """Return the entry of a list that a path ends in, or None if it ends in a key."""
-    for key in path[1:]:
-        content = content[key]
-    return content if isinstance(path[-1], int) else None
 
 
 def _locate(path: KeyPath, merged: Content, written: Content) -> KeyPath:

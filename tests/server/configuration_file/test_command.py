@@ -5,8 +5,10 @@ import signal
 import stat
 from pathlib import Path
 
+import httpx
 import pytest
 
+from tests import http_client
 from tests.forked import ForkedGroup
 from tests.running import REPOSITORY, wait_until
 from tests.server.cli.test_mistakes import run
@@ -63,3 +65,31 @@ def test_a_kill_before_the_commit_changes_nothing(tmp_path: Path, home):
     assert run(tmp_path, "config", "export", **variables).stdout == before
     assert "Applied" in run(tmp_path, "config", "apply", "second.toml", "--yes", **variables).stdout
     assert run(tmp_path, "ledger", "verify", **variables).returncode == 0
+
+
+def test_a_running_worker_uses_an_applied_file_and_accepts_one_through_its_api(tmp_path: Path, port: int):
+    url, token = f"http://127.0.0.1:{port}", "a-made-up-operator-token-for-the-file"
+    variables = {"IC_PORT": str(port), "IC_OPERATOR_TOKEN": token, "IC_API_TOKEN": token}
+    env = {"PATH": os.environ["PATH"], "HOME": str(tmp_path), "PYTHONPATH": str(REPOSITORY), **variables}
+    (tmp_path / "ic.toml").write_text('[status]\ntitle = "Shop"\nenvironments = ["prod"]\ncomponents.Web = ["web"]')
+    (tmp_path / "routes.toml").write_text(
+        '[routes]\npeople.ana.notify = { secret_ref = "env:ANA" }\nroutes = [{ notify = "ana" }]'
+    )
+
+    def is_served(path):
+        try:
+            return http_client.get(url + path).is_success
+        except httpx.TransportError:
+            return False
+
+    with ForkedGroup(["incident_commander", "worker"], log=tmp_path / "log", env=env, cwd=tmp_path):
+        wait_until(lambda: is_served("/health/ready"), 120, "the worker")
+        assert run(tmp_path, "config", "apply", "ic.toml", "--yes", **variables).returncode == 0
+        wait_until(lambda: is_served("/status/"), 60, "the status page")
+
+        arguments = "config", "apply", "routes.toml", "--yes", "--server", url
+        pushed = run(tmp_path, *arguments, ANA="json://127.0.0.1:9/ana", **variables)
+        assert "Applied 2 changes." in pushed.stdout, pushed.stderr
+        exported = run(tmp_path, "config", "export", "--server", url, **variables).stdout
+        assert "[routes.people.ana]" in exported
+        assert exported == run(tmp_path, "config", "export", **variables).stdout

@@ -52,7 +52,7 @@ def export_configuration(
         exit_with_message("The API never returns secrets. To export them, run this on the server, without --server.")
     with exit_on_error(NotSaved, what="Nothing was exported"):
         if server:
-            typer.echo(ServerTarget(server, resolve_person_name(by)).export_text(), nl=False)
+            typer.echo(ServerTarget(server, resolve_person_name(by)).export_text().encode(), nl=False)
             return
         exported = LocalTarget.export()
     if secrets is not None:
@@ -61,7 +61,7 @@ def export_configuration(
         with exit_on_error(OSError, what=f"{secrets} cannot be written"), open_atomic_file(secrets) as file:
             file.write("".join(lines).encode())
         typer.echo(f"Wrote {format_count(len(variables), 'secret')} to {secrets}. Keep it out of git.", err=True)
-    typer.echo(exported.text, nl=False)
+    typer.echo(exported.text.encode(), nl=False)  # TOML is UTF-8, whatever the locale is.
 
 
 @app.command("apply")

@@ -8,7 +8,9 @@ from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, TypeVar
 
 import httpx
+import typer
 from pydantic import ValidationError
+from sqlalchemy.exc import DBAPIError
 
 from incident_commander.core.access.identity import NAME_HEADER
 from incident_commander.core.configuration.applying import ConfigurationRequest, ConfigurationResult
@@ -111,6 +113,9 @@ def _use_installation(work: Callable[["ConfigurationFile"], Awaitable[T]], *, cr
     try:
         if has_database(settings) and has_schema(settings.resolved_database_url()):
             return asyncio.run(_open(settings, settings, work))
+        if not creates:
+            place = "the database" if settings.database_url else settings.data_dir.resolve()
+            typer.echo(f"There is no installation in {place} yet, so only files and variables are read.", err=True)
         with TemporaryDirectory() as folder:
             home = settings if creates else settings.model_copy(update={"data_dir": Path(folder), "database_url": ""})
             prepare_data_folder(home)
@@ -118,6 +123,8 @@ def _use_installation(work: Callable[["ConfigurationFile"], Awaitable[T]], *, cr
             return asyncio.run(_open(settings, home, work))
     except (SchemaMissing, DatabaseUnusable, LedgerKeyUnusable) as error:
         raise NotSaved(str(error)) from None
+    except DBAPIError as error:  # A connection can also be lost just after the commit.
+        exit_with_message(f"The database failed: {error.orig}. To see what is saved, run this command again.", 1)
 
 
 async def _open(settings: Settings, home: Settings, work: Callable[["ConfigurationFile"], Awaitable[T]]) -> T:

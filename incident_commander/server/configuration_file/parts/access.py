@@ -60,6 +60,8 @@ class AccountsPart(TablePart):
             accounts, stored = Accounts(self.database), PersonalValues(self.database, unit)
             for name, entry in changed.items():
                 await accounts.configure(unit, name, entry.get("roles", ()), draft.by, is_revoked=entry == _REVOKED)
+                if entry.get("addresses") == before.content.get(name, {}).get("addresses"):
+                    continue
                 devices = (own for own in await stored.entries(name) if not isinstance(own, PersonalAddress))
                 addresses = (PersonalAddress(*address) for address in entry.get("addresses", {}).items())
                 await stored.put_entries(name, (*devices, *addresses))

@@ -12,6 +12,7 @@ from incident_commander.core.files.toml import TomlFile, parse_toml, read_file_t
 from incident_commander.core.spreadsheet import BadSheet
 from incident_commander.core.store import Unit
 from incident_commander.incidents.impact.cost_file import format_cost_rows, list_cost_rows, read_costs
+from incident_commander.oncall.routes.documents import redact_urls
 from incident_commander.telemetry.repositories.mapping import read_repositories_document
 from incident_commander.telemetry.source import SourceMisconfigured
 
@@ -68,7 +69,7 @@ class SectionPart(TablePart):
         try:
             self.validate(content := self._read_file(given))
         except BadContent as error:
-            raise NotSaved(f"{given}: {format_key_path(error.path)}: {error}") from None
+            raise NotSaved(redact_urls(f"{given}: {format_key_path(error.path)}: {error}")) from None
         except (BadSheet, SenderFileError, SourceMisconfigured) as error:
             raise NotSaved(f"The {SECTIONS[self._section].title} cannot be read: {error}") from None
         return content
