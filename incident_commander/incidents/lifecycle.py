@@ -380,9 +380,7 @@ class Lifecycle:
             if settled := _find_settled_result(record, stage, round, is_ordered=is_ordered):
                 return settled
             context = await open_context(self._database, self._environments, record, stage, round, part)
-            if stage in ("execute", "verify") and context.environment.find_successor is not None:
-                # A fix is verified and undone where it began, even if the configuration changes meanwhile.
-                context.environment = self._acting_in.setdefault((incident_id, round), context.environment)
+            self._keep_acting_environment(context)
             if self._pace is not None:
                 context = await self._pace(context, part)
             following = await self._work(context, work, is_ordered=is_ordered)
@@ -396,6 +394,11 @@ class Lifecycle:
 
         name = f"{stage}/{round}{part}" if round > 1 else stage + part
         return await self._durably({**options, "name": name}, run)
+
+    def _keep_acting_environment(self, context: StageContext) -> None:
+        """Have a fix verified and undone where it began, even if the configuration changes meanwhile."""
+        if context.stage in ("execute", "verify") and context.environment.find_successor is not None:
+            context.environment = self._acting_in.setdefault((context.incident.id, context.round), context.environment)
 
     async def _work(self, context: StageContext, work: StageWork, *, is_ordered: bool) -> Next | None:
         """Do a stage's work if it is still needed. Return None if an order interrupted it."""
