@@ -15,15 +15,14 @@ from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.fixes.routing import RoutingExecutor
 from incident_commander.telemetry.recorded_changes import RecordedChanges
 from incident_commander.telemetry.sources import Sources
-from incident_commander.telemetry.unconfigured import WallClock
 from incident_commander.web.setup.saved import NOTHING_SAVED
 from incident_commander.web.views.reports.status.file import StatusFile, load_status_file
 
 from ..connections import (
     combine_live_environment,
+    create_live_environment,
     create_queue_clients,
     create_telemetry_sources,
-    executor_of,
     load_service_names,
 )
 from .foundation import Foundation
@@ -75,14 +74,15 @@ def load_sections(
             account.keep_readings_in(database)
     if earlier and changed.isdisjoint(SYSTEM_SECTIONS):
         executor, names, queue_clients = earlier.executor, earlier.names, earlier.queue_clients
+        environment = combine_live_environment(settings, sources, executor, catalogue, database, DenyAll())
     else:
-        executor = executor_of(settings, catalogue, database, WallClock(lambda: database.now()))
+        environment, executor = create_live_environment(settings, sources, catalogue, database, DenyAll())
         names, queue_clients = load_service_names(settings), create_queue_clients(settings)
     return LoadedSections(
         settings=settings,
         sources=sources,
         executor=executor,
-        environment=combine_live_environment(settings, sources, executor, catalogue, database, DenyAll()),
+        environment=environment,
         names=names,
         queue_clients=queue_clients,
         senders=earlier.senders
