@@ -38,6 +38,7 @@ def test_an_admin_sets_a_cell_by_keyboard_and_then_all_matches_on_a_phone(admin:
     cell.press("Enter")
     dialog = page.get_by_role("dialog", name="Restart: service-07")
     expect(dialog.get_by_role("button", name="Automatic This fix cannot be undone")).to_be_disabled()
+    assert axe(page) == []
     dialog.get_by_role("button", name="Ask me").press("Enter")
     expect(dialog).to_be_hidden()
     expect(cell).to_have_attribute("data-level", "ask")
@@ -55,4 +56,5 @@ def test_an_admin_sets_a_cell_by_keyboard_and_then_all_matches_on_a_phone(admin:
     expect(table).to_contain_text("21 to 25 of 25")
     expect(table.locator("[data-fix][data-level=ask]")).to_have_count(0)
     assert page.evaluate("document.documentElement.scrollWidth") <= 390
+    assert axe(page) == []
     assert not admin.errors
