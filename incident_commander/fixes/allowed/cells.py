@@ -164,7 +164,7 @@ class _Example:
         if level == "ask" and allows and self._situation.trust[self._name].highest == "auto" and not self._stays:
             yield "It becomes automatic once this fix is trusted. To prevent that, select Ask me."
         if self._situation.in_trial_mode and level == "ask":
-            yield "Trial mode is on, so a request for approval goes only to the people who take part in the trial."
+            yield "Trial mode is on, so every fix needs approval until it ends."
 
     def _covers(self, rule: Rule) -> bool | None:
         return rule.covers(self._incident, self._action, self._circumstances)

@@ -8,10 +8,9 @@ from itertools import chain
 from typing import TYPE_CHECKING
 
 from incident_commander.alerts import Intake
-from incident_commander.core.base import IncidentId, ServiceName
+from incident_commander.core.base import IncidentId
 from incident_commander.core.configuration.editor import SectionEditor
 from incident_commander.core.extensions.platforms import list_platforms
-from incident_commander.core.fixes.plan import ActionName
 from incident_commander.core.health import HealthRow
 from incident_commander.core.settings import Settings
 from incident_commander.core.texts.messages import format_as_sentence
@@ -35,7 +34,7 @@ from .coverage import LatestCoverage
 from .live import LiveConnections
 from .live_model import LiveModel
 from .model_entry import ModelForm
-from .trials import preview_policy_decisions, send_test_alert
+from .trials import send_test_alert
 
 if TYPE_CHECKING:
     from .model_check import ModelCheck, Report
@@ -114,10 +113,6 @@ class Setup:
             ),
         )
         return (*build_source_health_rows(states), *chain.from_iterable(reversed(rows_by_platform)))
-
-    async def test_actions(self, service: ServiceName) -> dict[str, list[ActionName]]:
-        """Return the actions for a service, grouped by the decision that the policy would make."""
-        return await preview_policy_decisions(self.connections.environment, self.catalogue, service)
 
     async def connect_model(self, by: str, form: ModelForm, text_in_messages: bool | None, report: "Report") -> str:
         """Test a language model, save it and use it. Return the result of the test."""

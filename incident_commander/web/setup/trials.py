@@ -1,17 +1,12 @@
-"""Implements the Setup page's tests that need a running server: sending a test alert and evaluating the policy."""
+"""Sends the Setup page's test alert."""
 
 import secrets
-from collections import defaultdict
-from datetime import datetime, timedelta
+from datetime import timedelta
 
 from incident_commander.alerts import Intake, parse_alertmanager
-from incident_commander.core.base import IncidentId, JsonObject, ServiceName
-from incident_commander.core.fixes.plan import ActionName, Plan
-from incident_commander.core.fixes.policy import Circumstances
-from incident_commander.core.incident import TEST_SOURCE, Incident
-from incident_commander.core.ports import Environment, SourceUnavailable
+from incident_commander.core.base import IncidentId, JsonObject
+from incident_commander.core.incident import TEST_SOURCE
 from incident_commander.core.store import Database
-from incident_commander.fixes.catalogue import Catalogue
 from incident_commander.incidents.people.manual import ManualControl
 
 _EXPIRES_AFTER = timedelta(minutes=1)
@@ -44,44 +39,3 @@ async def send_test_alert(database: Database, intake: Intake, manual: ManualCont
     else:  # it was grouped with real alerts, whose incident must stay open
         await intake.accept([alert.updated({"status": "resolved", "ends_at": database.now()})])
     return incident.id
-
-
-async def preview_policy_decisions(
-    environment: Environment, catalogue: Catalogue, service: ServiceName
-) -> dict[str, list[ActionName]]:
-    """Evaluate the policy for each action on a service, assuming a confirmed root cause. No action runs.
-
-    Returns:
-        The actions by decision: `allow`, `needs_approval` or `deny`.
-    """
-    now = await environment.clock.now()
-    try:
-        topology = await environment.topology.topology()
-    except SourceUnavailable:
-        topology = None
-    incident, circumstances = _example(service, now), Circumstances(now, topology)
-    decided: defaultdict[str, list[ActionName]] = defaultdict(list)
-    for name, spec in catalogue.actions.items():
-        if spec.cure_only:
-            continue  # It has no arguments without a diagnosis.
-        texts = (key for key, argument in spec.arguments.items() if argument.type == "text" and not argument.optional)
-        action = catalogue.action(name, service, dict.fromkeys(texts, "example"))
-        undo = catalogue.undo(action)
-        plan = Plan(action=action, addresses=None, undo=undo, reversible=undo is not None, checks=(), rationale="")
-        decided[environment.policy.authorise(incident, plan, circumstances).decision].append(name)
-    return decided
-
-
-def _example(service: ServiceName, now: datetime) -> Incident:
-    return Incident(
-        id=IncidentId("example"),
-        title="Example",
-        status="open",
-        severity="high",
-        verdict="confirmed",
-        services=(service,),
-        sources=(TEST_SOURCE,),
-        clock="wall",
-        began_at=now,
-        opened_at=now,
-    )

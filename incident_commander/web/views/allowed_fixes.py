@@ -33,7 +33,7 @@ _MEANINGS: dict[FixLevel, str] = {
 }
 _NO_APPROVER = FixBlocker(
     label="No approver",
-    sentence="Nobody who may approve this fix can sign in. Invite somebody with the approver role under Account and "
+    sentence="Nobody with an account can approve this fix. Invite somebody with the approver role under Account and "
     "people, and have them accept the invitation.",
 )
 

@@ -18,7 +18,6 @@ from incident_commander.web.views.incident.findings import build_gap_rows
 from incident_commander.web.views.pages.loading import Pages
 from incident_commander.web.views.setup.checklist import build_setup_view
 from tests.core.store.databases import opened, sqlite_home
-from tests.fixes.test_opt_in import OPT_IN
 from tests.incidents.serving import commander, ended, first, handed_over, post
 
 ALERT = {"alertname": "HighErrorRatio", "service": "checkout", "severity": "critical"}
@@ -117,8 +116,6 @@ async def test_each_step_reports_what_is_there(tmp_path, receiver):
             await serving.operations.results.of(parse_reporting_period("7d", serving.database.now()))
         ).live.incidents == 0
         assert (await Pages(serving.operations, None).dashboard()).only_demo
-        decided = await setup.test_actions("checkout")
-        assert (decided.keys(), decided["deny"]) == ({"needs_approval", "deny"}, ["pause", *OPT_IN])
         view = await build_setup_view(serving.operations)
         # Neither a test alert, nor a shared channel, nor a policy without a system finishes a step.
         assert (view.notifications.state, view.fixes.state, view.done) == ("done", "todo", 0)

@@ -14,7 +14,7 @@ from incident_commander.web.views.allowed_fixes import (
 )
 from incident_commander.web.views.pages.address import MAX_PARAMETER_LENGTH
 
-from ..components.browser import Every, WhenShown
+from ..components.browser import Every, TapGuard, WhenShown
 from ..components.dialogs import render_dialog
 from ..components.icons import render_icon
 from ..components.operator import has_viewer_right, render_control_error, render_operator_controls
@@ -138,6 +138,7 @@ def _render_row(row: FixRowView) -> rx.Component:
         aria_label=f"{label}: {row.service}, {row.where}",
         aria_disabled=_IS_BUSY,
     )
+    guard = TapGuard.create(content=row.batch_level)
     return rx.el.tr(
         rx.el.th(
             rx.el.strong(row.service),
@@ -146,7 +147,7 @@ def _render_row(row: FixRowView) -> rx.Component:
             scope="row",
         ),
         rx.foreach(row.cells, _render_cell),
-        rx.cond(_VIEW.can_edit, rx.el.td(rx.cond(row.batch_level != "", batch), class_name="fixes-batch")),
+        rx.cond(_VIEW.can_edit, rx.el.td(guard, rx.cond(row.batch_level != "", batch), class_name="fixes-batch")),
         data_service=row.service,
         key=row.id,
     )

@@ -102,7 +102,7 @@ def render_step_result(name: str) -> rx.Component:
     failed = (control.startswith(f"test {name} ") | control.startswith(f"save {name}")) & (OperatorState.problem != "")
     passed = rx.el.div(
         rx.el.p(outcome.summary, " ", rx.cond(outcome.href != "", rx.el.a("View the incident", href=outcome.href))),
-        render_health_rows(outcome.rows, with_state=name != "actions"),
+        render_health_rows(outcome.rows),
     )
     return rx.el.div(
         rx.cond(failed, rx.el.p(OperatorState.problem, class_name="problem"), rx.cond(outcome.step == name, passed)),

@@ -10,7 +10,7 @@ from sqlalchemy.exc import SQLAlchemyError
 
 from incident_commander.core.access.bind import is_loopback
 from incident_commander.core.access.open_reading import check_visitor_access, is_open_by_default
-from incident_commander.core.base import ServiceName, Value
+from incident_commander.core.base import Value
 from incident_commander.core.configuration.origins import describe_setting_origin, find_program_command
 from incident_commander.core.health import HealthRow
 from incident_commander.core.store import DatabaseClosed
@@ -34,12 +34,6 @@ from incident_commander.web.views.setup.team import TeamView, build_team_view
 from ..hosting.links import find_server_url
 from ..operator import CALLER, Form, OperatorState, localise_for_viewer, run_control
 from ..services import NotRunning, get_access_service, get_running_services
-
-_DECISIONS = {
-    "allow": ("Allowed", "A fix still needs approval until it is set to Automatic under Allowed fixes."),
-    "needs_approval": ("Needs approval", ""),
-    "deny": ("Refused", ""),
-}
 
 
 class SetupResult(Value):
@@ -256,8 +250,6 @@ async def _test(step: str, form: Form, report: Callable[[str], Awaitable[None]],
             return _summarise_tests(rows, "No channel is set up to receive all notifications.")
         case "infrastructure":
             return _summarise_tests(await setup.test_infrastructure(), "No system is connected yet.")
-        case "actions":
-            return await _decisions(setup, _field(form, "service").strip())
         case "ai" if _field(form, "name") == "aws":
             return _summarise_tests(await setup.test_aws_ai_services(), "Amazon Bedrock is not connected.")
         case "ai":
@@ -299,24 +291,6 @@ def _summarise_tests(rows: tuple[HealthRow, ...], if_empty: str) -> SetupResult:
     passed = sum(row.state == "ok" for row in tested)
     of_one = "The test passed." if passed else "The test failed."
     return SetupResult(summary=of_one if len(tested) == 1 else f"{passed} of {len(tested)} tests passed.", rows=rows)
-
-
-async def _decisions(setup: Setup, service: str) -> SetupResult:
-    if not 0 < len(service) <= MAX_PARAMETER_LENGTH:
-        raise ValueError(f"Enter the name of a service, with at most {MAX_PARAMETER_LENGTH} characters.")
-    decided = await setup.test_actions(ServiceName(service))
-    rows = tuple(
-        HealthRow(
-            name=name,
-            state="off",
-            detail=f"{text.capitalise_first_letter(', '.join(map(text.format_identifier, decided[key])))}. {note}",
-        )
-        for key, (name, note) in _DECISIONS.items()
-        if key in decided
-    )
-    return SetupResult(
-        summary=f"If a root cause were confirmed in {service} now, the policy would decide this:", rows=rows
-    )
 
 
 def _field(form: Form, name: str) -> str:
