@@ -1,6 +1,7 @@
 """Lists what the plugins can fix."""
 
 from collections import defaultdict
+from collections.abc import Sequence
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.configuration.stored import SectionDocument
@@ -39,5 +40,5 @@ class FixablePlugins(FixableSystems):
         (name,) = target.live_names
         return explain_plugin_dry_run(name, action, self._settings.plugin_live_actions.get(name, ()))
 
-    def make_live(self, document: SectionDocument, target: FixTarget, action: ActionName) -> None:
-        raise NotSaved(self.explain_not_live(target, action))
+    def make_live(self, document: SectionDocument, fixes: Sequence[tuple[FixTarget, ActionName]]) -> None:
+        raise NotSaved(self.explain_not_live(*fixes[0]))

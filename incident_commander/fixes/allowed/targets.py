@@ -1,7 +1,7 @@
 """Defines how a platform lists what can be fixed on its systems."""
 
 from abc import ABC, abstractmethod
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from incident_commander.core.base import ServiceName, Value
@@ -95,5 +95,5 @@ class FixableSystems(ABC):
         """Name the lines that the section lacks for an action to really run, without using the network."""
 
     @abstractmethod
-    def make_live(self, document: SectionDocument, target: FixTarget, action: ActionName) -> None:
-        """Add those lines to the saved section, for this service only. Raises NotSaved if its system is gone."""
+    def make_live(self, document: SectionDocument, fixes: Sequence[tuple[FixTarget, ActionName]]) -> None:
+        """Add those lines to the saved section, for these services only. Raises NotSaved if a system is gone."""

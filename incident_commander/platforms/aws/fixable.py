@@ -11,7 +11,7 @@ from incident_commander.core.fixes.plan import ActionName
 from incident_commander.core.fixes.policy import FixPlace
 from incident_commander.core.ports import Environment
 from incident_commander.core.telemetry import Topology
-from incident_commander.core.texts.wording import format_identifier, join_sentences
+from incident_commander.core.texts.wording import join_sentences
 from incident_commander.core.utilities.grouping import group_by
 from incident_commander.fixes.allowed.targets import FixableSystems, FixBlocker, FixSurvey, FixTarget, FixUse
 from incident_commander.fixes.catalogue import load_catalogue
@@ -22,6 +22,8 @@ from .actions.resources_file import ResourcesFile
 from .actions.tagged.checks import check_iam_permission
 from .actions.tagged.listing import AwsListing
 from .actions.webhook import RunbookWebhook
+
+_ABBREVIATIONS = frozenset(("api", "ebs", "ec2", "ecs", "efs", "http", "rds", "rest", "sqs", "ssm", "waf"))
 
 
 class FixableResources(FixableSystems):
@@ -55,15 +57,16 @@ class FixableResources(FixableSystems):
             unlisted = f"Add {action} to the `actions` of the resource of {target.service} in IC_RESOURCES_FILE."
         return join_sentences(unlisted, self._file.explain_not_live(action, target.service))
 
-    def make_live(self, document: SectionDocument, target: FixTarget, action: ActionName) -> None:
+    def make_live(self, document: SectionDocument, fixes: Sequence[tuple[FixTarget, ActionName]]) -> None:
         if not document.get("accounts") and not document.get("resources"):
-            raise NotSaved(f"Nothing was saved, because {target.place.system} is no longer connected.")
+            raise NotSaved("Nothing was saved, because no AWS account or webhook is connected any more.")
+        for target, action in fixes:
+            add_live_action(document, action, target.live_names)
         file = ResourcesFile.model_validate(document)
-        own = [] if target.uses[action].is_discovered else _list_resources(file, target)
+        opting_in = {target.place for target, action in fixes if action == CHANGE_RESOURCE}
         for resource, entry in zip(file.resources, document.get("resources", ()), strict=True):
-            if resource in own and action in _list_actions(resource) and action not in resource.does:
-                entry["actions"] = [*resource.does, action]
-        add_live_action(document, action, target.live_names)
+            if _build_row_place(file, resource) in opting_in and _list_actions(resource) != resource.does:
+                entry["actions"] = list(_list_actions(resource))
 
     def _build_target(self, resources: Sequence[AnyResource]) -> FixTarget:
         first, uses = resources[0], dict[ActionName, FixUse]()
@@ -73,8 +76,10 @@ class FixableResources(FixableSystems):
         place = _build_row_place(self._file, first)
         if isinstance(first, RunbookWebhook):
             return FixTarget("Webhooks", first.service, "your own webhook", place, uses, (first.service,))
-        types = ", ".join(dict.fromkeys(format_identifier(resource.type) for resource in resources))
-        return FixTarget("AWS", first.service, f"{types} in {place.system}", place, uses, (first.service,))
+        types = ", ".join(dict.fromkeys(_name_type(resource.type) for resource in resources))
+        return FixTarget(
+            "AWS", first.service, f"{types} in {place.system.removeprefix('AWS ')}", place, uses, (first.service,)
+        )
 
     def _build_use(self, resource: AnyResource) -> FixUse:
         name = next((runbook.name for runbook in self._file.runbooks if runbook is resource), "")
@@ -89,6 +94,10 @@ class FixableResources(FixableSystems):
         if isinstance(resource, RunbookWebhook) and resource.secret not in self._secrets:
             sentence = f"The webhook's secret is missing. Add {resource.secret!r} to IC_RUNBOOK_SECRETS."
             yield FixBlocker(label="No key", sentence=sentence)
+
+
+def _name_type(resource_type: str) -> str:
+    return " ".join(word.upper() if word in _ABBREVIATIONS else word for word in resource_type.split("_"))
 
 
 def _build_row_place(file: ResourcesFile, resource: AnyResource) -> FixPlace:

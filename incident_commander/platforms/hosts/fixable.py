@@ -74,10 +74,11 @@ class FixableHosts(FixableSystems):
         file = self._file
         return explain_missing_live(action, target.live_names, file.live, file.live_only_for, "IC_HOSTS_FILE")
 
-    def make_live(self, document: SectionDocument, target: FixTarget, action: ActionName) -> None:
+    def make_live(self, document: SectionDocument, fixes: Sequence[tuple[FixTarget, ActionName]]) -> None:
         if not document.get("hosts") and not document.get("ec2"):
-            raise NotSaved(f"Nothing was saved, because {target.where} is no longer connected.")
-        add_live_action(document, action, target.live_names)
+            raise NotSaved("Nothing was saved, because no host is connected any more.")
+        for target, action in fixes:
+            add_live_action(document, action, target.live_names)
 
     def _build_target(self, subjects: Sequence[_Subject]) -> FixTarget:
         first = subjects[0]

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 
 from incident_commander.core.base import ServiceName
@@ -68,7 +68,11 @@ class FixableClusters(FixableSystems):
         unlisted = "" if action in cluster.actions else f"Add {action} to `actions` in IC_KUBERNETES_FILE."
         return join_sentences(unlisted, cluster.explain_not_live(action, target.service))
 
-    def make_live(self, document: SectionDocument, target: FixTarget, action: ActionName) -> None:
+    def make_live(self, document: SectionDocument, fixes: Sequence[tuple[FixTarget, ActionName]]) -> None:
+        for target, action in fixes:
+            self._make_one_live(document, target, action)
+
+    def _make_one_live(self, document: SectionDocument, target: FixTarget, action: ActionName) -> None:
         name = self._find_cluster_name(target) or ""
         if (table := document.get("clusters", {}).get(name)) is None:
             raise NotSaved(f"Nothing was saved, because the {target.place.system} is no longer connected.")

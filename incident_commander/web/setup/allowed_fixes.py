@@ -200,8 +200,7 @@ def _is_changed(fix: AllowedFix, level: FixLevel) -> bool:
 
 
 def _make_live(fixes: Sequence[AllowedFix], document: SectionDocument) -> None:
-    for fix in fixes:
-        fix.systems.make_live(document, fix.target, fix.action)
+    fixes[0].systems.make_live(document, [(fix.target, fix.action) for fix in fixes])
 
 
 def _require_unchanged(fixes: Sequence[AllowedFix], seen: FilePolicy, document: SectionDocument) -> None:

@@ -95,10 +95,11 @@ class FixInventory:
         if started and wait_seconds:
             await asyncio.wait(started, timeout=wait_seconds)
 
-    def check_permissions(self, rows: Sequence[FixRow]) -> None:
+    def check_permissions(self, rows: Sequence[FixRow]) -> asyncio.Task[None]:
         """Ask in the background whether IAM or RBAC refuses the fixes of some rows, unless that is known."""
         if self._checking is None or self._checking.done():
             self._checking = asyncio.create_task(self._check_permissions(rows))
+        return self._checking
 
     async def _check_permissions(self, rows: Sequence[FixRow]) -> None:
         turns = asyncio.Semaphore(MAX_PERMISSION_CHECKS)

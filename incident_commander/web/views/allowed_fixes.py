@@ -49,7 +49,10 @@ class FixChoiceView(Value):
 
 
 class FixCellView(Value):
-    """A cell. Its `id` is empty if the fix does not apply to the service. `caption` names its first blocker."""
+    """A cell. Its `id` is empty if the fix does not apply to the service. `caption` names its first blocker.
+
+    Only a screen reader is told the `subject`.
+    """
 
     id: str = ""
     action: str = ""
@@ -57,7 +60,7 @@ class FixCellView(Value):
     level: str = ""
     word: str = ""
     caption: str = ""
-    label: str = ""
+    subject: str = ""
 
 
 class FixDialogView(Value):
@@ -211,8 +214,10 @@ class _PageBuilder:
             id=_identify_cell(fix),
             title=f"{self._name_fix(fix.action)}: {fix.target.service}",
             description=f"{capitalise_first_letter(fix.target.where)}. {self._catalogue[fix.action].description}",
-            blockers=self._list_blockers(fix),
-            notes=notes,
+            blockers=tuple(
+                blocker.updated({"sentence": _quote_keys(blocker.sentence)}) for blocker in self._list_blockers(fix)
+            ),
+            notes=tuple(map(_quote_keys, notes)),
             choices=tuple(choices),
         )
 
@@ -246,7 +251,7 @@ class _PageBuilder:
             level=fix.cell.level,
             word=word,
             caption=caption,
-            label=f"{name} for {fix.target.service}, {fix.target.where}: {word} {caption}".rstrip(),
+            subject=f" for {fix.target.service}, {fix.target.where}: ",
         )
 
     def _list_blockers(self, fix: AllowedFix) -> tuple[FixBlocker, ...]:
@@ -259,6 +264,11 @@ class _PageBuilder:
 
     def _name_fix(self, action: str) -> str:
         return capitalise_first_letter(self._catalogue[action].word)
+
+
+def _quote_keys(sentence: str) -> str:
+    """Put the keys of files in quotation marks. The sentences are shared with messages, which use Markdown."""
+    return sentence.replace("`", '"')
 
 
 def _identify_cell(fix: AllowedFix) -> str:

@@ -2,7 +2,10 @@
 
 import asyncio
 import random
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
+from types import SimpleNamespace
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -16,8 +19,11 @@ from incident_commander.core.fixes.plan import Action
 from incident_commander.core.fixes.policy import FIX_LEVELS
 from incident_commander.platforms.aws.actions.tagged.stored import AccountDiscovery, store_discovery
 from incident_commander.platforms.aws.platform import AwsPlatform
+from incident_commander.platforms.kubernetes import fixable as cluster_fixes
+from incident_commander.platforms.kubernetes.platform import KubernetesPlatform
 from incident_commander.web.setup.fresh_systems import add_policy_reset
 from incident_commander.web.views.allowed_fixes import MAX_PAGE_ROWS
+from tests.platforms.kubernetes.client.test_redaction import state_of
 
 from .allowing import STALE, allowing, fresh_admin, script_hosts, write_ecs_services, write_hosts, write_webhooks
 
@@ -265,4 +271,44 @@ async def test_a_discovered_resource_is_off_under_a_wildcard_until_it_is_turned_
         "needs_approval",
         ("Ben",),
         False,
+    )
+
+
+async def test_a_workload_gets_its_action_and_a_cell_names_rbac_and_the_namespace(site, monkeypatch):
+    def deployment(namespace, name):
+        spec = {"replicas": 1, "selector": {"matchLabels": {"app": name}}, "template": {"spec": {"containers": []}}}
+        return {
+            "apiVersion": "apps/v1",
+            "kind": "Deployment",
+            "metadata": {"namespace": namespace, "name": name},
+            "spec": spec,
+        }
+
+    async def explain_denied_action(name, cluster, catalogue, action, namespace):
+        return "RBAC does not allow it." if action == "cordon" else ""
+
+    state = replace(
+        state_of(deployment("shop", "cart"), deployment("shop", "search"), deployment("bank", "ledger")), name="prod"
+    )
+    cluster = SimpleNamespace(cluster=AsyncMock(return_value=(state,)))
+    monkeypatch.setattr(
+        KubernetesPlatform, "add_sources", lambda _, sources, settings: replace(sources, clusters=(cluster,))
+    )
+    monkeypatch.setattr(cluster_fixes, "explain_denied_action", explain_denied_action)
+    await site.save(clusters='[clusters.prod]\nserver = "https://127.0.0.1:9"\ntoken = "made-up"\nact_in = ["shop"]\n')
+    assert site.table.inventory.list_problems() == []
+    await site.set("cart", "raise_memory", "ask")
+    saved = (await site.read_section("clusters"))["clusters"]["prod"]
+    assert (saved["actions"][-1], saved["live"], saved["live_only_for"]) == (
+        "raise_memory",
+        ["raise_memory"],
+        {"raise_memory": ["cart"]},
+    )
+    cells = await site.cells()
+    decided = [await site.decide(cells["cluster prod", name, "raise_memory"]) for name in ("cart", "search")]
+    assert [authorisation.decision for authorisation in decided] == ["needs_approval", "deny"]
+    await site.table.inventory.check_permissions(site.rows())
+    assert (labels(await site.cell("cart", "cordon")), labels(await site.cell("ledger", "restart"))) == (
+        ["RBAC refuses"],
+        ["Read-only"],
     )

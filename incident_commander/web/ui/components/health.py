@@ -9,7 +9,7 @@ from incident_commander.core.health import COMPONENT_LABELS, STATE_NAMES, UNPROV
 from .panels import render_rows
 
 
-def render_health_rows(items: Sequence[HealthRow], *, with_state: bool = True) -> rx.Component:
+def render_health_rows(items: Sequence[HealthRow]) -> rx.Component:
     """Render a line for each dependency or check, with a link to the page on which it is configured."""
 
     def line(row: HealthRow) -> rx.Component:
@@ -20,7 +20,7 @@ def render_health_rows(items: Sequence[HealthRow], *, with_state: bool = True) -
             rx.el.span(class_name="dot", aria_hidden="true"),
             rx.el.span(rx.match(row.name, *COMPONENT_LABELS.items(), row.name), class_name="check-name"),
             rx.el.span(row.detail, " ", rx.cond(row.link != "", link), class_name="check-detail"),
-            state if with_state else rx.fragment(),
+            state,
             data_state=rx.cond(row.unproven == "untested", "untested", row.state),
         )
 

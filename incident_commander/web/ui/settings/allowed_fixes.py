@@ -156,11 +156,11 @@ def _render_row(row: FixRowView) -> rx.Component:
 def _render_cell(cell: FixCellView) -> rx.Component:
     button = render_event_button(
         rx.el.span(cell.fix, class_name="fix-name"),
+        rx.el.span(cell.subject, class_name="sr-only"),
         rx.el.span(cell.word, class_name="fix-level"),
         " ",  # The visible text must be part of the label, with the same spaces.
         rx.cond(cell.caption != "", rx.el.small(render_icon("triangle-alert"), cell.caption)),
         style="fix-cell",
-        aria_label=cell.label,
         aria_haspopup="dialog",
         data_opens=cell.id,
         data_fix=cell.action,
