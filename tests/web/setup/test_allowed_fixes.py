@@ -17,10 +17,10 @@ from incident_commander.core.entries import NotSaved
 from incident_commander.core.files.toml import parse_toml
 from incident_commander.core.fixes.plan import Action
 from incident_commander.core.fixes.policy import FIX_LEVELS
+from incident_commander.platforms.aws import sources as aws_sources
 from incident_commander.platforms.aws.actions.tagged.stored import AccountDiscovery, store_discovery
-from incident_commander.platforms.aws.platform import AwsPlatform
 from incident_commander.platforms.kubernetes import fixable as cluster_fixes
-from incident_commander.platforms.kubernetes.platform import KubernetesPlatform
+from incident_commander.platforms.kubernetes import sources as cluster_sources
 from incident_commander.web.setup.fresh_systems import add_policy_reset
 from incident_commander.web.views.allowed_fixes import MAX_PAGE_ROWS
 from tests.platforms.kubernetes.client.test_redaction import state_of
@@ -250,9 +250,10 @@ async def test_a_host_that_is_connected_inherits_neither_a_wildcard_nor_the_fixe
 
 
 async def test_a_discovered_resource_is_off_under_a_wildcard_until_it_is_turned_on(site, monkeypatch):
-    monkeypatch.setattr(AwsPlatform, "add_sources", lambda _, sources, settings: sources)  # AWS is not read.
+    monkeypatch.setattr(aws_sources, "add_configured_accounts", lambda sources, _: sources)  # AWS is not read.
     policy = write_policy(rule("needs_approval", 'approvers = ["Ben"]'))
     await site.save(resources=write_ecs_services().replace("read = false", 'tag = "fix=yes"'), policy=policy)
+    assert not site.environment.accounts
     account = site.environment.listing.resources.accounts["shop"]
     entry = {"service": "cart", "type": "ecs_service", "cluster": "prod", "name": "cart", "max_count": 9}
     resource = {"entry": entry, "tagged": {"arn": "arn:aws:ecs:eu-west-1:111122223333:service/prod/cart"}}
@@ -292,7 +293,7 @@ async def test_a_workload_gets_its_action_and_a_cell_names_rbac_and_the_namespac
     )
     cluster = SimpleNamespace(cluster=AsyncMock(return_value=(state,)))
     monkeypatch.setattr(
-        KubernetesPlatform, "add_sources", lambda _, sources, settings: replace(sources, clusters=(cluster,))
+        cluster_sources, "add_kubernetes_sources", lambda sources, _: replace(sources, clusters=(cluster,))
     )
     monkeypatch.setattr(cluster_fixes, "explain_denied_action", explain_denied_action)
     await site.save(clusters='[clusters.prod]\nserver = "https://127.0.0.1:9"\ntoken = "made-up"\nact_in = ["shop"]\n')
