@@ -17,6 +17,7 @@ from incident_commander.core.telemetry import Gap, Topology
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.texts.wording import format_clause_as_sentence, format_count
 from incident_commander.core.utilities.grouping import group_by
+from incident_commander.fixes.actions.kind import get_named_kind
 from incident_commander.fixes.allowed.targets import FixableSystems, FixBlocker, FixSurvey, FixTarget, FixUse
 
 from .client.client import ListedHost
@@ -26,7 +27,8 @@ from .places import EC2_SYSTEM, MACHINE, build_host_place, build_live_name
 from .probe.policy import HOST_SECTION_ACTIONS
 from .telemetry.source import MAX_NAMED_HOSTS, HostsSource
 
-_SERVICE_ACTIONS = tuple(name for name in HOST_ACTIONS if name not in (*HOST_SECTION_ACTIONS, "runbook"))
+_SERVICE_ACTIONS = tuple(name for name in HOST_ACTIONS if name not in HOST_SECTION_ACTIONS)
+_RUNBOOK_ACTIONS = tuple(name for name in _SERVICE_ACTIONS if get_named_kind(name).has_own_terms)
 _MACHINE_KEYS = {"stop_process": "`users`", "move_file": "`folders` and `move_to`", "truncate_file": "`folders`"}
 """The keys of `[host]` that say what each action may touch."""
 _REFUSED = "Host refuses"
@@ -100,8 +102,8 @@ class FixableHosts(FixableSystems):
 def _list_subjects(host: ListedHost, state: HostState, report: HostReport) -> Iterator[_Subject]:
     for unit in report.services:
         if _is_worth_listing(unit, state, report):
-            allows = {action: unit.is_allowed(action) for action in _SERVICE_ACTIONS}
-            runbook = {"runbook": True} if unit.runbooks else {}
+            allows = {action: unit.is_allowed(action) for action in _SERVICE_ACTIONS if action not in _RUNBOOK_ACTIONS}
+            runbook = dict.fromkeys(_RUNBOOK_ACTIONS, True) if unit.runbooks else {}
             yield _Subject(host, unit.name, state.service_named(unit.name) or ServiceName(unit.name), allows | runbook)
     if report.host_policy is not None:
         allowed = report.host_policy.allow

@@ -16,6 +16,7 @@ from incident_commander.core.kubernetes import ClusterState, Workload
 from incident_commander.core.ports import Environment, read_or
 from incident_commander.core.telemetry import Gap, Topology
 from incident_commander.core.texts.wording import join_sentences
+from incident_commander.fixes.actions.kind import get_named_kind
 from incident_commander.fixes.allowed.targets import FixableSystems, FixBlocker, FixSurvey, FixTarget, FixUse
 from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.telemetry.ttl_cache import TtlCache
@@ -116,7 +117,7 @@ def identify_clusters(document: SectionDocument) -> dict[str, object]:
 
 
 def _applies(action: ActionName, workload: Workload) -> bool:
-    return action != "scale_out" or workload.kind != "DaemonSet"
+    return workload.kind != "DaemonSet" or not get_named_kind(action).adds_instances
 
 
 def _list_blockers(workload: Workload, cluster: ClusterSettings, *, has_namesake: bool) -> Iterator[FixBlocker]:

@@ -77,6 +77,7 @@ def _render_nothing() -> rx.Component:
 
 
 def _render_toolbar() -> rx.Component:
+    show_all = State.find({})  # type: ignore[misc]
     search = rx.el.form(
         rx.el.input(
             type="search",
@@ -88,7 +89,7 @@ def _render_toolbar() -> rx.Component:
             max_length=MAX_PARAMETER_LENGTH,
         ),
         rx.el.button("Search", type="submit", class_name="secondary"),
-        rx.cond(State.search != "", render_event_button("Show all", style="quiet-button", on_click=State.find({}))),
+        rx.cond(State.search != "", render_event_button("Show all", style="quiet-button", on_click=show_all)),
         on_submit=State.find,
         reset_on_submit=False,
         key=State.search,
@@ -103,7 +104,7 @@ def _render_toolbar() -> rx.Component:
     )
     ask_all = render_event_button(
         rx.cond(State.search == "", "Set all to Ask me", "Set all matches to Ask me"),
-        on_click=State.set_level(_VIEW.selection, "ask"),
+        on_click=State.set_level(_VIEW.selection, "ask"),  # type: ignore[misc]
         aria_disabled=_IS_BUSY,
     )
     return rx.el.div(
@@ -134,7 +135,7 @@ def _render_row(row: FixRowView) -> rx.Component:
     batch = render_event_button(
         label,
         style="quiet-button",
-        on_click=State.set_level(row.id, row.batch_level),
+        on_click=State.set_level(row.id, row.batch_level),  # type: ignore[misc]
         aria_label=f"{label}: {row.service}, {row.where}",
         aria_disabled=_IS_BUSY,
     )
@@ -174,10 +175,11 @@ def _render_cell(cell: FixCellView) -> rx.Component:
 
 
 def _render_pages() -> rx.Component:
+    previous, following = State.turn_page(-1), State.turn_page(1)  # type: ignore[misc]
     return rx.el.nav(
         rx.el.span(_VIEW.position, class_name="muted", role="status"),
-        render_event_button("Previous", on_click=State.turn_page(-1), aria_disabled=_VIEW.page == 0),
-        render_event_button("Next", on_click=State.turn_page(1), aria_disabled=~_VIEW.has_next_page),
+        render_event_button("Previous", on_click=previous, aria_disabled=_VIEW.page == 0),
+        render_event_button("Next", on_click=following, aria_disabled=~_VIEW.has_next_page),
         class_name="fixes-pages",
         aria_label="Pages of services",
     )
@@ -189,7 +191,7 @@ def _render_cell_dialog(dialog: FixDialogView) -> rx.Component:
             rx.el.strong(choice.word),
             rx.el.span(choice.sentence),
             style="fix-choice",
-            on_click=State.set_level(dialog.id, choice.level),
+            on_click=State.set_level(dialog.id, choice.level),  # type: ignore[misc]
             disabled=~(choice.is_offered & _VIEW.can_edit),
             aria_pressed=choice.is_current,
             data_level=choice.level,
