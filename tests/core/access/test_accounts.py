@@ -153,7 +153,8 @@ async def test_the_command_manages_people(team, tmp_path):
     assert "/ops/account#invitation=" in await people("invite Grace viewer")
     assert "can still see all services" in await people("roles grace responder:checkout")
     assert "can still see all services" in await people("invite Grace responder:checkout")
-    assert "Warning" not in await people("invite Grace viewer")
+    invited = await people("invite Grace viewer")
+    assert (invited.count("Warning"), "opens only on the server itself" in invited) == (1, True)
     assert "is not a role" in await people("roles grace boss", exit_code=2)
     await people("roles grace viewer Approver:checkout")
     assert await people("list") == "Grace\tinvited\tviewer, approver:checkout\n"

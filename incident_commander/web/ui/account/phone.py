@@ -19,7 +19,7 @@ from ..operator import CALLER, OperatorState, localise_for_viewer, run_control
 from ..services import get_access_service
 
 CONTROL = "phone"
-_UNREACHABLE = "A phone cannot open this server's local address. Ask an admin to set IC_PUBLIC_URL."
+_UNREACHABLE = "A phone cannot open this server's local address. An admin must set IC_PUBLIC_URL."
 
 
 class PhoneState(OperatorState):

@@ -13,7 +13,7 @@ from ..components.panels import render_expandable, render_warning
 from ..settings.frame import render_settings_frame
 from . import channels, connections, fixes, model, services, team
 from .connect import render_system_dialogs
-from .parts import IS_ADMIN, STEPS, render_mark, status_of
+from .parts import IS_ADMIN, STEPS, get_step_status, render_mark
 from .state import SetupState
 
 LOOK_SECONDS = 2
@@ -50,7 +50,8 @@ def render_setup_page() -> rx.Component:
     # `temporal` drops the event while the server is away, so that none pile up.
     looking = Every.create(seconds=LOOK_SECONDS, on_tick=SetupState.look.temporal)  # type: ignore[attr-defined]
     links = (
-        rx.el.li(rx.el.a(render_mark(status_of(name).state), title, href=f"#{name}")) for name, title in STEPS.items()
+        rx.el.li(rx.el.a(render_mark(get_step_status(name).state), title, href=f"#{name}"))
+        for name, title in STEPS.items()
     )
     return render_settings_frame(SETUP_PATH, content, looking, sections=rx.el.ol(*links, aria_label="Steps"))
 

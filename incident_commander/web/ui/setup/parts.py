@@ -37,7 +37,7 @@ SECRET = {"type": "password", "custom_attrs": {"autoComplete": "new-password"}}
 """The attributes of a field for a secret."""
 
 
-def status_of(name: str) -> ChecklistStep:
+def get_step_status(name: str) -> ChecklistStep:
     """Return the var with the status of a step."""
     step: ChecklistStep = getattr(SetupState.view, name)
     return step
@@ -58,9 +58,9 @@ def render_mark(state: rx.Var[str] | str, to_do: str = "circle-dashed") -> rx.Co
 def render_setup_step(name: str, purpose: str, *content: rx.Component) -> rx.Component:
     """Render a step that shows its live status, and its content on request. Opening a step closes the others."""
     if name in STEPS:
-        mark, title = render_mark(status_of(name).state), f"{list(STEPS).index(name) + 1}. {STEPS[name]}"
+        mark, title = render_mark(get_step_status(name).state), f"{list(STEPS).index(name) + 1}. {STEPS[name]}"
     else:
-        mark, title = render_mark(status_of(name).state, to_do="sparkles"), PARTS[name]
+        mark, title = render_mark(get_step_status(name).state, to_do="sparkles"), PARTS[name]
     heading = rx.el.h2(mark, title, id=f"{name}-title")
     details = _render_details(name, heading, purpose, *content, _render_way_on(name), custom_attrs={"name": "step"})
     return rx.el.section(details, id=name, class_name="panel step", aria_labelledby=f"{name}-title")
@@ -114,7 +114,7 @@ def render_step_result(name: str) -> rx.Component:
 def _render_details(
     name: str, heading: rx.Component, purpose: str, *content: rx.Component, **attributes: object
 ) -> rx.Component:
-    step = status_of(name)
+    step = get_step_status(name)
     status = rx.cond(SetupState.ready, rx.el.span(step.status, class_name="step-status", data_state=step.state))
     body = rx.el.div(
         render_muted_text(purpose, " ", render_help_link(_GUIDES[name], name)),
@@ -131,7 +131,7 @@ def _render_way_on(name: str) -> rx.Component:
     following = dict(pairwise(STEPS)).get(name)
     if following is None:
         return rx.fragment()
-    is_done = status_of(name).state == "done"
+    is_done = get_step_status(name).state == "done"
     label = rx.cond(is_done, f"Next: {STEPS[following]}", f"Skip to {STEPS[following]}")
     link = rx.el.a(label, href=f"#{following}", class_name=rx.cond(is_done, "primary", "quiet-button"))
     return rx.el.div(link, class_name="way-on")
