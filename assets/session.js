@@ -121,9 +121,16 @@ export function SignOut() {
 }
 
 // Invites the holder of the operator token as an admin, and accepts that invitation at once.
-export function CreateOwnAccount({ operator, onSignedIn }) {
+// The invitation must come from a fresh sign-in, or the new admin could not connect systems.
+export function CreateOwnAccount({ operator, signedInAt, freshSeconds, onSignedIn }) {
   const [attempt, problem] = useAttempts();
-  const create = attempt(async ({ password }) => {
+  const [needsToken, setNeedsToken] = useState(false);
+  const create = attempt(async ({ password, token }) => {
+    if (token) await send("", { name: operator, token });
+    else if (Date.now() - Date.parse(signedInAt) > freshSeconds * 1000) {
+      setNeedsToken(true);
+      throw new Error("You signed in a while ago, so enter the operator token again.");
+    }
     const { url } = await callApi("/people", { name: operator, roles: ["admin"] });
     await send("/invitation", { invitation: new URLSearchParams(new URL(url).hash.slice(1)).get("invitation"), password });
     onSignedIn();
@@ -133,6 +140,7 @@ export function CreateOwnAccount({ operator, onSignedIn }) {
     { className: "step-test", method: "post", onSubmit: create },
     h("input", { hidden: true, readOnly: true, value: operator, autoComplete: "username" }),
     field("New password (12 characters or more)", { name: "password", type: "password", minLength: 12, autoComplete: "new-password" }),
+    needsToken && field("Operator token", { name: "token", type: "password", autoComplete: "off", autoFocus: true }),
     button("Create my account", "primary"),
     problem,
   );

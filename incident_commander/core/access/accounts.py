@@ -8,6 +8,7 @@ from datetime import UTC, datetime, timedelta
 from ..event import INSTALLATION, NewEvent
 from ..store import Database, Unit
 from ..store.encrypted import EncryptedValues
+from ..store.keys import KeyFamily, PresenceMarker
 from ..store.repositories.accounts import Account, Credential
 from ..store.repositories.personal_channels import expire_devices, put_encrypted_channels
 from .authenticator import MAX_NAME_LENGTH, Operator, Unauthenticated
@@ -23,6 +24,11 @@ MAX_TOKEN_DAYS = 366
 MAX_CREDENTIALS_PER_KIND = 50
 """The per-account limit on tokens and, separately, on sessions. At the limit, a new token is rejected and a new session
 replaces the oldest one.
+"""
+UNCONFIRMED_ADMINS = KeyFamily("unconfirmed admin:{}", PresenceMarker)
+"""Marks the accounts, by their name in lower case, that got the admin role from somebody without a fresh sign-in.
+
+Their own sign-ins never count as fresh. Otherwise, a stolen session could invite an admin and accept the invitation.
 """
 
 
@@ -51,14 +57,16 @@ class Accounts:
         async with self.database.read(urgent=True) as unit:
             return list_approvers(await unit.accounts.all(), service, named_by_policy, self.teams, self.group_roles)
 
-    async def invite(self, name: str, roles: str, by: str) -> str:
+    async def invite(self, name: str, roles: str, by: str, *, is_confirmed: bool = True) -> str:
         """Create an account and return the invitation secret.
 
         If the account already exists, its password, sessions and tokens are deleted, and its push devices expire.
+        `is_confirmed` says whether `by` has a fresh sign-in or works on the server.
         """
         account = Account(name=_line("name", name), roles=parse_roles(roles, self.teams))
         async with self.database.write() as unit:
             await self._replace(unit, account)
+            await self._note_confirmation(unit, account, is_confirmed=is_confirmed)
             await record_access_change(unit, by, account.name, "invited", ", ".join(account.roles))
             return await issue_credential(unit, "invitation", account.name, INVITATION_LIFE)
 
@@ -117,11 +125,14 @@ class Accounts:
             raise Forbidden(f"the name {known.name} belongs to an account that uses another sign-in method")
         return stored.updated({"subject": known.subject, "groups": known.groups})
 
-    async def set_roles(self, name: str, roles: str, by: str) -> Account:
+    async def set_roles(self, name: str, roles: str, by: str, *, is_confirmed: bool = True) -> Account:
         """Replace an account's roles. The change applies immediately to its sessions and tokens."""
         async with self.database.write() as unit:
-            account = (await _existing(unit, name)).updated({"roles": parse_roles(roles, self.teams)})
+            before = await _existing(unit, name)
+            account = before.updated({"roles": parse_roles(roles, self.teams)})
             await unit.accounts.put(account)
+            if is_confirmed or not self.rights_of(before).has("administer"):
+                await self._note_confirmation(unit, account, is_confirmed=is_confirmed)
             await record_access_change(unit, by, account.name, "roles set", ", ".join(account.roles))
         return account
 
@@ -176,6 +187,13 @@ class Accounts:
                 raise BadAccount(f"you have no token or session {credential_id[:40]!a}")
             await unit.accounts.remove(ended.digest)
             await record_access_change(unit, name, name, f"{ended.kind} revoked", ended.label)
+
+    async def _note_confirmation(self, unit: Unit, account: Account, *, is_confirmed: bool) -> None:
+        key = UNCONFIRMED_ADMINS.of(account.name.lower())
+        if is_confirmed or not self.rights_of(account).has("administer"):
+            await unit.values.delete(key)
+        else:
+            await unit.values.put(key, PresenceMarker())
 
     async def _replace(self, unit: Unit, account: Account) -> None:
         """Store an account, and end its sessions, tokens, invitations and push subscriptions.

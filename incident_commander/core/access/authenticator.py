@@ -38,6 +38,7 @@ class Operator:
         has_account: Whether the person signed in with a personal account rather than with a token.
         log_access: Whose log lines and diffs the person may see. What visitors may read never widens a role's.
         signed_in_at: When the person last proved who they are. It is None for a personal token and behind a proxy.
+        is_unconfirmed: Whether the person got the admin role from somebody without a fresh sign-in.
     """
 
     name: str
@@ -46,6 +47,7 @@ class Operator:
     has_account: bool = False
     log_access: LogAccess = None
     signed_in_at: datetime | None = field(default=None, compare=False)
+    is_unconfirmed: bool = field(default=False, compare=False)
 
     @property
     def is_signed_in(self) -> bool:

@@ -14,6 +14,7 @@ from ..store.repositories.accounts import Account
 from .accounts import (
     MAX_CREDENTIALS_PER_KIND,
     PREFIXES,
+    UNCONFIRMED_ADMINS,
     Accounts,
     BadAccount,
     issue_credential,
@@ -169,6 +170,8 @@ class Identity:
             if found is None or found.kind != kind:
                 return None
             account = await unit.accounts.get(found.name)
+            is_admin = account is not None and self.accounts.rights_of(account).has("administer")
+            is_unconfirmed = is_admin and await unit.values.has(UNCONFIRMED_ADMINS.of(found.name.lower()))
         if found.operator_token:
             operator = Operator(found.name, found.operator_token, signed_in_at=found.created_at)
             return operator if self.operator_token.holds(operator) else None
@@ -176,7 +179,7 @@ class Identity:
             return None
         person = self._person(account, found.digest)
         if kind != "token":
-            return replace(person, signed_in_at=found.created_at)
+            return replace(person, signed_in_at=found.created_at, is_unconfirmed=is_unconfirmed)
         if "read" not in found.scopes and self.nobody.log_access is not None:
             person = replace(person, log_access=self.nobody.log_access)
         return replace(person, rights=person.rights.only(found.scopes) | self.nobody.rights, has_account=False)

@@ -57,10 +57,17 @@ def explain_file_precedence(settings: Settings, name: SectionName) -> str:
 
 def has_fresh_sign_in(who: Operator) -> bool:
     """Return whether a person has just proved who they are. A personal token or a proxy's header never proves that."""
-    return who.signed_in_at is not None and datetime.now(UTC) - who.signed_in_at <= MAX_SIGN_IN_AGE
+    if who.signed_in_at is None or who.is_unconfirmed:
+        return False
+    return datetime.now(UTC) - who.signed_in_at <= MAX_SIGN_IN_AGE
 
 
 def require_fresh_sign_in(who: Operator) -> None:
-    """Raise SignInNotFresh unless a person has just proved who they are."""
+    """Raise SignInNotFresh unless a person has just proved who they are, or NotSaved if that would not help."""
+    if who.is_unconfirmed:
+        raise NotSaved(
+            "Your admin role was given with a personal token or an old session, so you cannot give more access yet. "
+            'Ask another admin to save your roles again, or run "incident-commander people roles" on the server.'
+        )
     if not has_fresh_sign_in(who):
         raise SignInNotFresh("Sign in again to confirm this change, because it gives Incident Commander more access.")

@@ -113,7 +113,7 @@ def _describe_saved_settings(current: Settings) -> dict[str, str]:
     for problem in saved.problems():
         typer.echo(problem.detail, err=True)
     prometheus = saved.prometheus
-    values = {
+    values: dict[str, object] = {
         "prometheus_url": prometheus,
         "prometheus_token": prometheus and prometheus.token,
         "prometheus_basic_auth": prometheus and prometheus.basic_auth,

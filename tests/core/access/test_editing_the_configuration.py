@@ -19,7 +19,7 @@ from incident_commander.core.store import upgrade_schema
 from incident_commander.core.store.dialect import create_migration_engine
 from incident_commander.web.views.setup.origins import SAVED, list_value_origins
 
-from .team import team_in
+from .team import PASSWORD, team_in
 
 ANA = Operator("Ana", "")
 
@@ -34,6 +34,13 @@ def allow(service, decision="needs_approval", **options):
         policy.update(name="ours", rules=[*policy.get("rules", []), rule])
 
     return SectionChange(f"allowed restarts of {service}", {"policy": edit}, **options)
+
+
+async def is_fresh(team, client):
+    headers = [(name.lower(), value) for name, value in client.build_request("POST", "/").headers.raw]
+    who = await team.commander.permission.identity.of(HTTPConnection({"type": "http", "headers": headers}))
+    assert who.rights.has("administer")
+    return has_fresh_sign_in(who)
 
 
 async def list_changes(team):
@@ -67,15 +74,20 @@ async def test_a_session_and_the_operator_token_are_fresh_but_a_personal_token_i
         admin = await team.member("admin")
         asked = {"label": "ci", "scopes": ["read", "administer"]}
         token = (await admin.post("/api/account/tokens", json=asked)).raise_for_status().json()["token"]
+        script = team.visitor(Authorization=f"Bearer {token}")
+        assert [await is_fresh(team, client) for client in (admin, team.operator, script)] == [True, True, False]
 
-        async def is_fresh(client):
-            headers = [(name.lower(), value) for name, value in client.build_request("POST", "/").headers.raw]
-            who = await team.commander.permission.identity.of(HTTPConnection({"type": "http", "headers": headers}))
-            assert who.rights.has("administer")
-            return has_fresh_sign_in(who)
-
-        clients = (admin, team.operator, team.visitor(Authorization=f"Bearer {token}"))
-        assert [await is_fresh(client) for client in clients] == [True, True, False]
+        # Nor can it obtain a fresh sign-in by making another admin, until somebody confirms that.
+        invited = (await script.post("/api/people", json={"name": "Eve", "roles": ["admin"]})).json()["url"]
+        eve = team.visitor()
+        await eve.post("/api/session/invitation", json={"invitation": invited.split("=")[1], "password": PASSWORD})
+        promoted = await team.member("viewer", "Ben")
+        for client in (script, eve):
+            for name in ("Eve", "Ben"):
+                (await client.put(f"/api/people/{name}/roles", json={"roles": ["admin"]})).raise_for_status()
+        assert [await is_fresh(team, client) for client in (eve, promoted, admin)] == [False, False, True]
+        await admin.put("/api/people/Eve/roles", json={"roles": ["admin"]})
+        assert await is_fresh(team, eve)
 
 
 async def test_an_invalid_or_interrupted_change_saves_nothing(tmp_path):

@@ -15,6 +15,7 @@ from incident_commander.core.access.overview import (
 )
 from incident_commander.core.access.rights import Right
 from incident_commander.core.base import Value
+from incident_commander.core.configuration.permission import has_fresh_sign_in
 from incident_commander.oncall.personal.losses import AccountChange, ChannelLoss, predict_channel_loss
 
 from ..alerts.body import build_model_body_schema, read_as
@@ -102,7 +103,8 @@ def build_accounts_router(services: ApiServices, identity: Identity) -> APIRoute
     async def invite(request: Request, operator: Acting) -> Invitation:
         asked = await read_as(InvitationAsked, request)
         lost = await loss(asked.name, "invite")
-        secret = await accounts.invite(asked.name, ",".join(asked.roles), operator.name)
+        is_confirmed = has_fresh_sign_in(operator)
+        secret = await accounts.invite(asked.name, ",".join(asked.roles), operator.name, is_confirmed=is_confirmed)
         return Invitation(url=build_account_url(identity.settings, secret), warnings=_if_any(lost.after))
 
     @router.put(
@@ -112,7 +114,9 @@ def build_accounts_router(services: ApiServices, identity: Identity) -> APIRoute
     )
     async def set_roles(name: str, request: Request, operator: Acting) -> Person:
         asked = await read_as(RolesAsked, request)
-        return describe_account(accounts, await accounts.set_roles(name, ",".join(asked.roles), operator.name))
+        is_confirmed = has_fresh_sign_in(operator)
+        account = await accounts.set_roles(name, ",".join(asked.roles), operator.name, is_confirmed=is_confirmed)
+        return describe_account(accounts, account)
 
     @router.delete("/api/people/{name}", summary="Revoke a person's access, sessions and tokens")
     async def revoke(name: str, operator: Acting) -> RevokedPerson:

@@ -17,8 +17,9 @@ from incident_commander.core.access.overview import (
     warn_of_limited_roles,
     warn_of_local_link,
 )
-from incident_commander.core.access.rights import RIGHTS
+from incident_commander.core.access.rights import RIGHTS, Rights, parse_roles
 from incident_commander.core.base import Value
+from incident_commander.core.configuration.permission import require_fresh_sign_in
 from incident_commander.core.texts.reader_zone import format_local_time, use_reader_zone
 from incident_commander.oncall.duty.subscriptions import write_revocation_reminder
 from incident_commander.oncall.personal.losses import AccountChange, ChannelLoss, predict_channel_loss
@@ -104,6 +105,7 @@ class AccountState(OperatorState):
 
     @handle_form(CONTROL, _refresh)
     async def invite(self, operations: Operations, by: str, form: Form) -> str:
+        _require_fresh_for_admin(form["roles"])
         loss = await _confirmed_loss(self, form, "invite")
         link = build_account_url(
             get_access_service().identity.settings, await _get_accounts().invite(form["name"], form["roles"], by)
@@ -118,6 +120,7 @@ class AccountState(OperatorState):
 
     @handle_form(CONTROL, _refresh)
     async def set_roles(self, operations: Operations, by: str, form: Form) -> str:
+        _require_fresh_for_admin(form["roles"])
         account = await _get_accounts().set_roles(form["name"], form["roles"], by)
         warning = warn_of_limited_roles(get_access_service().identity.settings, account.roles)
         return f"{account.name} now has these roles: {', '.join(account.roles)}. {warning}".strip()
@@ -167,3 +170,10 @@ def _row(credential: OwnCredential, zone: tzinfo) -> OwnCredentialRow:
         )
     detail = " · ".join(filter(None, (", ".join(credential.scopes), period)))
     return OwnCredentialRow(id=credential.id, title=credential.label, detail=detail, current=credential.current)
+
+
+def _require_fresh_for_admin(roles: str) -> None:
+    """Ask for a fresh sign-in before somebody gets the admin role, so that they can connect systems themselves."""
+    teams = _get_accounts().teams
+    if Rights.of(parse_roles(roles, teams), teams).has("administer"):
+        require_fresh_sign_in(CALLER.get())

@@ -189,6 +189,8 @@ class CreateOwnAccount(_Session):
     tag = "CreateOwnAccount"
 
     operator: rx.Var[str]
+    signed_in_at: rx.Var[str]
+    fresh_seconds: rx.Var[int]
     on_signed_in: rx.EventHandler[no_args_event_spec]  # type: ignore[type-arg, valid-type]
 
 

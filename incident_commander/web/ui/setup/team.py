@@ -2,6 +2,7 @@
 
 import reflex as rx
 
+from incident_commander.core.configuration.permission import MAX_SIGN_IN_AGE
 from incident_commander.core.health import ON_CALL_PATH
 
 from ..account.channels import AddDevice
@@ -53,7 +54,12 @@ def _render_account() -> rx.Component:
     name = rx.el.strong(OperatorState.operator)
     create = rx.fragment(
         rx.el.p("To approve fixes in your own name, choose a password for the admin account ", name, "."),
-        CreateOwnAccount.create(operator=OperatorState.operator, on_signed_in=OperatorState.reconnect),
+        CreateOwnAccount.create(
+            operator=OperatorState.operator,
+            signed_in_at=OperatorState.signed_in_at,
+            fresh_seconds=int(MAX_SIGN_IN_AGE.total_seconds()) * 2 // 3,  # The browser's clock may be behind.
+            on_signed_in=OperatorState.reconnect,
+        ),
     )
     taken = rx.el.p(
         "You are signed in with the operator token, and the account ", name, " exists. Sign out, and sign in to it."

@@ -39,20 +39,25 @@ async def list_value_origins(operations: Operations) -> list[ValueOrigin]:
     async with operations.database.read() as unit:
         applied = await read_saved_variables(operations.database, unit)
     return [
-        *_list_sections(setup.settings, await setup.sections.read()),
+        *_list_sections(operations, await setup.sections.read()),
         *_list_saved_connections(operations),
         *_list_settings(setup.settings, applied),
     ]
 
 
-def _list_sections(settings: Settings, saved: SavedSections) -> Iterator[ValueOrigin]:
+def _list_sections(operations: Operations, saved: SavedSections) -> Iterator[ValueOrigin]:
+    settings, problems = operations.setup.settings, operations.setup.connections.section_problems
     for name, section in SECTIONS.items():
-        title = capitalise_first_letter(section.title)
+        title, note = capitalise_first_letter(section.title), ""
+        if problem := problems.get(name):
+            note = "Its last valid version is in use" if problem.uses_last_good else "It is not in use"
+            note += f": {problem.reason}"
         if settings.is_set(section.setting):
-            note = "A saved version exists, but the file takes precedence." if name in saved.texts else ""
+            if name in saved.texts and not note:
+                note = "A saved version exists, but the file takes precedence."
             yield _describe_setting(settings, section.setting).updated({"name": title, "note": note})
         elif name in saved.texts:
-            yield ValueOrigin(name=title, origin=SAVED)
+            yield ValueOrigin(name=title, origin=SAVED, note=note)
 
 
 def _list_saved_connections(operations: Operations) -> Iterator[ValueOrigin]:
