@@ -1,6 +1,7 @@
 """What every test may use, and the order they run in."""
 
 import gc
+import os
 from collections.abc import Callable, Iterator
 
 import pytest
@@ -36,6 +37,8 @@ LONG = (
 
 # The suite imports millions of objects, which the collector would otherwise scan again and again.
 gc.set_threshold(100_000)
+# Without credentials, the AWS client would ask the instance metadata service of the machine that runs the tests.
+os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
 use_fork_server()
 # A model that keeps failing would otherwise be retried for more than a minute.
 retries.FIRST_WAIT_SECONDS = 0.001
