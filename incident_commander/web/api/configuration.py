@@ -2,7 +2,7 @@
 
 import asyncio
 
-from fastapi import APIRouter, Request
+from fastapi import APIRouter, Request, Response
 from fastapi.responses import JSONResponse, PlainTextResponse
 
 from incident_commander.core.configuration.applying import (
@@ -15,7 +15,7 @@ from incident_commander.core.configuration.applying import (
 from incident_commander.core.entries import NotSaved
 
 from .alerts.body import build_model_body_schema, read_as
-from .operators import GUARDED, Acting
+from .operators import GUARDED, PLAIN_TEXT, Acting
 from .problems import Problem, Refused
 
 PATH = "/api/configuration"
@@ -32,8 +32,8 @@ def build_configuration_router(configuration: RemoteConfiguration) -> APIRouter:
 
     @router.get(
         PATH,
-        response_class=PlainTextResponse,
-        responses=GUARDED | _CONFLICT,
+        response_class=Response,
+        responses=PLAIN_TEXT | GUARDED | _CONFLICT,
         summary="The configuration in effect as a TOML file, with a reference in place of each secret",
     )
     async def export_configuration(_: Acting) -> PlainTextResponse:

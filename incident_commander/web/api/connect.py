@@ -3,11 +3,12 @@
 import asyncio
 from typing import Annotated
 
-from fastapi import APIRouter, Query
+from fastapi import APIRouter, Query, Response
 from fastapi.responses import PlainTextResponse
 
 from ..setup.public_address import PROOF_PATH, build_installation_proof
 from ..setup.systems import load_connectors
+from .operators import PLAIN_TEXT
 from .problems import Problem, Refused
 from .services import ApiServices
 
@@ -18,8 +19,8 @@ def build_connect_router(services: ApiServices) -> APIRouter:
 
     @router.get(
         "/api/connect/{platform}/{name}",
-        response_class=PlainTextResponse,
-        responses={404: {"model": Problem}},
+        response_class=Response,
+        responses=PLAIN_TEXT | {404: {"model": Problem}},
         summary="Download a file that connects a system",
     )
     async def download_connection_file(platform: str, name: str) -> PlainTextResponse:
@@ -32,7 +33,7 @@ def build_connect_router(services: ApiServices) -> APIRouter:
             raise Refused(404, "name", name, "there is no such file", "copy the command from the Setup page again")
         return PlainTextResponse(text)
 
-    @router.get(PROOF_PATH, response_class=PlainTextResponse, summary="Prove which installation answers")
+    @router.get(PROOF_PATH, response_class=Response, responses=PLAIN_TEXT, summary="Prove which installation answers")
     async def prove_installation(challenge: Annotated[str, Query(max_length=64)] = "") -> PlainTextResponse:
         """The Setup page asks for this at `IC_PUBLIC_URL`, to check that the address leads to this installation."""
         return PlainTextResponse(build_installation_proof(services.database, challenge))

@@ -21,6 +21,7 @@ from incident_commander.incidents.impact.periods import Period
 from incident_commander.incidents.impact.results import LedgerResults, Results
 
 from .demo import EXPOSITION
+from .operators import PLAIN_TEXT
 from .problems import Problem
 from .results import WindowQuery, build_result_gauges, parse_requested_period
 from .services import ApiServices
@@ -70,7 +71,7 @@ def build_monitoring_router(services: ApiServices) -> APIRouter:
     @router.get(
         "/metrics",
         response_class=Response,
-        responses={200: {"content": {"text/plain": {"schema": {"type": "string"}}}}, 422: {"model": Problem}},
+        responses=PLAIN_TEXT | {422: {"model": Problem}},
         summary="This worker's metrics, for Prometheus",
     )
     async def metrics(window: WindowQuery = "") -> Response:

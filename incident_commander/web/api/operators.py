@@ -14,6 +14,7 @@ from .problems import Problem
 from .services import ApiServices
 
 NO_INCIDENT: dict[int | str, dict[str, object]] = {404: {"model": Problem, "description": "There is no such incident."}}
+PLAIN_TEXT: dict[int | str, dict[str, object]] = {200: {"content": {"text/plain": {"schema": {"type": "string"}}}}}
 GUARDED: dict[int | str, dict[str, object]] = {
     400: {"model": Problem, "description": "The body is not JSON."},
     401: {"model": Problem, "description": "The token is missing or wrong, or the operator token has no name."},
