@@ -103,8 +103,12 @@ class SectionEditor:
         """Write a change to the ledger, and announce it if it gives more access."""
         await record_manual_change(unit, INSTALLATION, "settings.changed", by, {"change": summary})
         if widens:
-            advice = f"If you did not expect this, review it at {self.settings.resolved_public_url()}/ops/settings."
-            await self.announce(unit, f"{by} gave Incident Commander more access", f"{by} {summary}. {advice}")
+            await self.announce_widening(unit, by, summary)
+
+    async def announce_widening(self, unit: Unit, by: str, summary: str) -> None:
+        """Tell the admins that somebody has given more access."""
+        advice = f"If you did not expect this, review it at {self.settings.resolved_public_url()}/ops/settings."
+        await self.announce(unit, f"{by} gave Incident Commander more access", f"{by} {summary}. {advice}")
 
     def _apply(self, before: SavedSections, change: SectionChange) -> SavedSections:
         texts = dict(before.texts)

@@ -1,13 +1,14 @@
 """Updates the trust levels of actions from the outcome of incidents and from people's reports."""
 
+from collections.abc import Awaitable, Callable
 from datetime import UTC, datetime
 
 from incident_commander.core.base import IncidentId
 from incident_commander.core.fixes.operator import KillSwitch, TrustChange, TrustRow
-from incident_commander.core.fixes.plan import ActionName, Plan, TrustLevel
+from incident_commander.core.fixes.plan import TRUST_LEVELS, ActionName, Plan, TrustLevel
 from incident_commander.core.incident import Incident
 from incident_commander.core.record import IncidentRecord
-from incident_commander.core.store import Database
+from incident_commander.core.store import Database, Unit
 from incident_commander.core.traits import World
 from incident_commander.fixes.policy.kill_switch import read_kill_switch, set_kill_switch
 from incident_commander.fixes.policy.ladder import Ladder
@@ -96,10 +97,26 @@ class TrustStore:
         async with self._database.read() as unit:
             return await self._ladder.rows(unit)
 
-    async def put(self, action: ActionName, world: World, level: TrustLevel, by: str, reason: str) -> TrustChange:
-        """Manually set the trust level of a class of actions; see `Ladder.put`."""
+    async def put(
+        self,
+        action: ActionName,
+        world: World,
+        level: TrustLevel,
+        by: str,
+        reason: str,
+        *,
+        on_raise: Callable[[Unit, TrustChange], Awaitable[None]] | None = None,
+    ) -> TrustChange:
+        """Manually set the trust level of a class of actions; see `Ladder.put`.
+
+        Args:
+            on_raise: Runs in the same transaction if the level of real incidents rises. Its error prevents the change.
+        """
         async with self._database.write() as unit:
-            return await self._ladder.put(unit, action, world, level, by, reason)
+            change = await self._ladder.put(unit, action, world, level, by, reason)
+            if on_raise and world == "live" and TRUST_LEVELS.index(level) > TRUST_LEVELS.index(change.before):
+                await on_raise(unit, change)
+            return change
 
     async def kill_switch(self) -> KillSwitch:
         async with self._database.read() as unit:

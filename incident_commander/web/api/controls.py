@@ -12,8 +12,10 @@ from incident_commander.core.fixes.ballot import Quarantined, Voter
 from incident_commander.core.fixes.operator import KillSwitch, TrustChange, TrustRow
 from incident_commander.core.fixes.plan import ActionName, TrustLevel
 from incident_commander.core.fixes.voter_faults import VoterFault
+from incident_commander.core.store import Unit
 from incident_commander.core.traits import World
 
+from ..views.operator import describe_trust_raise
 from .alerts.body import build_model_body_schema, read_as
 from .incidents.routes import IncidentKey
 from .operators import GUARDED, Acting, build_incident_error_docs
@@ -127,7 +129,13 @@ def build_controls_router(services: ApiServices) -> APIRouter:
     )
     async def set_trust(action: ActionName, request: Request, operator: Acting) -> TrustChange:
         asked = await read_as(TrustAsked, request)
-        return await operations.trust.put(action, asked.world, asked.level, operator.name, asked.reason)
+
+        async def announce(unit: Unit, change: TrustChange) -> None:
+            await operations.setup.sections.announce_widening(unit, operator.name, describe_trust_raise(change))
+
+        return await operations.trust.put(
+            action, asked.world, asked.level, operator.name, asked.reason, on_raise=announce
+        )
 
     @router.post(
         "/api/incidents/{incident_id}/advice",

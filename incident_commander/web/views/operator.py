@@ -215,6 +215,11 @@ def describe_trust_change(change: TrustChange) -> str:
     return f"{text.format_as_label(change.action)}, {_WORLDS[change.world]}: {said}"
 
 
+def describe_trust_raise(change: TrustChange) -> str:
+    """Return what a person did who raised a trust level, as a clause that follows their name."""
+    return f"raised the trust level of {change.action} from {LEVELS[change.before]} to {LEVELS[change.after]}"
+
+
 def build_fault_rows(faults: Mapping[Voter, VoterFault] | None) -> tuple[FaultRow, ...]:
     """Return the live voters with an injected fault."""
     return tuple(

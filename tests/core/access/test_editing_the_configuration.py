@@ -17,7 +17,12 @@ from incident_commander.core.event import INSTALLATION
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import upgrade_schema
 from incident_commander.core.store.dialect import create_migration_engine
+from incident_commander.web.ui import operator
+from incident_commander.web.ui.operator import CALLER
+from incident_commander.web.ui.ops.controls_state import ControlState
 from incident_commander.web.views.setup.origins import SAVED, list_value_origins
+from tests.web.ui.test_operator import call
+from tests.web.ui.test_states import entered
 
 from .team import PASSWORD, team_in
 
@@ -67,6 +72,31 @@ async def test_more_access_needs_a_fresh_sign_in_and_is_recorded_and_announced(t
         assert await list_changes(team) == [("Ana", "allowed restarts of search"), ("Ana", "allowed restarts of cart")]
         (announcement,) = list_queued_messages(team)
         assert "Ana allowed restarts of cart." in announcement
+
+
+async def test_raising_trust_is_announced_and_needs_a_fresh_sign_in_only_on_the_page(tmp_path, monkeypatch):
+    async def set_on_page(who, level, world="live"):
+        CALLER.set(who)
+        await call(page, "set_trust", action="scale_out", level=level, world=world)
+        rows = await team.commander.operations.trust.rows()
+        return next(row.level for row in rows if (row.action, row.world) == ("scale_out", world))
+
+    page = await entered(ControlState, "/ops")
+    async with team_in(tmp_path, notify_urls=["json://127.0.0.1:9/admins"]) as team:
+        monkeypatch.setattr(operator, "get_running_services", lambda: team.commander)
+        assert [await set_on_page(ANA, "observe", "practice"), await set_on_page(ANA, "auto", "practice")] == [
+            "observe",
+            "auto",
+        ]
+        assert [await set_on_page(ANA, "advise"), await set_on_page(ANA, "auto")] == ["advise", "advise"]
+        assert (page.sign_in_requests, list_queued_messages(team)) == (1, [])
+        assert await set_on_page(signed_in(), "approve") == "approve"
+
+        raised = await team.operator.put("/api/trust/scale_out", json={"level": "auto", "reason": "it works"})
+        assert raised.is_success, raised.text
+        on_page, through_api = list_queued_messages(team)
+        assert "Ana raised the trust level of scale_out from Advise to Ask first." in on_page
+        assert "raised the trust level of scale_out from Ask first to Automatic." in through_api
 
 
 async def test_a_session_and_the_operator_token_are_fresh_but_a_personal_token_is_not(tmp_path):

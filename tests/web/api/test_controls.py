@@ -1,7 +1,7 @@
 """The controls over HTTP: each acts in the operator's name with a reason, and answers how things stand then."""
 
 import json
-from unittest.mock import call
+from unittest.mock import ANY, call
 
 import pytest
 from pydantic import JsonValue
@@ -24,12 +24,12 @@ ADA = "Ada Lovelace"
         (
             "/api/trust/restart",
             {"level": "advise", "reason": "w"},
-            call.trust.put("restart", "live", "advise", ADA, "w"),
+            call.trust.put("restart", "live", "advise", ADA, "w", on_raise=ANY),
         ),
         (
             "/api/trust/restart",
             {"level": "auto", "world": "practice", "reason": "w"},
-            call.trust.put("restart", "practice", "auto", ADA, "w"),
+            call.trust.put("restart", "practice", "auto", ADA, "w", on_raise=ANY),
         ),
         ("/api/faults/diagnosis", {"fault": "lie", "reason": "w"}, call.faults.inject("diagnosis", "lie", ADA, "w")),
         ("/api/faults/diagnosis", {"fault": None, "reason": "w"}, call.faults.inject("diagnosis", None, ADA, "w")),

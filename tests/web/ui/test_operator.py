@@ -92,7 +92,7 @@ async def test_signed_in_each_does_what_it_is_for_in_the_operators_name(pages: P
         called.approvals.answer("inc-1", PLAN, "approved", "Ada Lovelace", "", "plan", None, shown="", responder=ANY),
         called.approvals.answer("inc-1", PLAN, "denied", "Ada Lovelace", "no"),
         called.trust.throw_kill_switch(True, "Ada Lovelace", "stop"),
-        called.trust.put("restart", "live", "advise", "Ada Lovelace", "why"),
+        called.trust.put("restart", "live", "advise", "Ada Lovelace", "why", on_raise=ANY),
         called.quarantine.release("diagnosis", "Ada Lovelace", "its key was changed"),
         called.faults.inject("diagnosis", None, "Ada Lovelace", "the drill is over"),
         called.trust.report("inc-1", True, "Ada Lovelace", "why"),

@@ -7,15 +7,17 @@ import reflex as rx
 
 from incident_commander.core.access import validate_reason
 from incident_commander.core.base import Digest, IncidentId
+from incident_commander.core.configuration.permission import require_fresh_sign_in
 from incident_commander.core.fixes.ballot import VOTERS, Voter
-from incident_commander.core.fixes.operator import WORLDS
+from incident_commander.core.fixes.operator import WORLDS, TrustChange
 from incident_commander.core.fixes.plan import TRUST_LEVELS, ActionName, Argument, TrustLevel
+from incident_commander.core.store import Unit
 from incident_commander.core.traits import World
 from incident_commander.incidents.fixing.pending_approval import PendingApproval
 from incident_commander.incidents.people.assignment import acknowledge_own_share
 from incident_commander.oncall.decisions.teams import Responder
 from incident_commander.web.views.operations import Operations
-from incident_commander.web.views.operator import describe_trust_change
+from incident_commander.web.views.operator import describe_trust_change, describe_trust_raise
 
 from ..operator import CALLER, TOAST, Form, OperatorState, handle_form, run_control
 
@@ -68,11 +70,16 @@ class ControlState(OperatorState):
 
     @handle_form("trust")
     async def set_trust(self, operations: Operations, by: str, form: Form) -> str:
-        """Set the trust level of a class of actions."""
+        """Set the trust level of a class of actions. Raising it for real incidents gives more access."""
         action, level = _choice(CLASSES, form, "action"), _choice(LEVELS, form, "level")
         world = _choice(BY_NAME, form, "world")
-        change = await operations.trust.put(action, world, level, by, validate_reason(_field(form, "reason")))
-        return describe_trust_change(change)
+        reason = validate_reason(_field(form, "reason"))
+
+        async def confirm(unit: Unit, change: TrustChange) -> None:
+            require_fresh_sign_in(CALLER.get())
+            await operations.setup.sections.announce_widening(unit, by, describe_trust_raise(change))
+
+        return describe_trust_change(await operations.trust.put(action, world, level, by, reason, on_raise=confirm))
 
     @handle_form("quarantined")
     async def release_agent(self, operations: Operations, by: str, form: Form) -> str:
