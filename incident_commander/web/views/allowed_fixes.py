@@ -117,7 +117,9 @@ class AllowedFixesView(Value):
 async def build_allowed_fixes_view(
     operations: Operations, accounts: Accounts, who: Operator, search: str = "", page: int = 0
 ) -> AllowedFixesView:
-    """Return a page of the services that a viewer may read."""
+    """Return a page of the services that a viewer may read. Rows name hosts and accounts, so a visitor gets none."""
+    if not who.is_signed_in:
+        return AllowedFixesView()
     table = operations.allowed_fixes
     await table.inventory.update(_WAIT_SECONDS)
     total, matching = len(list_fix_rows(table, who)), list_fix_rows(table, who, search)
@@ -131,7 +133,7 @@ async def build_allowed_fixes_view(
         everybody = await unit.accounts.all()
     is_admin = who.rights.has("administer")
     locked = await operations.setup.sections.explain_locked("policy") if is_admin else ""
-    builder = _PageBuilder(situation.catalogue, accounts, everybody, who, table.inventory.list_targets())
+    builder = _PageBuilder(situation.catalogue, accounts, everybody, table.inventory.list_targets())
     return AllowedFixesView(
         groups=tuple(map(builder.build_group, group_by(rows, lambda row: row[0].target.group).values())),
         dialogs=tuple(builder.build_dialog(fix) for row in rows for fix in row),
@@ -181,10 +183,9 @@ class _PageBuilder:
         catalogue: Catalogue,
         accounts: Accounts,
         everybody: Sequence[Account],
-        who: Operator,
         all_rows: Sequence[FixRow],
     ) -> None:
-        self._catalogue, self._accounts, self._everybody, self._who = catalogue, accounts, everybody, who
+        self._catalogue, self._accounts, self._everybody = catalogue, accounts, everybody
         self._by_service = group_by((target for _, target in all_rows), lambda target: target.service)
 
     def build_group(self, rows: Sequence[Sequence[AllowedFix]]) -> FixGroupView:
@@ -198,7 +199,7 @@ class _PageBuilder:
 
     def build_dialog(self, fix: AllowedFix) -> FixDialogView:
         cell, notes = fix.cell, fix.cell.notes
-        if cell.level == "ask" and self._who.is_signed_in and (approvers := self._list_approvers(fix)):
+        if cell.level == "ask" and (approvers := self._list_approvers(fix)):
             notes = (*notes, f"Who can approve: {format_shortened_list(approvers, MAX_NAMED_APPROVERS)}.")
         choices = (
             FixChoiceView(

@@ -22,7 +22,7 @@ from incident_commander.platforms.aws.actions.tagged.stored import AccountDiscov
 from incident_commander.platforms.kubernetes import fixable as cluster_fixes
 from incident_commander.platforms.kubernetes import sources as cluster_sources
 from incident_commander.web.setup.fresh_systems import add_policy_reset
-from incident_commander.web.views.allowed_fixes import MAX_PAGE_ROWS
+from incident_commander.web.views.allowed_fixes import MAX_PAGE_ROWS, AllowedFixesView
 from tests.platforms.kubernetes.client.test_redaction import state_of
 
 from .allowing import STALE, allowing, fresh_admin, script_hosts, write_ecs_services, write_hosts, write_webhooks
@@ -197,6 +197,7 @@ async def test_a_page_is_bounded_and_a_role_sees_only_its_services(site):
     assert (await site.view(search="SERVICE-1")).matching == 10
     own = await site.view(Operator("Eve", "", Rights.of(["approver:service-07"], {})))
     assert ([row.service for row in own.groups[0].rows], own.total, own.can_edit) == (["service-07"], 1, False)
+    assert await site.view(Operator("", "", Rights.of(["viewer"], {}))) == AllowedFixesView()
 
 
 @pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.full) for seed in range(1, 8))])

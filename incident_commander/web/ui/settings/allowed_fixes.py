@@ -17,7 +17,7 @@ from incident_commander.web.views.pages.address import MAX_PARAMETER_LENGTH
 from ..components.browser import Every, TapGuard, WhenShown
 from ..components.dialogs import render_dialog
 from ..components.icons import render_icon
-from ..components.operator import has_viewer_right, render_control_error, render_operator_controls
+from ..components.operator import SIGNED_IN, has_viewer_right, render_control_error, render_operator_controls
 from ..components.panels import (
     render_empty_state,
     render_event_button,
@@ -55,10 +55,11 @@ def render_allowed_fixes() -> rx.Component:
         rx.foreach(_VIEW.problems, lambda problem: render_warning(rx.el.p(problem))),
         rx.cond(_VIEW.total > 0, table, _render_nothing()),
     )
+    may_see = SIGNED_IN & has_viewer_right("read")
     return rx.el.div(
-        rx.cond(has_viewer_right("read"), loading),
+        rx.cond(may_see, loading),
         rx.cond(State.trouble != "", rx.el.p(State.trouble, class_name="problem", role="alert")),
-        rx.cond(has_viewer_right("read"), rx.cond(State.ready, content, render_placeholder(3))),
+        rx.cond(may_see, rx.cond(State.ready, content, render_placeholder(3))),
         render_operator_controls(to="change what may be fixed", right="administer"),
         id="allowed-fixes",
     )
