@@ -11,6 +11,7 @@ import pytest
 
 from incident_commander.core.access import Operator
 from incident_commander.core.access.rights import Rights
+from incident_commander.core.configuration.stored import SavedSections, write_sections
 from incident_commander.core.reason_codes import CodedReason
 from incident_commander.core.store.manual_changes import NotPossible, record_manual_change
 from incident_commander.core.telemetry import Snapshot
@@ -65,7 +66,8 @@ class OnHost(ScriptedIncident):
         hosts["explain_not_live"] = AsyncMock(return_value=self.not_live)
         if self.allowing is not None:
             live = self.allowing.environment
-            hosts |= {name: getattr(live, name) for name in ("policy", "executor", "offers", "explain_not_live")}
+            names = ("policy", "executor", "offers", "explain_not_live", "find_successor")
+            hosts |= {name: getattr(live, name) for name in names}
         return replace(await super().environment(run), rules=(self,), **hosts)
 
     async def signals(self, alerts, window, metrics):
@@ -78,6 +80,8 @@ class OnHost(ScriptedIncident):
     async def through(self, *names, round=1):
         for name in names:
             context = await open_context(self.database, self, await self.record(), name, round)
+            if self.allowing is not None:
+                self.allowing.operations.lifecycle._keep_acting_environment(context)
             await context.finish(await getattr(self._stages(), name)(context))
         return await self.record()
 
@@ -143,6 +147,33 @@ async def test_a_fix_that_is_set_to_ask_me_reaches_an_approver_and_is_no_dry_run
         _, record = await waiting(host())
         assert (record.chosen.action.target, record.authorisation.rule) == ("app", "Allowed fixes")
         assert await site.environment.explain_not_live(record.chosen.action) == ""
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("change", ["turned off", "disconnected", "broken"])
+async def test_a_fix_that_has_run_is_undone_although_its_right_has_ended(waiting, tmp_path, monkeypatch, change):
+    probe = script_hosts(monkeypatch)
+    (tmp_path / "saved").mkdir()
+    async with allowing(tmp_path / "saved") as site:
+        await site.save(hosts=write_hosts("app-1"))
+        await site.set("appd", "restore_file", "ask")
+        monkeypatch.setattr(OnHost, "allowing", site)
+        scripted, record = await waiting(host(changes=(EDIT,)))
+        scripted.helps = False
+        await scripted.approve(record.chosen)
+        await scripted.through("execute")
+        if change == "turned off":
+            await site.set("appd", "restore_file", "off")
+        else:
+            texts = {} if change == "disconnected" else {"policy": "rules = 1", "hosts": "live = 1"}
+            async with site.commander.database.write() as unit:
+                await write_sections(site.commander.database, unit, SavedSections(texts=texts))
+            await site.refresh()
+        decided = await site.commander.stages.gate.decide(record.incident, record.chosen, site.environment)
+        assert decided.decision == "deny"
+        record = await scripted.through("verify")
+    assert [(request["version"], request["current"]) for request in probe.ran.values()] == [("v1", "v2"), ("v2", "v1")]
+    assert "The action was rolled back." in record.status_reason
 
 
 @pytest.mark.full

@@ -75,8 +75,8 @@ class Mill(WallClock):
 
 
 @asynccontextmanager
-async def serving_with(model, mill, folder, **settings):
-    """A server whose policy and trust would let the agents restart the service without asking."""
+async def serving_with(model, mill, folder, *, has_policy=True, **settings):
+    """A server whose policy, if it has one, and trust would let the agents restart the service without asking."""
     with runbook(mill) as endpoint, pytest.MonkeyPatch.context() as patch:
         (folder / "policy.toml").write_text(
             'name = "all"\n[[rules]]\nid = "r"\nactions = ["restart"]\ndecision = "allow"\n'
@@ -92,6 +92,8 @@ async def serving_with(model, mill, folder, **settings):
             ),
         )
         files = {"policy_file": folder / "policy.toml", "resources_file": folder / "resources.toml"}
+        if not has_policy:
+            del files["policy_file"]
         given = Settings(**model.settings, runbook_secrets={"ops": SECRET}, **files, **settings)
         chosen = {name: getattr(given, name) for name in given.model_fields_set}
         async with commander(sqlite_home(folder), analysis_processes=1, **chosen) as mill.serving:

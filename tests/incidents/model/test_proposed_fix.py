@@ -2,6 +2,7 @@
 
 import asyncio
 from dataclasses import replace
+from datetime import timedelta
 from unittest.mock import AsyncMock
 
 import numpy as np
@@ -12,6 +13,7 @@ from incident_commander.core.llm.investigation import ModelFix
 from incident_commander.core.llm.proposals import list_proposal_outcomes
 from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.core.telemetry import MetricSeries
+from incident_commander.incidents import follow_up
 from incident_commander.incidents.stage_context import load_record
 from incident_commander.telemetry.unconfigured import build_live_environment
 from tests.conclusions import cause, concluded, events_of
@@ -22,6 +24,7 @@ from tests.llm.model_server import model_server
 from tests.llm.scripted import choosing, citing
 from tests.loopback.receiver import receiving
 from tests.running import wait_until
+from tests.web.setup.allowing import Allowing
 
 from ..scripted import CATALOGUE
 from ..serving import ended, first, handed_over, post
@@ -76,6 +79,23 @@ async def test_a_proposal_survives_restarts_and_investigations_and_runs_once(tmp
     assert record.model_investigations[0].fix.dependents is not None
     assert (record.incident.status, record.order.by, len(mill.restarts)) == ("resolved", "Ada", 1)
     assert [each.state for each in list_proposal_outcomes(record)] == ["held"]
+
+
+@pytest.mark.full
+async def test_a_fix_that_was_off_reaches_the_approver_once_it_is_turned_on(tmp_path, monkeypatch):
+    monkeypatch.setattr(follow_up, "APART", timedelta(0))
+    mill = Mill()
+    with model_server(choosing(blaming_a_leak, "Restart")) as model:
+        async with serving_with(model, mill, tmp_path, has_policy=False) as serving:
+            (incident,) = await post(serving, ALERT)
+            await handed_over(serving, incident)
+            (blocked,) = (await investigated(serving, incident)).model_investigations
+            assert "Turn on restart for orders under Allowed fixes." in blocked.fix.withheld
+            site = Allowing(serving)
+            await site.refresh()
+            await site.set("orders", "restart", "ask")
+            asked = await requested(serving)
+    assert (asked.proposed_by, asked.action, mill.restarts) == ("model", "restart", [])
 
 
 @pytest.mark.full
