@@ -150,6 +150,10 @@ class JournalExecutor(ABC):
         """Return the rows of the table of allowed fixes that a plan's action belongs to, without using the network."""
         return ()
 
+    async def look_up_places(self, action: Action) -> tuple[FixPlace, ...]:
+        """Ask which of several systems that `list_places` has named would be changed. Raises ActionFailed."""
+        return ()
+
     @abstractmethod
     def owns(self, resource: str) -> bool:
         """Return whether this executor handles the kind of resource that a recorded execution refers to."""

@@ -30,6 +30,9 @@ class RoutingExecutor:
     def list_places(self, plan: Plan) -> tuple[FixPlace, ...]:
         return self.choose_executor(plan.action).list_places(plan) if plan.action else ()
 
+    async def look_up_places(self, action: Action) -> tuple[FixPlace, ...]:
+        return await self.choose_executor(action).look_up_places(action)
+
     def irreversible(self, action: Action) -> bool:
         return self.choose_executor(action).irreversible(action)
 

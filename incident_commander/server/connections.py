@@ -103,7 +103,9 @@ def combine_live_environment(
     )
     if executor is None:
         return live
-    policy = PersonForIrreversible(live.policy, catalogue, executor.irreversible, executor.list_places)
+    policy = PersonForIrreversible(
+        live.policy, catalogue, executor.irreversible, executor.list_places, executor.look_up_places
+    )
     for platform in list_platforms(Platform):
         live = platform.add_action_ports(live, settings)
     live = replace(live, offers=executor.offers, explain_not_live=executor.explain_not_live, listing=executor.listing)

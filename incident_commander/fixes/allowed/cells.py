@@ -96,7 +96,8 @@ def compute_fix_cell(target: FixTarget, name: ActionName, situation: FixSituatio
     if level != "off":
         blockers += (*situation.stops, *_explain_present_hold(level, decided, situation))
     chosen = situation.written.find_level(target.place, name)
-    return FixCell(level, chosen, decided, tuple(blockers), tuple(example.list_notes(level, chosen)), why_not)
+    notes = filter(None, (target.note, *example.list_notes(level, chosen)))
+    return FixCell(level, chosen, decided, tuple(blockers), tuple(notes), why_not)
 
 
 class _Example:

@@ -49,6 +49,7 @@ class FixTarget:
         live_names: What `live_only_for` calls it.
         is_machine: Whether it is a whole machine. Such rows come after those of the services.
         namespace: The part of its system that permissions are given for, if the system has such parts.
+        note: What an admin should know before choosing a level for any of its fixes.
     """
 
     group: str
@@ -59,6 +60,7 @@ class FixTarget:
     live_names: tuple[str, ...] = ()
     is_machine: bool = False
     namespace: str = ""
+    note: str = ""
 
 
 @dataclass(frozen=True, slots=True)

@@ -31,7 +31,7 @@ from incident_commander.core.fixes.action_classes import find_action_class
 from incident_commander.core.fixes.ballot import Certificate
 from incident_commander.core.fixes.manual import Order
 from incident_commander.core.fixes.plan import BROKEN_POLICY_RULE, Action, ApprovalAnswer, Authorisation, Plan, Receipt
-from incident_commander.core.fixes.policy import Circumstances
+from incident_commander.core.fixes.policy import Circumstances, FixPlace
 from incident_commander.core.incident import Incident
 from incident_commander.core.ports import ActionFailed, Clock, Executor, Policy, SourceUnavailable, TopologyPort
 from incident_commander.core.telemetry import ServiceKind, Topology
@@ -51,6 +51,7 @@ from .authority import (
     restrict_risk_fixes,
     restrict_stateful_actions,
 )
+from .irreversible import PersonForIrreversible
 from .kill_switch import describe_kill_switch_block
 from .register import GateTransaction, Register
 from .trust import TrustState
@@ -83,6 +84,13 @@ class GateFacts(NamedTuple):
 
     trust: TrustState
     in_trial_mode: bool
+
+
+class _Surroundings(NamedTuple):
+    """What is asked of other systems about one step, before the register is opened."""
+
+    topology: Topology | None
+    places: Sequence[FixPlace]
 
 
 class GateRefused(Exception):
@@ -149,14 +157,14 @@ class Gate:
             proposed: Whether a model proposed the plan. Such a plan runs only on an order.
         """
         chooser: _Chooser = "model" if proposed else "person" if ordered else "agents"
-        topologies = [await _known_topology(site, step.action) for step in plan.all_steps]
+        expected = [await _predict_surroundings(site, step) for step in plan.all_steps]
         async with self._register.reading() as entry:
             stopped = describe_kill_switch_block(await entry.kill_switch())
             if stopped and plan.action is not None:
                 return Authorisation(decision="deny", rule="kill-switch", reason=stopped)
             decisions: list[Authorisation] = []
-            for position, (step, topology) in enumerate(zip(plan.all_steps, topologies, strict=True)):
-                decide = partial(self._decided, entry, incident, step, site, topology, "", chooser)
+            for position, (step, surroundings) in enumerate(zip(plan.all_steps, expected, strict=True)):
+                decide = partial(self._decided, entry, incident, step, site, surroundings, "", chooser)
                 decisions.append(await _decide_step(decide, plan.actions[:position]))
             decided = join_step_decisions(decisions)
             if chooser == "agents" and plan.action is not None:
@@ -193,11 +201,12 @@ class Gate:
         proof = self._certified(plan, certificate, incident)
         _check_bounds(self._catalogue, step, step.action, topology)
         executor = _executor(site)
+        surroundings = _Surroundings(topology, await _find_places(site, step))
         async with self._register.writing() as entry:
             await _check_issued(entry, proof)
             await _check_votes(entry, proof, await site.clock.now())
             await _check_round(entry, incident, proof.round, plan)
-            decided = await self._decided(entry, incident, step, site, topology, idempotency_key, _chooser(proof))
+            decided = await self._decided(entry, incident, step, site, surroundings, idempotency_key, _chooser(proof))
             if decided.decision == "deny":
                 raise Unauthorised(decided.reason)
             if isinstance(proof, Certificate) and position == 0:
@@ -267,7 +276,7 @@ class Gate:
         incident: Incident,
         plan: Plan,
         site: Site,
-        topology: Topology | None,
+        surroundings: _Surroundings,
         without: str,
         chooser: _Chooser,
         earlier_steps: Sequence[Action] = (),
@@ -280,7 +289,7 @@ class Gate:
         now = await site.clock.now()
         history = await entry.history(incident, compute_rate_window_start(self._catalogue, now), without)
         history += tuple(build_past_action(action, incident, now) for action in earlier_steps)
-        circumstances = Circumstances(now, topology, history)
+        circumstances = Circumstances(now, surroundings.topology, history, surroundings.places)
         by_policy = site.policy.authorise(incident, plan, circumstances)
         if plan.action is None:
             return by_policy
@@ -430,6 +439,19 @@ async def _check_round(entry: GateTransaction, incident: Incident, round: int, p
     holder = await entry.claim(incident.id, round, plan.digest)
     if holder != plan.digest:
         raise RoundUsed(f"round {round} of incident {incident.id!r} was used for plan {holder}")
+
+
+async def _find_places(site: Site, step: Plan) -> Sequence[FixPlace]:
+    policy = site.policy
+    return await policy.find_exact_places(step) if isinstance(policy, PersonForIrreversible) else ()
+
+
+async def _predict_surroundings(site: Site, step: Plan) -> _Surroundings:
+    topology = await _known_topology(site, step.action)
+    try:
+        return _Surroundings(topology, await _find_places(site, step))
+    except ActionFailed:  # The step asks again before it runs, and is refused with this error if it persists.
+        return _Surroundings(topology, ())
 
 
 async def _known_topology(site: Site, action: Action | None) -> Topology | None:

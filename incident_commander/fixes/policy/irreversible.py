@@ -1,6 +1,6 @@
 """A policy that always requires a person's approval for actions that cannot be undone."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 from datetime import datetime
 
@@ -11,6 +11,7 @@ from incident_commander.core.ports import ActionFailed, Policy
 
 from ..catalogue import Catalogue, OutOfBounds
 from .authority import IRREVERSIBLE
+from .policy import FilePolicy
 
 
 class PersonForIrreversible:
@@ -21,6 +22,7 @@ class PersonForIrreversible:
             defines an undo for it. It raises ActionFailed if the action cannot be run in this environment at all.
             By default, only the catalogue decides.
         locate: A function that returns where a plan would run, which the wrapped policy is told.
+        look_up: A function that asks the systems where an action would run, if `locate` has named several of them.
     """
 
     def __init__(
@@ -29,8 +31,10 @@ class PersonForIrreversible:
         catalogue: Catalogue,
         stays: Callable[[Action], bool] = lambda _: False,
         locate: Callable[[Plan], Sequence[FixPlace]] = lambda _: (),
+        look_up: Callable[[Action], Awaitable[Sequence[FixPlace]]] | None = None,
     ) -> None:
         self.locate = locate
+        self._look_up = look_up
         self._policy = policy
         self._catalogue = catalogue
         self._stays = stays
@@ -46,12 +50,25 @@ class PersonForIrreversible:
     def notices(self, now: datetime) -> tuple[Notice, ...]:
         return self._policy.notices(now)
 
+    async def find_exact_places(self, plan: Plan) -> Sequence[FixPlace]:
+        """Return where a plan would run. The systems are asked only if the decision could depend on their answer.
+
+        Raises:
+            ActionFailed: The systems cannot tell.
+        """
+        places, written = self.locate(plan), self._policy
+        has_table = isinstance(written, FilePolicy) and bool(written.fixes or written.table_only)
+        if self._look_up and has_table and any(place.other_systems for place in places):
+            return await self._look_up(plan.actions[0])
+        return places
+
     def authorise(self, incident: Incident, plan: Plan, circumstances: Circumstances) -> Authorisation:
         """Return a decision that is at least as strict as the wrapped policy's decision.
 
         An action is denied if it is outside the catalogue's bounds, or if no resource is configured for it.
         """
-        decided = self._policy.authorise(incident, plan, replace(circumstances, places=self.locate(plan)))
+        located = replace(circumstances, places=circumstances.places or self.locate(plan))
+        decided = self._policy.authorise(incident, plan, located)
         if plan.action is None or decided.decision == "deny":
             return decided
         try:

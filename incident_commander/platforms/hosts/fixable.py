@@ -23,7 +23,7 @@ from incident_commander.fixes.allowed.targets import FixableSystems, FixBlocker,
 from .client.client import ListedHost
 from .client.hosts_file import HostsFile
 from .fixes import HostFixes
-from .places import EC2_SYSTEM, MACHINE, build_host_place, build_live_name
+from .places import MACHINE, build_host_place, build_live_name, list_ec2_systems
 from .probe.policy import HOST_SECTION_ACTIONS
 from .telemetry.source import MAX_NAMED_HOSTS, HostsSource
 
@@ -32,6 +32,10 @@ _RUNBOOK_ACTIONS = tuple(name for name in _SERVICE_ACTIONS if get_named_kind(nam
 _MACHINE_KEYS = {"stop_process": "`users`", "move_file": "`folders` and `move_to`", "truncate_file": "`folders`"}
 """The keys of `[host]` that say what each action may touch."""
 _REFUSED = "Host refuses"
+_LATER_INSTANCES = (
+    "This level also applies to instances that get the tag later in this account and region, if their own policy file "
+    "allows the fix."
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,15 +65,15 @@ class FixableHosts(FixableSystems):
             return FixSurvey()
         gaps: list[Gap] = []
         hosts = await cast(HostsSource, environment.hosts).survey(topology, gaps, anew=anew)
-        unread = {EC2_SYSTEM: _describe_gap(gaps[0])} if gaps else {}
+        unread = dict.fromkeys(list_ec2_systems(self._file) or [""], _describe_gap(gaps[0])) if gaps else {}
         subjects: list[_Subject] = []
         for host, state, gap in hosts:
             if state.report is not None:
                 subjects += _list_subjects(host, state, state.report)
             if gap or state.report is None:
                 waiting = f"The host {host.name} has not been asked for its services yet."
-                unread[build_host_place(self._file, host.name, MACHINE).system] = _describe_gap(gap) if gap else waiting
-        rows = group_by(subjects, lambda subject: build_host_place(self._file, subject.host.name, subject.name))
+                unread[build_host_place(host, MACHINE).system] = _describe_gap(gap) if gap else waiting
+        rows = group_by(subjects, lambda subject: build_host_place(subject.host, subject.name))
         return FixSurvey(tuple(map(self._build_target, rows.values())), unread)
 
     def explain_not_live(self, target: FixTarget, action: ActionName) -> str:
@@ -84,8 +88,11 @@ class FixableHosts(FixableSystems):
 
     def _build_target(self, subjects: Sequence[_Subject]) -> FixTarget:
         first = subjects[0]
-        place = build_host_place(self._file, first.host.name, first.name)
-        where = format_count(len(subjects), "EC2 instance") if first.host.account else first.host.name
+        place = build_host_place(first.host, first.name)
+        where, note = first.host.name, ""
+        if first.host.account:
+            where = f"{format_count(len(subjects), 'EC2 instance')} in {first.host.account} {first.host.region}"
+            note = _LATER_INSTANCES
         if first.name == MACHINE:
             group, where = "Hosts", f"all processes and files of {where}"
         else:
@@ -96,7 +103,9 @@ class FixableHosts(FixableSystems):
         actions = dict.fromkeys(action for subject in subjects for action in subject.allows)
         uses = {action: FixUse(tuple(_list_blockers(action, subjects)), hosts=(first.step,)) for action in actions}
         live_names = tuple(dict.fromkeys(build_live_name(subject.host, subject.name) for subject in subjects))
-        return FixTarget(group, first.service, where, place, uses, live_names, is_machine=first.name == MACHINE)
+        return FixTarget(
+            group, first.service, where, place, uses, live_names, is_machine=first.name == MACHINE, note=note
+        )
 
 
 def _list_subjects(host: ListedHost, state: HostState, report: HostReport) -> Iterator[_Subject]:

@@ -73,7 +73,8 @@ class FixInventory:
 
     def list_problems(self) -> list[str]:
         """Return a sentence about each system that could not be read."""
-        return [problem for survey in self._surveys.values() for problem in survey.result.unread.values()]
+        problems = (problem for survey in self._surveys.values() for problem in survey.result.unread.values())
+        return list(dict.fromkeys(problems))
 
     async def update(self, wait_seconds: float, *, anew: bool = False) -> None:
         """Start the surveys that are due, and wait a limited time for those that this call has started."""

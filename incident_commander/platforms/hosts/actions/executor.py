@@ -26,7 +26,7 @@ from ..client.client import Fleet, ListedHost
 from ..client.failures import REPLACE_LOST_KEY
 from ..client.hosts_file import HostsFile
 from ..fixes import HostFixes
-from ..places import build_host_place, build_live_name, name_step_subject
+from ..places import build_host_place, build_live_name, name_step_subject, predict_host_place
 from .operation import HostRollout, Statuses
 
 _PREFIX = "host "
@@ -69,8 +69,15 @@ class HostExecutor(JournalExecutor):
         if (action := plan.action) is None or not self.offers(action):
             return ()
         places = (
-            build_host_place(self._file, step.host, name_step_subject(action.name, step)) for step in action.hosts
+            predict_host_place(self._file, step.host, name_step_subject(action.name, step)) for step in action.hosts
         )
+        return tuple(dict.fromkeys(places))
+
+    async def look_up_places(self, action: Action) -> tuple[FixPlace, ...]:
+        hosts = {host.name: host for host in await self._fleet.hosts()}
+        if missing := [name for name in action.host_names if name not in hosts]:
+            raise ActionFailed(f"nothing was changed: no connected account lists {join_with_and(missing)} now")
+        places = (build_host_place(hosts[step.host], name_step_subject(action.name, step)) for step in action.hosts)
         return tuple(dict.fromkeys(places))
 
     def owns(self, resource: str) -> bool:

@@ -132,7 +132,7 @@ class ListedHost:
         can_act: Whether the server has a key or a document for actions on it.
         live: The actions that really run on it. The others are dry runs.
         is_batched: Whether equal requests to it and to other hosts are sent as one, so that many can be read at once.
-        account: For an EC2 instance, the ID of its account.
+        account, region: For an EC2 instance, the ID of its account, and its region.
         has_lost_key: Whether it cannot act because the key that the server made is gone, as after a restore.
     """
 
@@ -145,6 +145,7 @@ class ListedHost:
     is_batched: bool = False
     account: str = ""
     has_lost_key: bool = False
+    region: str = ""
 
 
 class Fleet(Protocol):

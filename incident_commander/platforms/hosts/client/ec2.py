@@ -131,7 +131,8 @@ class Ec2Hosts:
             can_act,
             self._live,
             is_batched=True,
-            account=self._selection.account.id,
+            account=account.id,
+            region=account.region,
         )
 
     def _gap(self, cause: str, remedy: str) -> Incomplete[ListedHost]:

@@ -69,6 +69,13 @@ class KubernetesExecutor(JournalExecutor):
         first, *others = map(name_cluster_system, watched[:1] or self._clusters)
         return (FixPlace(first, action.target, other_systems=tuple(others)),)
 
+    async def look_up_places(self, action: Action) -> tuple[FixPlace, ...]:
+        try:
+            target = await _workload(action, self._clusters.values())
+        except KubeError as error:
+            raise ActionFailed(f"nothing was changed: {error}") from error
+        return (FixPlace(name_cluster_system(target.kube.name), action.target),)
+
     def owns(self, resource: str) -> bool:
         return resource.startswith("kubernetes ")
 
