@@ -29,7 +29,7 @@ def flat(hours):
 
 async def stored(site):
     async with site.database.read() as unit:
-        return sorted(await unit.values.names("")), len(await unit.ledger.recent(None, 100))
+        return sorted(await unit.values.names("risk")), len(await unit.ledger.recent(None, 100))
 
 
 async def test_an_unchanged_risk_adds_no_row_and_no_event(site):

@@ -244,6 +244,7 @@ async def test_two_processes_with_one_key_act_once(world: World, executor_for: M
     state = Rollouts(world.front)
     world.front.trouble("ecs:DescribeServices", "stall_before")
     slow, quick = executor_for(one(ROLLOUT)), executor_for(one(ROLLOUT))
+    quick._busy = {}  # The executors of one process share their locks, and those of two processes do not.
     late = asyncio.create_task(slow.execute(action("restart"), KEY))
     await asyncio.to_thread(world.front.stalled.wait)
     first = await quick.execute(action("restart"), KEY)

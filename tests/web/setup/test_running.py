@@ -124,10 +124,11 @@ async def test_each_step_reports_what_is_there(tmp_path, receiver):
 
 
 @pytest.mark.usefixtures("processes")
-async def test_a_saved_prometheus_that_cannot_be_used_is_a_health_problem_and_stops_nothing(tmp_path, prometheus):
+async def test_a_missing_file_of_queries_is_a_health_problem_and_leaves_the_saved_prometheus_on(tmp_path, prometheus):
     async with commander(sqlite_home(tmp_path), prometheus_queries=tmp_path / "missing.toml") as serving:
         await SettingsEditor(serving.database, Settings()).connect_prometheus("Ada", prometheus.url, test=False)
         await serving.sources.reload()
         (problem,) = [row for row in await serving.operations.health() if row.state == "down"]
-        assert (problem.link, "missing.toml" in problem.detail) == ("/ops/setup#metrics", True)
+        assert (problem.name, "missing.toml" in problem.detail) == ("Prometheus queries", True)
+        assert [state.name for state in serving.sources.list_states() if "Prometheus" in state.name]
         assert await post(serving, ALERT)
