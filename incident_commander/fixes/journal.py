@@ -25,6 +25,7 @@ from incident_commander.core.fixes.live_actions import advise_turning_on
 from incident_commander.core.fixes.plan import Action, Argument, Ended, Plan, Receipt
 from incident_commander.core.fixes.policy import FixPlace
 from incident_commander.core.ports import ActionFailed, CallFailed, Clock, Listing, OutcomeUnknown
+from incident_commander.core.privacy.webhook_urls import hide_earlier_webhook_urls
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.store import Database
 
@@ -418,7 +419,7 @@ class JournalExecutor(ABC):
             completed_at=await self._clock.now(),
             applied=ended == "applied",
             repeated=False,
-            detail=f"{'half done, not undone: ' if ended == 'half_done' else ''}{detail}",
+            detail=f"{'half done, not undone: ' if ended == 'half_done' else ''}{hide_earlier_webhook_urls(detail)}",
             provenance=Provenance(kind="live", source=task.source()),
             ended=ended,
         )

@@ -5,7 +5,7 @@ import pytest
 from incident_commander.core.aws.permission import Where
 from incident_commander.core.settings import Settings
 from incident_commander.platforms.hosts.client.fleet import load_fleet
-from incident_commander.platforms.hosts.client.hosts_file import HostsError
+from incident_commander.platforms.hosts.client.hosts_file import HostsError, load_hosts_file
 from incident_commander.server.cli.checks.permissions import NoAccount, build_identity_statements
 from incident_commander.server.operating.preflight import CHECKS
 
@@ -52,7 +52,6 @@ port = 2222
         (f'{SSH_TABLE}user = "two words"\n', "ssh.user"),
         ('[ssh]\nread_key = "windows"\n', r"Windows \(CRLF\) line endings"),
         (SSH_TABLE + WEB.replace("web", "web-1.example.com"), r':4: .*write \[hosts."web-1.example.com"\]'),
-        (WEB, r"add an \[ssh\] table"),
         (f"{SSH_TABLE}[hosts.web]\n", "hosts.web.host_key: it is missing"),
         (f'{SSH_TABLE}[hosts.web]\nhost_key = "SHA256:abc"\n', "not one public key"),
         (f'{SSH_TABLE}[hosts.web]\nhost_key = "{KEY[:-8]}"\n', "not one public key"),
@@ -99,3 +98,10 @@ def test_a_role_has_a_policy_of_its_own_with_the_document_for_actions_if_they_ar
     }
     with pytest.raises(NoAccount, match="those that have one: 444455556666"):
         commands_allowed(tmp_path, "111122223333")
+
+
+def test_hosts_without_an_ssh_table_use_the_keys_that_the_server_made(tmp_path):
+    (tmp_path / "without.toml").write_text(WEB)
+    (tmp_path / "empty.toml").write_text(f"[ssh]\n{WEB}")
+
+    assert load_hosts_file(tmp_path / "without.toml") == load_hosts_file(tmp_path / "empty.toml")

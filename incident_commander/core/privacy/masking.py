@@ -13,6 +13,7 @@ from ..alert import DECLARED_SOURCE, Alert
 from ..base import JsonObject
 from ..event import EventKind
 from .redaction import Substitute, is_identifier, redact_field, redact_secrets, redact_text, restore_redacted_values
+from .webhook_urls import hide_earlier_webhook_urls
 
 Identify = Callable[[str], str]
 """Returns eight hex digits that stand for a value, and from which it cannot be guessed."""
@@ -68,7 +69,8 @@ def mask_payload(kind: EventKind, payload: JsonObject, identify: Identify) -> tu
 def mask_json(value: JsonValue, name: str = "") -> JsonValue:
     """Return a stored document without the secrets in its texts. `name` is the field that has this value."""
     if isinstance(value, str):
-        return value if name in _VERBATIM_FIELDS or is_identifier(name) else redact_secrets(value)
+        is_verbatim = name in _VERBATIM_FIELDS or is_identifier(name)
+        return value if is_verbatim else redact_secrets(hide_earlier_webhook_urls(value))
     if isinstance(value, list):
         return [mask_json(item, name) for item in value]
     if isinstance(value, dict):

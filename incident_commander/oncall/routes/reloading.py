@@ -11,7 +11,7 @@ from pydantic import BaseModel, JsonValue, StrictInt
 
 from incident_commander.core.base import JsonObject, Value
 from incident_commander.core.event import INSTALLATION, PAGER
-from incident_commander.core.store import Database
+from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.keys import NoneIfDamaged, ValueKey
 from incident_commander.core.store.manual_changes import record_manual_change
 
@@ -49,6 +49,8 @@ _RECORDED = ValueKey("routes", _Recorded)
 _RECORDED_ENTRIES = ValueKey(_RECORDED.name, _RecordedEntries)  # for loading routes, which no damaged field may prevent
 _RETURNED_AT = ValueKey("routes returned", _Returned)
 """The revision of the saved routes that came back into use when the routes file was unset."""
+_REPLACED = ValueKey("routes replaced", _RecordedEntries)
+"""The entries of the routes file that `config apply` has replaced, until a leader runs without that file."""
 
 
 class Reloader:
@@ -139,6 +141,8 @@ class Reloader:
         async with self._database.write() as unit:
             before = await unit.values.get(_RECORDED) or _Recorded()
             await unit.values.put(_RECORDED, now)
+            if self._path is None:
+                await unit.values.delete(_REPLACED)
             if self.problem == RETURNED:
                 await unit.values.put(_RETURNED_AT, _Returned(revision=self._revision))
             if now == before:
@@ -156,9 +160,22 @@ async def check_returned_routes(database: Database) -> str:
     Call this only if saved routes are in use.
     """
     async with database.read(urgent=True) as unit:
-        was_file_in_use = bool((await unit.values.get(_RECORDED_ENTRIES) or _RecordedEntries()).entries)
-        returned_at = (await unit.values.get(_RETURNED_AT) or _Returned()).revision
-        return RETURNED if was_file_in_use or returned_at == await read_routes_revision(unit) else ""
+        return RETURNED if await are_routes_unconfirmed(unit) else ""
+
+
+async def are_routes_unconfirmed(unit: Unit) -> bool:
+    """Return whether a routes file has been in use since the saved routes were last saved."""
+    recorded = await unit.values.get(_RECORDED_ENTRIES) or _RecordedEntries()
+    was_file_in_use = bool(recorded.entries) and recorded != await unit.values.get(_REPLACED)
+    returned_at = (await unit.values.get(_RETURNED_AT) or _Returned()).revision
+    return was_file_in_use or returned_at == await read_routes_revision(unit)
+
+
+async def confirm_saved_routes(unit: Unit) -> None:
+    """Record that the routes which are being saved replace the routes file, even if a worker still uses it."""
+    recorded = await unit.values.get(_RECORDED_ENTRIES)
+    if recorded is not None and recorded.entries:
+        await unit.values.put(_REPLACED, recorded)
 
 
 async def compare_routes_with_leader(database: Database, routing: Routing) -> str:

@@ -25,6 +25,8 @@ from ..schedules.model import Zone
 from .route import Names, Route, wrap_single_string
 from .shadowing import check_shadowed_routes
 
+_RECIPIENT = "a person, schedule, team or channel"
+
 
 class RoutingError(ValueError):
     """The routes file is invalid. The message gives the file, line and key, and says what to do."""
@@ -148,7 +150,7 @@ class RoutingFile(Value):
                     raise _bad_name(
                         name,
                         f"a route notifies {name!r}, "
-                        f"which is not in this file{suggest_similar_word(name, tuple(known))}",
+                        f"which is not {_RECIPIENT}{suggest_similar_word(name, tuple(known))}",
                     )
         if not self.routes[-1].is_for_all:
             raise ValueError(
@@ -179,7 +181,7 @@ def _check_teams(teams: dict[str, Team], known: Counter[str]) -> None:
     for title, team in teams.items():
         if (name := next((each for each in team.members if each not in known), None)) is not None:
             hint = suggest_similar_word(name, [each for each in known if each != title])
-            raise _bad_name(name, f"the team {title!r} has the member {name!r}, which is not in this file{hint}")
+            raise _bad_name(name, f"the team {title!r} has the member {name!r}, which is not {_RECIPIENT}{hint}")
     try:
         TopologicalSorter({title: team.members for title, team in teams.items()}).prepare()
     except CycleError as error:

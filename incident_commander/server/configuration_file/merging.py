@@ -43,6 +43,14 @@ _IDENTITIES: dict[KeyPath, tuple[tuple[str, ...], ...]] = {
 """The keys by which an entry of a list is recognised. They are tried in order."""
 
 
+def explain_single_brackets(path: KeyPath, written: Content) -> str:
+    """Return the remedy if a top-level table has one table at a path that needs a list of them, or an empty string."""
+    is_list = len(path) == 2 and _IDENTITIES.get(path, _WHOLE_VALUE) != _WHOLE_VALUE
+    if is_list and isinstance(written, dict) and isinstance(written.get(path[1]), dict):
+        return f"this is a list, so begin each entry with [[{format_key_path(path)}]], in double brackets"
+    return ""
+
+
 @dataclass(slots=True)
 class ContentMerger:
     """Merges the file's values into those in effect.

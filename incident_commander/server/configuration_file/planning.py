@@ -10,7 +10,7 @@ from incident_commander.core.texts.messages import format_shortened_list
 
 from .documents import BadContent, Content, KeyPath, format_key_path, list_keys, walk_table_texts
 from .local_values import PlacedText, require_safe_from_api, resolve_local_paths
-from .merging import ContentComparison, ContentMerger
+from .merging import ContentComparison, ContentMerger, explain_single_brackets
 from .parts.part import ConfigurationDraft, TableChange, TableInEffect, TablePart
 from .parts.settings import describe_precedence
 from .references import SecretMasker, is_secret_value, replace_references
@@ -69,12 +69,16 @@ class FilePlanner:
             merged = part.prune(before, written) if self.request.prune else merger.merge(before.content, written, root)
             after = self._validate(part, before, written, merged)
         except BadContent as error:
-            message = self.file.describe_mistake(error, _locate(error.path, merged, written))
+            remedy = explain_single_brackets(error.path, written)
+            mistake = BadContent(error.path, remedy) if remedy else error
+            message = self.file.describe_mistake(mistake, _locate(error.path, merged, written))
             if any(path[:2] == error.path[:2] and len(path) > 2 for path in merger.kept) and len(error.path) == 3:
                 message += ". The keys that the file omits are kept, unless you use --prune"
             raise NotSaved(self._hide_secrets(message, part.name, merged)) from None
         comparison = ContentComparison(self._is_secret)
         self.lines += comparison.compare(before.content, after, root)
+        if before.is_unconfirmed and after == before.content:
+            self.lines.append(f"~ {part.name}: the saved version is confirmed")
         # The lists of the routes are independent, so --prune would not delete one that the file omits.
         kept = (path for path in merger.kept if part.name != "trust" and (part.name != "routes" or len(path) > 2))
         self._kept += [comparison.describe_kept(before.content, path) for path in kept]
@@ -83,13 +87,13 @@ class FilePlanner:
 
     def _validate(self, part: TablePart, before: TableInEffect, written: Content, merged: Content) -> Content:
         """Add the table's change to the plan if there is one, and return the table's new content."""
-        if merged == before.content:
+        if merged == before.content and not before.is_unconfirmed:
             return merged
         if self.folder is None:
             sent = {(list_keys(path), text) for path, text in walk_table_texts(part.name, written)} - self._unsent
             require_safe_from_api(part.name, before.content, merged, sent)
         after = part.normalise(before, merged, self.draft)
-        if after != before.content:
+        if after != before.content or before.is_unconfirmed:
             if before.setting:
                 raise BadContent((part.name,), describe_precedence(before.setting))
             self.changes[part.name] = part.prepare(before, after, self.draft)

@@ -3,6 +3,7 @@
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
+from difflib import get_close_matches
 from itertools import count
 
 from incident_commander.core.privacy.redaction import redact_secrets
@@ -28,6 +29,8 @@ _SECRET_TEXTS = (
 _PUBLIC_TEXTS = ("hosts.hosts.*.host_key", "clusters.clusters.*.certificate_authority_data")
 _WITHOUT_SECRET = re.compile(r"((Bearer|Basic|Token) )?\$\{\w+\}|-[A-Za-z]|--[a-z-]+")
 """Matches a variable in the settings of an MCP server, and the name of an option."""
+_PLAIN_REFERENCE = re.compile(r"env:\w+|file:(?!//)\S+|secretsmanager:\S+")
+_REFERENCE_FORM = f'write a reference as {{ {REFERENCE_KEY} = "env:NAME" }}, or with file:PATH or secretsmanager:NAME'
 _URL = re.compile(r"[\w+.-]+://(?P<host>[^/\s]*)(?P<rest>\S*)")
 
 
@@ -53,16 +56,27 @@ def replace_references(content: Content, path: KeyPath, resolve: Callable[[KeyPa
     """Return a copy in which each reference is replaced by what `resolve` returns for its source."""
     if isinstance(content, list):
         return [replace_references(inner, (*path, number), resolve) for number, inner in enumerate(content)]
+    if isinstance(content, str) and _is_plain_reference(path, content):
+        raise BadContent(path, f"this text would be saved as the secret itself; {_REFERENCE_FORM}")
     if not isinstance(content, dict):
         return content
-    if REFERENCE_KEY not in content or is_table(path):
+    if not _is_meant_as_reference(content) or is_table(path):
         return {key: replace_references(inner, (*path, key), resolve) for key, inner in content.items()}
-    source = content[REFERENCE_KEY]
+    source = content.get(REFERENCE_KEY)
     if len(content) > 1 or not isinstance(source, str) or not re.fullmatch(REFERENCE_PATTERN, source):
-        raise BadContent(
-            path, f'write a reference as {{ {REFERENCE_KEY} = "env:NAME" }}, or with file:PATH or secretsmanager:NAME'
-        )
+        raise BadContent(path, _REFERENCE_FORM)
     return resolve(path, source)
+
+
+def _is_plain_reference(path: KeyPath, text: str) -> bool:
+    """Return whether a secret has the form of a reference's source. A program's argument may well have that form."""
+    is_like_source = bool(_PLAIN_REFERENCE.fullmatch(text.strip()))
+    return is_like_source and is_secret_value(path, text) and not is_under(path, ("mcp.servers.*.args",))
+
+
+def _is_meant_as_reference(table: dict[str, Content]) -> bool:
+    is_misspelt = len(table) == 1 and get_close_matches(REFERENCE_KEY, [key.lower() for key in table], cutoff=0.8)
+    return REFERENCE_KEY in table or bool(is_misspelt)
 
 
 @dataclass(slots=True)

@@ -2,7 +2,7 @@
 
 import secrets
 from collections.abc import Collection, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from pydantic import BaseModel
@@ -54,13 +54,14 @@ class SettingsEditor:
     ) -> SourceDiscovery | None:
         """Test and save a Prometheus connection. Return the discovered services, or None if the test is skipped.
 
-        If no credentials are given and the URL is unchanged, the saved credentials are kept.
+        If the URL is unchanged, the saved headers are kept, and so are the credentials unless new ones are given.
         """
         self._require_unset("prometheus_url")
         entry = validate_prometheus_entry(url, token, user, password)
         before = (await load_saved(self.database, self.settings)).prometheus
-        if before is not None and before.url == entry.url and not (entry.token or entry.basic_auth):
-            entry = before
+        if before is not None and before.url == entry.url:
+            headers = {name: value for name, value in before.headers.items() if name.lower() != "authorization"}
+            entry = replace(entry, headers=headers) if entry.token or entry.basic_auth else before
         sources = add_prometheus_source(Sources(), entry.source(self.settings))
         try:
             found = await discover_services(sources) if test else None

@@ -32,16 +32,24 @@ _UNREADABLE: dict[Part, str] = {
 
 @dataclass(frozen=True, slots=True)
 class SavedPrometheus:
-    """A saved Prometheus URL and at most one kind of credentials. `basic_auth` has the form `user:password`."""
+    """A saved Prometheus URL and at most one kind of credentials. `basic_auth` has the form `user:password`.
+
+    Only `config apply` sets `headers` and `sigv4`.
+    """
 
     url: str
     token: str = field(default="", repr=False)
     basic_auth: str = field(default="", repr=False)
+    headers: dict[str, str] = field(default_factory=dict, repr=False)
+    sigv4: str = ""
 
     def source(self, settings: Settings) -> PrometheusSource:
         """Create the telemetry source. It never uses the credentials that are configured for IC_PROMETHEUS_URL."""
         match, queries = settings.prometheus_match, settings.find_file("prometheus_queries")
-        at = PrometheusAt(self.url, self.token, self.basic_auth, match=match, queries=queries, is_saved=True)
+        headers = tuple(self.headers.items())
+        at = PrometheusAt(
+            self.url, self.token, self.basic_auth, headers, match, queries, sigv4=self.sigv4, is_saved=True
+        )
         return PrometheusSource(at)
 
 

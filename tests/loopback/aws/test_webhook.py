@@ -3,7 +3,7 @@
 import json
 import time
 from collections.abc import Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 import httpx
 import pytest
@@ -14,7 +14,9 @@ from pydantic import SecretStr
 from incident_commander.core.base import JsonObject
 from incident_commander.core.fixes.plan import ActionName, Argument
 from incident_commander.core.ports import ActionFailed, OutcomeUnknown
+from incident_commander.core.privacy.masking import mask_payload
 from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.fixes.journal import derive_idempotency_token
 from incident_commander.platforms.aws.actions import UNDO, BadSignature, ResourcesFile, verify_webhook_signature
 from incident_commander.platforms.aws.actions.webhook import RunbookWebhook, sign
 from tests import http_client
@@ -44,6 +46,7 @@ class Receiver:
     """
 
     url: str = ""
+    origin: str = ""
     ran: dict[str, JsonObject] = field(default_factory=dict)
     posts: int = 0
     looks: int = 2
@@ -93,7 +96,7 @@ def receiver() -> Iterator[Receiver]:
         do_POST = do_GET
 
     with http_server(Handler) as url:
-        receiver.url = f"{url}/runbooks/clear"
+        receiver.origin, receiver.url = url, f"{url}/runbooks/clear"
         yield receiver
 
 
@@ -141,7 +144,7 @@ async def test_a_signed_request_is_run_once_and_followed_to_its_end(
 async def test_until_it_is_switched_on_nothing_is_posted(receiver: Receiver, executor_for: MakeExecutor) -> None:
     receipt = await executor_for(resources(receiver), live=False).execute(ACTION, KEY)
     assert (receipt.applied, receiver.posts) == (False, 0)
-    assert f"POST {receiver.url} would be called" in receipt.detail
+    assert f"POST {receiver.origin} would be called" in receipt.detail
 
 
 async def test_a_runbook_that_fails_is_not_counted_as_done(receiver: Receiver, executor_for: MakeExecutor) -> None:
@@ -157,7 +160,7 @@ async def test_what_the_receiver_refuses_was_not_done(
 ) -> None:
     receiver.status = status
     executor = executor_for(resources(receiver))
-    with pytest.raises(ActionFailed, match=f"nothing was changed: POST {receiver.url} answered {status}: not now"):
+    with pytest.raises(ActionFailed, match=f"nothing was changed: POST {receiver.origin} answered {status}: not now"):
         await executor.execute(ACTION, KEY)
     assert await executor.received(KEY) is None
     assert (await executor.execute(ACTION, KEY)).applied
@@ -245,3 +248,61 @@ async def test_a_drill_only_asks_for_a_status_and_does_not_claim_more(receiver: 
         async with drilling(tmp_path, phone, POLICY.replace("restart", "runbook"), **settings) as site:
             drill = await site.run()
     assert (drill.has_passed, drill.get_link("permission").state, receiver.posts) == (True, "untested", 0), drill.links
+
+
+async def test_the_path_of_the_url_is_neither_shown_nor_stored(receiver: Receiver, executor_for: MakeExecutor) -> None:
+    executor = executor_for(resources(receiver))
+    receipt = await executor.execute(ACTION, KEY)
+    receiver.body = b"Cannot GET /runbooks/clear"
+    with pytest.raises(ActionFailed, match=f"GET {receiver.origin} answered Cannot GET …: "):
+        await executor.execute(ACTION, "inc-1/2/0")
+
+    assert receipt.detail.startswith(f"webhook {receiver.origin}: ")
+    assert "/runbooks" not in (await executor._known(KEY)).model_dump_json()
+
+
+@pytest.mark.parametrize("is_of_earlier_version", [False, True])
+async def test_an_interrupted_run_is_continued_only_at_the_url_where_it_began(
+    receiver: Receiver, executor_for: MakeExecutor, is_of_earlier_version: bool
+) -> None:
+    own, elsewhere = resources(receiver), replace(receiver, url=f"{receiver.origin}/other")
+    first = executor_for(own)
+    begun, _ = await first._begin(ACTION, KEY)
+    if is_of_earlier_version:
+        async with first._database.write() as unit:
+            await unit.executions.forget(KEY)
+            earlier = {"resource": f"webhook {receiver.url}", "start": {"status": "unknown", "detail": ""}}
+            await unit.executions.begin(begun.updated(earlier))
+    receiver.ran[derive_idempotency_token(KEY)] = {}
+
+    with pytest.raises(OutcomeUnknown, match=f"webhook {receiver.origin} was being changed"):
+        await executor_for(resources(elsewhere)).execute(ACTION, KEY)
+    both = ResourcesFile(resources=(*resources(elsewhere, action="restart").resources, *own.resources))
+    receipt = await executor_for(both).execute(ACTION, KEY)
+
+    assert (receipt.applied, receiver.posts) == (True, 0)
+    assert "/runbooks" not in receipt.detail
+
+
+def test_two_webhooks_of_one_host_cannot_share_an_action() -> None:
+    one, other = (resources(Receiver(f"https://hooks.example.com/{path}")).resources for path in ("one", "other"))
+    with pytest.raises(ValueError, match="use 'actions' to choose one"):
+        ResourcesFile(resources=(*one, *other))
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "webhook URL: the webhook says succeeded: done",
+        "webhook URL (clear): the webhook says failed: ",
+        "dry run: webhook:POST URL would be called on webhook URL with {}",
+        "nothing was changed: POST URL answered 404: no; check the address",
+        "GET URL could not be reached: ConnectError(''); check the address",
+        "what webhook URL did cannot be undone",
+    ],
+)
+def test_an_event_of_an_earlier_version_is_shown_without_the_path(text: str) -> None:
+    origin = "https://hooks.example.com"
+    for rest in ("/hooks/canary", "/?key=canary", "?canary"):
+        shown, _ = mask_payload("action.received", {"detail": text.replace("URL", origin + rest)}, str)
+        assert shown == {"detail": text.replace("URL", origin)}

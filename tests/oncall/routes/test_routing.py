@@ -137,7 +137,7 @@ async def test_pagerduty_says_who_is_on_call(tmp_path: Path, there: Site) -> Non
     ("old", "new", "says"),
     [
         ("severities =", "severites =", r"toml:21: routes.1.severites: unknown key; do you mean 'severities'"),
-        ('then = ["ben"', 'then = ["bne"', r"toml:24: a route notifies 'bne', which is not in this file; .*'ben'"),
+        ('then = ["ben"', 'then = ["bne"', r"toml:24: a route notifies 'bne', which is not a .* channel; .*'ben'"),
         ('"high"]', '"hihg"]', r"toml:21: routes.1.severities.1: "),
         ("Mon-Fri 08", "Mon-Fry 08", r"toml:22: .*'Fry' is not a day"),
         ("https://calendar", "http://calendar", r"toml:13: schedules.shop.ical"),

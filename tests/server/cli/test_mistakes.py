@@ -61,7 +61,8 @@ def test_a_setting_that_cannot_be_is_named_with_its_remedy(
         (
             "IC_NOTIFY_FILE",
             '[people.ana]\nnotify = "json://ana.example"\n\n[[routes]]\nnotify = "anna"\n',
-            "reviewed.toml:5: a route notifies 'anna', which is not in this file; do you mean 'ana'?\n",
+            "reviewed.toml:5: a route notifies 'anna', which is not a person, schedule, team or channel; "
+            "do you mean 'ana'?\n",
         ),
     ],
 )

@@ -85,6 +85,11 @@ MISTAKES = {
     '[settings]\ngroup_roles = { ops = "boss" }': "settings.group_roles: IC_GROUP_ROLES: 'boss' is not a role",
     '[settings]\nloki_token = { secret_ref = "env:UNSET" }': "the secret env:UNSET is missing",
     '[settings]\nloki_token = { secret_ref = "vault:x" }': "write a reference as",
+    '[settings]\nloki_token = "env:LOKI"': "ic.toml:4: settings.loki_token: this text would be saved as the secret",
+    '[settings]\nloki_token = { secretref = "env:LOKI" }': 'write a reference as { secret_ref = "env:NAME" }',
+    '[routes.routes]\nnotify = "ana"': "ic.toml:3: routes.routes: this is a list, so begin each entry with [[routes.r",
+    '[policy.rules]\nid = "b"': "begin each entry with [[policy.rules]]",
+    '[[routes.routes]]\nnotify = "zoe"': "'zoe', which is not a person, schedule, team or channel",
     '[trust]\nrestart = "auto"': "ic.toml:4: trust.restart: restart cannot be undone",
     '[accounts.ana]\nroles = ["boss"]': "'boss' is not a role",
     '[[costs]]\nservice = "web"\nitem = "revenue"\nlow = -1\nsource = "x"': "ic.toml:3: costs[1]: low",
@@ -173,3 +178,9 @@ async def test_pruning_revokes_accounts_resets_trust_ends_trial_mode_and_removes
     assert set(tables) == {"accounts", "trust", "routes"}
     with pytest.raises(NotSaved, match="this access was revoked"):
         await site.apply('[accounts]\nana.roles = ["admin"]')
+
+
+async def test_routes_with_the_same_name_must_be_confirmed(site):
+    text = ROUTES.replace("notify", 'name = "web"\nnotify')
+    with pytest.raises(NotSaved, match="2 routes are named 'web'"):
+        await site.configuration.apply_locally("Ada", ConfigurationRequest(text=text, prune=True), site.folder)

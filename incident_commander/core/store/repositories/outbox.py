@@ -10,6 +10,7 @@ from incident_commander.core.base import IncidentId
 from incident_commander.core.event import INSTALLATION
 from incident_commander.core.oncall.notification import Notification, NotifiedState
 from incident_commander.core.privacy.redaction import redact_secrets
+from incident_commander.core.privacy.webhook_urls import hide_earlier_webhook_urls
 
 from ..repository import Repository
 from ..tables import OutboxRow
@@ -78,4 +79,5 @@ def _mask(message: Notification) -> Notification:
     """Mask a message about an incident, because an earlier version may have left it unsent."""
     if message.incident_id == INSTALLATION:
         return message
-    return message.updated({name: redact_secrets(getattr(message, name)) for name in ("subject", "body", "line")})
+    texts = {name: hide_earlier_webhook_urls(getattr(message, name)) for name in ("subject", "body", "line")}
+    return message.updated({name: redact_secrets(text) for name, text in texts.items()})

@@ -14,6 +14,7 @@ from incident_commander.core.fixes.live_actions import explain_missing_live
 from incident_commander.core.fixes.plan import Action, ActionName, Ended, Plan, Receipt
 from incident_commander.core.fixes.policy import FixPlace
 from incident_commander.core.ports import ActionFailed, Clock, OutcomeUnknown
+from incident_commander.core.privacy.webhook_urls import hide_earlier_webhook_urls
 from incident_commander.core.store import Database
 from incident_commander.fixes.catalogue import Catalogue
 from incident_commander.fixes.journal import POLL, TRACE_WITHIN, UNDO, JournalExecutor, Prepared, RunningOperation
@@ -29,6 +30,9 @@ from .tagged.listing import AwsListing
 from .webhook import NoSecret, RunbookWebhook, RunWebhook
 
 __all__ = ["POLL", "TRACE_WITHIN", "UNDO", "AwsExecutor"]
+
+_WEBHOOK_DIGEST = "webhook_digest"
+"""The field of an execution's `start` that tells the webhooks of one host apart, because their IDs omit the path."""
 
 
 class AwsExecutor(JournalExecutor):
@@ -118,9 +122,10 @@ class AwsExecutor(JournalExecutor):
 
     def _lock_name(self, action: Action, known: Execution | None) -> str:
         if known is not None:
-            return known.resource
+            begun = self._find_changed(known)
+            return begun.exact_id if begun else known.resource
         # The resource of an undo may have lost its tag. Any other action without a resource is refused later.
-        return next((resource.id for resource in self._resources.for_action(action)), action.target)
+        return next((resource.exact_id for resource in self._resources.for_action(action)), action.target)
 
     async def _prepare(self, action: Action, token: str, undone: Execution | None) -> Prepared:
         if action.runbook:  # Its undo is another runbook, which runs like any action.
@@ -154,6 +159,8 @@ class AwsExecutor(JournalExecutor):
             raise ActionFailed(f"nothing was changed: {error}") from error
         except WrongAccount as error:
             raise ActionFailed(str(error)) from error
+        if isinstance(resource, RunbookWebhook):
+            start = {**start, _WEBHOOK_DIGEST: self._compute_digest(resource)}
         said = (
             f"dry run: {call.permission} would be called on {resource.id} with "
             f"{json.dumps(call.parameters, sort_keys=True)}. It needs {', '.join(task.permissions) or 'nothing'}. "
@@ -179,10 +186,24 @@ class AwsExecutor(JournalExecutor):
             )
         return resources
 
+    def _compute_digest(self, webhook: RunbookWebhook) -> str:
+        return self._database.seal(webhook.exact_id.encode())
+
+    def _find_changed(self, execution: Execution) -> AnyResource | None:
+        """Return the resource that an execution began on. A webhook at another URL would run the action again."""
+        service = execution.action.listed_target
+        if (digest := execution.start.get(_WEBHOOK_DIGEST)) is None:  # Version 0.5 recorded a webhook's whole URL.
+            return self.listing.find_changed(execution.resource, service)
+        webhooks = (entry for entry in self._resources.resources if isinstance(entry, RunbookWebhook))
+        return next(
+            (hook for hook in webhooks if (hook.service, self._compute_digest(hook)) == (service, digest)), None
+        )
+
     def _same_resource(self, undone: Execution) -> AnyResource:
-        resource = self.listing.find_changed(undone.resource, undone.action.listed_target)
+        resource = self._find_changed(undone)
         if resource is None:
-            raise Impossible(f"{undone.resource} is no longer in the resources file; add it again to undo this")
+            name = hide_earlier_webhook_urls(undone.resource)
+            raise Impossible(f"{name} is no longer in the resources file; add it again to undo this")
         return resource
 
     def _task(self, resource: AnyResource, action: Action, incident: str = "") -> Task:
@@ -203,14 +224,14 @@ class AwsExecutor(JournalExecutor):
 
     def _task_of(self, execution: Execution) -> Task:
         """Return the operation for a started execution, using the resource that the execution recorded."""
-        resource = self.listing.find_changed(execution.resource, execution.action.listed_target)
+        resource, name = self._find_changed(execution), hide_earlier_webhook_urls(execution.resource)
         if resource is None:
             raise OutcomeUnknown(
-                f"{execution.resource} was being changed by {execution.key!r}, and is no longer in the resources "
+                f"{name} was being changed by {execution.key!r}, and is no longer in the resources "
                 "file; add it again, so that the outcome can be read"
             )
         try:
             # The key of an action begins with the ID of its incident.
             return self._task(resource, execution.action, incident=execution.key.partition("/")[0])
         except NoSecret as error:
-            raise OutcomeUnknown(f"{execution.resource} was being changed by {execution.key!r}: {error}") from error
+            raise OutcomeUnknown(f"{name} was being changed by {execution.key!r}: {error}") from error

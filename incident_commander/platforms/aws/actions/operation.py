@@ -124,6 +124,11 @@ class ActionResource(Value):
         return f"{own} ({arn.account}, {arn.region})" if arn else own
 
     @property
+    def exact_id(self) -> str:
+        """The ID with any secret that it needs to be unique. Never show or store it."""
+        return self.id
+
+    @property
     def aws_name(self) -> str:
         """The service's name in AWS. It is empty if the resource is only part of a service, such as a volume."""
         return ""

@@ -59,15 +59,15 @@ class ResourcesFile(Value):
 
     @model_validator(mode="after")
     def _unambiguous(self) -> Self:
-        claimed: dict[tuple[ServiceName, ActionName, str], str] = {}
+        claimed: dict[tuple[ServiceName, ActionName, str], AnyResource] = {}
         for resource in self.resources:
             if not isinstance(resource, RunbookWebhook):
                 self.account_of(resource)
             for action in resource.does:
-                other = claimed.setdefault((resource.service, action, _get_runbook_name(resource)), resource.id)
-                if other != resource.id and not get_named_kind(action).names_setting:
+                other = claimed.setdefault((resource.service, action, _get_runbook_name(resource)), resource)
+                if other.exact_id != resource.exact_id and not get_named_kind(action).names_setting:
                     raise ValueError(
-                        f"{action} of {resource.service!r} matches {other} and {resource.id}; "
+                        f"{action} of {resource.service!r} matches {other.id} and {resource.id}; "
                         "use 'actions' to choose one of them"
                     )
         return self
@@ -218,8 +218,9 @@ class ResourcesFile(Value):
         return is_named and fnmatchcase(setting.written, where.fill(group.only.get(listed.type, "*"), names))
 
     def find_by_id(self, resource_id: str, service: ServiceName) -> "AnyResource | None":
-        """Return the service's resource with the given id, or None if there is none."""
-        return next((each for each in self.resources if each.id == resource_id and each.service == service), None)
+        """Return the service's resource with the given `exact_id`, or None if there is none."""
+        own = (resource for resource in self.resources if resource.service == service)
+        return next((resource for resource in own if resource.exact_id == resource_id), None)
 
     named = find_by_id  # type: ignore[pydantic-field]  # the released name of the method
 

@@ -27,7 +27,9 @@ from .operation import ActionResource
 
 def _safe_url(url: str) -> str:
     if not re.match(r"^(https://[^/@\s]+|http://(127\.0\.0\.1|localhost)(:\d+)?)(/|$)", url):
-        raise ValueError(f"{url!r} is not an https address; only 127.0.0.1 may be used without encryption")
+        raise ValueError(
+            "the URL is not an https address without a user; only 127.0.0.1 may be used without encryption"
+        )
     return url
 
 

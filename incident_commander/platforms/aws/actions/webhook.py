@@ -30,6 +30,7 @@ from incident_commander.core.aws.sdk import (
 )
 from incident_commander.core.base import JsonObject, encode_canonical_json
 from incident_commander.core.fixes.plan import Action, ActionName
+from incident_commander.core.privacy.webhook_urls import hide_webhook_url, shorten_webhook_url
 from incident_commander.core.utilities.http import HttpFailed, guard_http_call, read_limited_body
 from incident_commander.fixes.actions.kind import select_action_names
 
@@ -60,6 +61,14 @@ class RunbookWebhook(RunbookEntry):
     parameters: dict[ParameterName, ParameterEntry] = {}
 
     id_format = "{url}"
+
+    @property
+    def id(self) -> str:
+        return self.exact_id.replace(self.url, shorten_webhook_url(self.url), 1)
+
+    @property
+    def exact_id(self) -> str:
+        return super().id
 
     @property
     def open_parameters(self) -> Mapping[str, ParameterEntry]:
@@ -136,7 +145,8 @@ class RunWebhook:
 
     async def observed(self, token: str, goal: JsonObject | None) -> JsonObject:
         """Return the webhook's status for the token."""
-        return (await self._ask("GET", token, b"")).model_dump(mode="json")
+        answer = await self._ask("GET", token, b"")
+        return {"status": answer.status, "detail": hide_webhook_url(answer.detail, self._resource.url)}
 
     def compute_goal(self, start: JsonObject, action: Action) -> JsonObject:
         """Return the request to send."""
@@ -153,7 +163,9 @@ class RunWebhook:
     def build_call(self, now: JsonObject, goal: JsonObject, token: str) -> MutatingCall:
         """Return the request, formatted for display."""
         parameters = {**goal, "idempotency_key": token}
-        return MutatingCall(service="webhook", operation=f"POST {self._resource.url}", parameters=parameters)
+        return MutatingCall(
+            service="webhook", operation=f"POST {shorten_webhook_url(self._resource.url)}", parameters=parameters
+        )
 
     def judged(self, start: JsonObject, goal: JsonObject, now: JsonObject) -> Progress:
         """Convert the webhook's status to a `Progress` value."""
@@ -188,7 +200,7 @@ async def send_signed_request(
     """Send a request, and return its answer. Raises AwsError."""
     method, url, key, body, timeout_seconds = request
     call = f"webhook:{method}"
-    where = f"{method} {url}"
+    where = f"{method} {shorten_webhook_url(url)}"
     headers = {KEY_HEADER: key, SIGNATURE_HEADER: sign(secret, method, key, body, int(time.time()))}
     if body:
         headers["Content-Type"] = "application/json"
@@ -206,22 +218,24 @@ async def send_signed_request(
         ):
             said = await read_limited_body(response, _MAX_RESPONSE_BYTES, truncate=True)
     except HttpFailed as failure:
+        cause = hide_webhook_url(repr(failure.error), url)
         if failure.may_have_arrived:
-            reason = f"{where} gave no answer: {failure.error!r}; it will be asked again with the same key"
+            reason = f"{where} gave no answer: {cause}; it will be asked again with the same key"
             raise NoAnswer(call, "", reason) from failure
-        reason = f"{where} could not be reached: {failure.error!r}; check the address"
+        reason = f"{where} could not be reached: {cause}; check the address"
         raise Unreachable(call, "", reason) from failure
+    quoted = _shown(hide_webhook_url(said.decode(errors="replace"), url))
     if not response.is_success:
-        raise _build_refusal_error(call, where, response.status_code, said)
+        raise _build_refusal_error(call, where, response.status_code, quoted)
     try:
         return form.model_validate_json(said)
     except ValidationError as error:
         wrong = error.errors()[0]["msg"]
-        raise BadAnswer(call, "", f"{where} answered {_shown(said.decode(errors='replace'))}: {wrong}") from error
+        raise BadAnswer(call, "", f"{where} answered {quoted}: {wrong}") from error
 
 
-def _build_refusal_error(call: str, where: str, status: int, said: bytes) -> AwsError:
-    code, what = str(status), f"{where} answered {status}: {_shown(said.decode(errors='replace'))}"
+def _build_refusal_error(call: str, where: str, status: int, quoted: str) -> AwsError:
+    code, what = str(status), f"{where} answered {status}: {quoted}"
     if status >= 500 or status == 408:
         return ServerFault(call, code, f"{what}; it will be asked again with the same key")
     if status == 429:

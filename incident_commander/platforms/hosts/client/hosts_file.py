@@ -109,7 +109,7 @@ def load_hosts_file(path: FileSource) -> HostsFile:
     _require_quoted_names(file)
     content = file.validate_as(HostsFile, context=path.parent)
     if content.hosts and content.ssh is None:
-        raise file.mistake(("hosts",), "these hosts are reached with SSH, so add an [ssh] table with read_key")
+        content = content.updated({"ssh": SshLogin()})
     names: dict[str, str] = {}
     for name in content.hosts:
         if names.setdefault(name.lower(), name) != name:

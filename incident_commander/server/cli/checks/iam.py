@@ -30,7 +30,8 @@ def print_policy(settings: Settings, account: str, *, model_lookups: bool = Fals
     settings = saved.with_model(settings)
     where = asyncio.run(where_asked(settings))
     if saved.prometheus:  # it may be Amazon Managed Prometheus
-        settings = settings.model_copy(update={"prometheus_url": saved.prometheus.url, "prometheus_sigv4": ""})
+        signed = {"prometheus_url": saved.prometheus.url, "prometheus_sigv4": saved.prometheus.sigv4}
+        settings = settings.model_copy(update=signed)
     statements = build_identity_statements(settings, where, account)
     optional = list_lookup_statements(statements)
     if model_lookups:

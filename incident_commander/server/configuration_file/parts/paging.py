@@ -1,6 +1,7 @@
 """The tables that say who is paged and how: channels, channel templates, routes, trial mode and heartbeats."""
 
 import asyncio
+from collections import Counter
 from itertools import count
 
 from incident_commander.alerts.opsgenie.imported_heartbeats import load_imported_heartbeats, store_imported_heartbeats
@@ -17,6 +18,7 @@ from incident_commander.oncall.personal.stored import PersonalAddress, PersonalV
 from incident_commander.oncall.personal.templates import ChannelTemplate
 from incident_commander.oncall.routes.documents import build_routes_document, parse_routes_document, redact_urls
 from incident_commander.oncall.routes.editor import require_valid_names
+from incident_commander.oncall.routes.reloading import are_routes_unconfirmed, confirm_saved_routes
 from incident_commander.oncall.routes.review import review_route_change
 from incident_commander.oncall.routes.routing_file import RoutingError, load_routing
 from incident_commander.oncall.routes.stored import (
@@ -128,7 +130,8 @@ class RoutesPart(TablePart):
         stored = await read_routes(self.database, unit)
         if stored.is_unreadable:
             raise NotSaved(UNREADABLE)
-        return TableInEffect(stored.versions[-1].document or {}, stored=stored)
+        saved = stored.versions[-1].document or {}
+        return TableInEffect(saved, stored=stored, is_unconfirmed=bool(saved) and await are_routes_unconfirmed(unit))
 
     async def is_unchanged(self, unit: Unit, before: TableInEffect) -> bool:
         return bool(before.setting) or await read_routes_revision(unit) == before.stored.revision
@@ -150,16 +153,28 @@ class RoutesPart(TablePart):
             effect = review_route_change(self.database, routing, before.stored.routes(), routes)
         except RoutingError as error:
             raise BadContent((self.name,), redact_urls(str(error)).replace(" in IC_NOTIFY_FILE", "")) from None
-        versions = (*before.stored.versions, RoutesVersion(content, effect.changes))
-        encrypted = encrypt_route_versions(self.database, versions)
+        added = () if content == before.content else (RoutesVersion(content, effect.changes),)
+        encrypted = encrypt_route_versions(self.database, (*before.stored.versions, *added))
         shifts = effect.shifts if before.content else ()
         notices = write_shift_notices(f"{draft.by} changed the on-call setup.", shifts, self.database.now())
 
         async def write(unit: Unit) -> None:
             await write_routes(unit, before.stored.revision + 1, encrypted)
+            await confirm_saved_routes(unit)
             await store_shift_notices(unit, notices)
 
-        return TableChange(write, notes=(*effect.side_effects, *routes.warnings), warnings=effect.risks)
+        warnings = (*effect.risks, *_warn_of_shared_names(before.content, content))
+        return TableChange(write, notes=(*effect.side_effects, *routes.warnings), warnings=warnings)
+
+
+def _warn_of_shared_names(before: Content, after: Content) -> list[str]:
+    """Warn of each name that several routes have newly. The editor allows that, so an export may contain it."""
+    old, new = (Counter(route.get("name") for route in table.get("routes", ())) for table in (before, after))
+    return [
+        f"{count} routes are named {name!r}, so a later file may replace the wrong one. Give each its own name."
+        for name, count in new.items()
+        if name and count > max(1, old[name])
+    ]
 
 
 class TrialModePart(TablePart):

@@ -40,11 +40,13 @@ class TableInEffect:
     Attributes:
         setting: The setting that defines the table, if it does not come from the database.
         stored: Anything else that the table's part needs in order to change it.
+        is_unconfirmed: Whether the content may be out of date, so that applying it counts even if nothing differs.
     """
 
     content: Content = field(repr=False)
     setting: str = ""
     stored: Any = field(default=None, repr=False)
+    is_unconfirmed: bool = False
 
 
 @dataclass(slots=True)
@@ -99,7 +101,7 @@ class TablePart(ABC):
 
     @abstractmethod
     def prepare(self, before: TableInEffect, content: Content, draft: ConfigurationDraft) -> TableChange:
-        """Validate normalised content that differs from `before`, and add it to the draft."""
+        """Validate normalised content that differs from `before` or confirms it, and add it to the draft."""
 
     def validate(self, content: Content) -> Any:  # noqa: ANN401 - each table has another type
         """Return the content as the table's type."""

@@ -19,6 +19,7 @@ from incident_commander.core.entries import NotSaved
 from incident_commander.core.files.sections import SECTIONS
 from incident_commander.core.settings import Settings, get_setting_default, get_setting_variable
 from incident_commander.core.store import Unit
+from incident_commander.core.store.new_installation import NEW_INSTALLATION
 from incident_commander.core.texts.wording import join_with_and
 from incident_commander.web.setup.changes import NEW_METRICS, NewMetrics
 from incident_commander.web.setup.entries import validate_prometheus_entry
@@ -45,9 +46,14 @@ _OWN_TABLES = {
 
 @dataclass(frozen=True, slots=True)
 class _Stored:
-    """The saved variables, and the connections of the Setup page that no variable overrides."""
+    """The saved variables, and the connections of the Setup page that no variable overrides.
+
+    Attributes:
+        implied: The settings whose default differs from that of a new installation.
+    """
 
     variables: Values
+    implied: Values
     prometheus: SavedPrometheus | None
     model: SavedModel | None
     text_in_messages: bool | None
@@ -64,6 +70,7 @@ class SettingsPart(TablePart):
         saved = await read_setup_values(self, unit)
         stored = _Stored(
             variables,
+            {} if await unit.values.has(NEW_INSTALLATION) else {"browser_editing": "basic"},
             None if values.get("prometheus_url") else saved.prometheus,
             None if "ai" in values else saved.model,
             None if _TEXT_IN_MESSAGES in values else saved.text_in_messages,
@@ -73,11 +80,12 @@ class SettingsPart(TablePart):
         in_effect = _list_setup_values(stored) | {name: value for name, value in values.items() if name not in unused}
         if stored.model and stored.model.model_ids:
             in_effect["model_ids"] = stored.model.model_ids | values.get("model_ids", {})
-        return TableInEffect(dict(sorted(in_effect.items())), stored=stored)
+        return TableInEffect(dict(sorted((stored.implied | in_effect).items())), stored=stored)
 
     def prune(self, before: TableInEffect, written: Content) -> Content:
         given = self._read_environment()
-        return {name: value for name, value in before.content.items() if name in given} | written
+        kept = {name: value for name, value in before.content.items() if name in given}
+        return before.stored.implied | kept | written
 
     def normalise(self, before: TableInEffect, content: Content, draft: ConfigurationDraft) -> Content:
         for name in content:
@@ -186,7 +194,8 @@ def _reveal(value: Content) -> Content:
 def _list_setup_values(stored: _Stored) -> Values:
     values: Values = {}
     if prometheus := stored.prometheus:
-        values |= zip(_PROMETHEUS, (prometheus.url, prometheus.token, prometheus.basic_auth), strict=False)
+        held = prometheus.url, prometheus.token, prometheus.basic_auth, prometheus.headers, prometheus.sigv4
+        values |= zip(_PROMETHEUS, held, strict=True)
     if stored.model:
         connected = stored.model.apply_to(Settings.model_construct())
         values |= {name: _reveal(getattr(connected, name)) for name in _MODEL}
@@ -230,11 +239,12 @@ def _is_exact(stored: _Stored, values: Values, names: tuple[str, ...]) -> bool:
 def _build_prometheus(values: Values) -> SavedPrometheus | None:
     user, _, password = values.get("prometheus_basic_auth", "").partition(":")
     try:
-        return validate_prometheus_entry(
+        entry = validate_prometheus_entry(
             values.get("prometheus_url", ""), values.get("prometheus_token", ""), user, password
         )
     except NotSaved:  # The variables allow more than the Setup page does, and they have been checked.
         return None
+    return replace(entry, headers=values.get("prometheus_headers", {}), sigv4=values.get("prometheus_sigv4", ""))
 
 
 def _build_model(values: Values) -> SavedModel | None:
