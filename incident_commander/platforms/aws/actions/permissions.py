@@ -209,10 +209,9 @@ def _list_groups(action: ActionName, resource: AnyResource) -> dict[str, Setting
 
 def _find_group(action: Action, resource: AnyResource) -> SettingGroup:
     """Return the group of the setting that an action names. Raises Impossible if the resource has no such setting."""
-    written = str(action.arguments["setting"])
-    if "resource" not in action.arguments:
-        raise Impossible(f"{action.name} needs the resource that has the setting {written!r}")
-    is_restored = action.name == RESTORE_SETTING
+    if not {"setting", "resource"} <= action.arguments.keys():
+        raise Impossible(f"{action.name} needs a setting, and the resource that has it")
+    written, is_restored = str(action.arguments["setting"]), action.name == RESTORE_SETTING
     for setting in [find_restorable_setting(written)] if is_restored else list_changeable_settings(written):
         if setting is not None and resource.type in setting.group.listed:
             return setting.group
