@@ -1,16 +1,18 @@
 """Defines what a drill needs from a platform, apart from its executor's dry run."""
 
 from abc import ABC, abstractmethod
-from collections.abc import Iterable, Sequence
-from contextlib import suppress
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import ClassVar
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.fixes.drill import LinkResult
-from incident_commander.core.fixes.plan import Action, ActionName
+from incident_commander.core.fixes.plan import Action, ActionName, Plan
 from incident_commander.core.ports import Environment
 from incident_commander.core.settings import Settings
+from incident_commander.core.texts.wording import describe_action
+from incident_commander.fixes.allowed.examples import build_example_plan
+from incident_commander.fixes.allowed.targets import FixUse
 from incident_commander.fixes.catalogue import Catalogue, OutOfBounds
 from incident_commander.fixes.journal import JournalExecutor
 
@@ -22,7 +24,7 @@ class DrillSystems(ABC):
     Attributes:
         noun: What one of the systems is called, such as "Host".
         executor_class: The executor whose dry run says something about these systems.
-        rehearsed_fixes: The fixes that a drill can use, as they are named in a sentence.
+        is_for_any_kind: Whether its fixes can be cures of defects, which do not depend on the kind of service.
     """
 
     settings: Settings
@@ -31,15 +33,36 @@ class DrillSystems(ABC):
 
     noun: ClassVar[str]
     executor_class: ClassVar[type[JournalExecutor]]
-    rehearsed_fixes: ClassVar[str] = "a fix such as Restart or Scale out"
+    is_for_any_kind: ClassVar[bool] = False
 
-    def build_actions(self, names: Iterable[ActionName], service: ServiceName) -> list[Action]:
-        """Return the actions with these names, except those whose arguments come from a diagnosis."""
-        actions = []
-        for name in names:
-            with suppress(OutOfBounds):
-                actions.append(self.catalogue.action(name, service))
-        return actions
+    def build_action(self, name: ActionName, service: ServiceName) -> Action:
+        """Return an action with its default arguments, and with placeholders for those that come from a diagnosis."""
+        return build_example_plan(name, service, FixUse(), self.catalogue).actions[0]
+
+    def build_plan(self, action: Action) -> Plan:
+        """Return the plan that the policy is asked about, as it is for the table of allowed fixes."""
+        use = FixUse(hosts=action.hosts, is_for_any_kind=self.is_for_any_kind)
+        cure = build_example_plan(action.name, action.target, use, self.catalogue).cure
+        if cure and self.catalogue[action.name].cure_only:  # The gate requires that the two agree.
+            cure = cure.updated({key: value for key, value in action.arguments.items() if hasattr(cure, key)})
+        undo = self.catalogue.undo(action)
+        return Plan(
+            action=action, addresses=None, undo=undo, reversible=bool(undo), checks=(), rationale="Drill", cure=cure
+        )
+
+    def needs_diagnosis(self, action: Action) -> bool:
+        """Return whether an action has placeholders. It then has no dry run, and only its permission is tested."""
+        try:
+            self.catalogue.action(action.name, action.target)
+        except OutOfBounds:
+            return True
+        return False
+
+    def describe(self, action: Action) -> str:
+        """Describe an action without its placeholders."""
+        if self.needs_diagnosis(action):
+            return f"{self.catalogue[action.name].verb} {action.target}"
+        return describe_action(action)
 
     @abstractmethod
     def list_names(self) -> Sequence[str]:
@@ -47,7 +70,7 @@ class DrillSystems(ABC):
 
     @abstractmethod
     async def list_actions(self, system: str) -> Sequence[Action]:
-        """Return the fixes that can be rehearsed on a healthy system. Among restarts, earlier ones are preferred."""
+        """Return the fixes that can be tested on a healthy system. Among restarts, earlier ones are preferred."""
 
     @abstractmethod
     async def reach(self, system: str, action: Action) -> str:
@@ -55,4 +78,4 @@ class DrillSystems(ABC):
 
     @abstractmethod
     async def judge_permission(self, system: str, action: Action) -> LinkResult:
-        """Return what is known about the system's own permission, after the executor's dry run has succeeded."""
+        """Return what is known about the system's own permission, after any dry run has succeeded."""

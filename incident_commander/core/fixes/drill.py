@@ -59,6 +59,7 @@ class Drill(Value):
     Attributes:
         platform, system: The name of the platform, and of the system within it.
         plan: The fix to rehearse. It is None if no fix is allowed.
+        description: That fix in words, without any placeholders among its arguments.
         approvers: Those whom the policy lets approve it. If empty, anybody with the role may.
         person: The only person who is paged. It is empty if nobody can be.
         has_local_link: Whether the link in the page works only on the server's own machine.
@@ -75,6 +76,7 @@ class Drill(Value):
     phase: Literal["waiting", "approved", "ended", "cancelled"] = "waiting"
     links: dict[LinkName, LinkResult] = {}
     plan: Plan | None = None
+    description: str = ""
     approvers: tuple[str, ...] = ()
     person: str = ""
     has_local_link: bool = False

@@ -22,7 +22,6 @@ _RESTART = "restart"
 class HostDrillSystems(DrillSystems):
     noun = "Host"
     executor_class = HostExecutor
-    rehearsed_fixes = "Restart"
 
     def list_names(self) -> list[str]:
         file = self._load_file()

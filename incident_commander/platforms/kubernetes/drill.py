@@ -9,7 +9,9 @@ from incident_commander.core.kubernetes import Object
 from incident_commander.core.ports import ActionFailed
 
 from ..drilling import DrillSystems
-from .actions.executor import KubernetesExecutor, find_action_target
+from .actions.executor import KubernetesExecutor, find_action_workload
+from .actions.operation import KubernetesTarget
+from .actions.roles import explain_denied_action
 from .client.client import Kube
 from .client.clusters_file import ClusterSettings, load_clusters
 from .client.rights import WORKLOADS
@@ -28,16 +30,26 @@ class ClusterDrillSystems(DrillSystems):
             cluster = kube.cluster
             for resource, namespace in product(WORKLOADS, cluster.act_in):
                 for workload in (await kube.fetch_list(Object, resource, namespace)).items:
-                    actions += self.build_actions(cluster.actions, cluster.service(namespace, workload.metadata.name))
+                    service = cluster.service(namespace, workload.metadata.name)
+                    actions += (self.build_action(name, service) for name in cluster.actions)
         return actions
 
     async def reach(self, system: str, action: Action) -> str:
-        with closing(self._connect(system)) as kube:
-            target = await find_action_target(action, [kube])
+        target = await self._find_workload(system, action)
         return f"The API server of {system} accepted the credentials, and found {target.namespace}/{target.name}."
 
     async def judge_permission(self, system: str, action: Action) -> LinkResult:
-        return LinkResult.passed("A server-side dry run showed that RBAC and the admission rules allow it.")
+        if not self.needs_diagnosis(action):
+            return LinkResult.passed("A server-side dry run showed that RBAC and the admission rules allow it.")
+        target = await self._find_workload(system, action)
+        denial = await explain_denied_action(system, target.kube.cluster, self.catalogue, action.name, target.namespace)
+        if denial:
+            return LinkResult.failed(denial)
+        return LinkResult.passed("RBAC allows it. The admission rules are asked only when the exact change is known.")
+
+    async def _find_workload(self, system: str, action: Action) -> KubernetesTarget:
+        with closing(self._connect(system)) as kube:
+            return await find_action_workload(action, [kube])
 
     def _load_clusters(self) -> dict[str, ClusterSettings]:
         file = self.settings.find_file("clusters")

@@ -33,12 +33,12 @@ async def render_drill_link(
     if drill.phase != "waiting" or drill.plan is None:
         return render_drill_outcome(drill, result)
     if not reader.name:
-        return render_drill_card(drill, drill.plan, CardChoice("Sign in to approve", setup_url), "", has_link=has_link)
+        return render_drill_card(drill, CardChoice("Sign in to approve", setup_url), "", has_link=has_link)
     if not may_approve(reader, drill.listed_targets, drill.approvers):
-        return render_drill_card(drill, drill.plan, result, CANNOT_APPROVE, has_link=has_link)
+        return render_drill_card(drill, result, CANNOT_APPROVE, has_link=has_link)
     if review:
         return render_drill_approval(drill, drill.plan, reader.name, result)
-    return render_drill_card(drill, drill.plan, CardChoice("Review fix", "?review=true"), "", has_link=has_link)
+    return render_drill_card(drill, CardChoice("Review fix", "?review=true"), "", has_link=has_link)
 
 
 def is_phone_request(request: Request) -> bool:

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.loopback.receiver import receiving
-from tests.web.setup.drilling import drilling, failure_of
+from tests.web.setup.drilling import POLICY, drilling, failure_of
 
 from .team import Team
 
@@ -11,12 +11,15 @@ pytestmark = [pytest.mark.loopback, pytest.mark.full]
 
 
 @pytest.mark.parametrize("may_patch", [True, False])
-async def test_a_drill_proves_rbac_and_leaves_the_workload_alone(stranger: Team, may_patch: bool) -> None:
+@pytest.mark.parametrize("fix", ["restart", "rollback"])
+async def test_a_drill_proves_rbac_and_leaves_the_workload_alone(stranger: Team, fix: str, may_patch: bool) -> None:
     stranger.grant(**({} if may_patch else {"act_in": [], "live": []}))
     stranger.deploy()
     before = stranger.get()
     with receiving() as receiver:
-        async with drilling(stranger.folder, receiver, kubernetes_file=stranger.file()) as site:
+        async with drilling(
+            stranger.folder, receiver, POLICY.replace("restart", fix), kubernetes_file=stranger.file()
+        ) as site:
             drill = await site.run()
     assert (drill.get_link("system").state, drill.has_passed) == ("passed", may_patch)
     if not may_patch:

@@ -71,7 +71,7 @@ class KubernetesExecutor(JournalExecutor):
 
     async def look_up_places(self, action: Action) -> tuple[FixPlace, ...]:
         try:
-            target = await _workload(action, self._clusters.values())
+            target = await find_action_workload(action, self._clusters.values())
         except KubeError as error:
             raise ActionFailed(f"nothing was changed: {error}") from error
         return (FixPlace(name_cluster_system(target.kube.name), action.target),)
@@ -165,14 +165,16 @@ async def find_action_target(action: Action, clusters: Iterable[Kube]) -> Kubern
             workload.
         KubeError: A cluster cannot be read, so it is unknown whether the name is unique.
     """
-    target = await _workload(action, clusters)
+    target = await find_action_workload(action, clusters)
     kube = target.kube
     if target.namespace not in kube.cluster.act_in or action.name not in kube.cluster.actions:
         raise Impossible(f"{action.name} of {target.id} is not allowed by act_in and actions in IC_KUBERNETES_FILE")
     return await KubernetesFixes().list_actions()[action.name].find_target(action, target)
 
 
-async def _workload(action: Action, clusters: Iterable[Kube]) -> KubernetesTarget:
+async def find_action_workload(action: Action, clusters: Iterable[Kube]) -> KubernetesTarget:
+    """Return the one workload of an action's service. Raises Impossible or KubeError."""
+
     async def list_targets(kube: Kube, resource: str, namespace: str) -> list[KubernetesTarget]:
         query = {} if kube.cluster.names else {"fieldSelector": f"metadata.name={action.target}"}
         listed = (each.metadata for each in (await kube.fetch_list(Object, resource, namespace, **query)).items)

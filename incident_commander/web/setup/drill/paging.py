@@ -71,7 +71,7 @@ async def withdraw_drill_pages(unit: Unit) -> None:
 
 
 def _write_body(drill: Drill) -> str:
-    fix = text.describe_actions(drill.plan.actions if drill.plan else ())
+    fix = drill.description
     return (
         f'{drill.by} started a drill ({drill.id}). Open the link, and approve "{fix}". The fix is only checked, and '
         "nothing changes."

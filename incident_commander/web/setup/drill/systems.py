@@ -40,22 +40,18 @@ class DrilledSystem:
                 actions = await self.systems.list_actions(self.name)
         except Exception as error:  # noqa: BLE001 - whatever went wrong is the result
             return drill.end({"system": self._describe_failure(error)})
-        # A healthy service is always ready for a restart, but it may already be at the limit of another fix.
-        actions = sorted(actions, key=lambda action: not get_action_kind(action).restarts_processes)
+        actions = sorted(actions, key=self._rank)
         environment, refusal = self.systems.environment, ""
         for plan in await self._list_mentioned_plans(drill, actions):
             decided = await gate.decide(drill.build_incident(plan), plan, environment)
             obstacle = explain_drill_refusal(decided, drill, environment) or await self._explain_not_live(plan)
             if not obstacle:
-                chosen = drill.updated({"plan": plan, "approvers": decided.approvers})
-                return chosen.with_links({"fix": LinkResult.passed(f"{text.describe_plan(plan)}.")})
+                description = self.systems.describe(plan.actions[0])
+                chosen = drill.updated({"plan": plan, "description": description, "approvers": decided.approvers})
+                return chosen.with_links({"fix": LinkResult.passed(f"{description}.")})
             if decided.rule not in NOT_ALLOWED_RULES:
                 refusal = refusal or obstacle
-        all_off = (
-            f"No fix that a drill can use is allowed on {self.name}. Under Allowed fixes, set "
-            f"{self.systems.rehearsed_fixes} to Ask me for one of its services."
-        )
-        return drill.end({"fix": LinkResult.failed(refusal or all_off)})
+        return drill.end({"fix": LinkResult.failed(refusal or self._suggest_fix(actions))})
 
     async def rehearse(self, drill: Drill, action: Action) -> dict[LinkName, LinkResult]:
         """Contact the system with the credentials for actions, and have the executor make its dry run."""
@@ -70,10 +66,26 @@ class DrilledSystem:
         except Exception as error:  # noqa: BLE001 - whatever went wrong is the result
             return {"system": reached, "permission": self._describe_failure(error)}
 
+    def _rank(self, action: Action) -> tuple[bool, bool]:
+        """Prefer a fix with a dry run, and above all a restart, because a service may be at another fix's limit."""
+        return self.systems.needs_diagnosis(action), not get_action_kind(action).restarts_processes
+
+    def _suggest_fix(self, actions: Sequence[Action]) -> str:
+        if not actions:
+            return f"Nothing that a drill can use was found on {self.name}. Test it under Your systems."
+        word = text.capitalise_first_letter(self.systems.catalogue[actions[0].name].word)
+        return (
+            f"No fix that a drill can use is allowed on {self.name}. Under Allowed fixes, set {word} to Ask me for "
+            f"{actions[0].target}."
+        )
+
     async def _make_dry_run(self, drill: Drill, action: Action) -> LinkResult:
         if (executor := self._find_executor(action)) is None:
             return LinkResult.failed(_TURNED_OFF)
-        is_live = await executor.rehearse(action, f"{drill.id}/rehearsal/{uuid4().hex[:16]}")
+        if self.systems.needs_diagnosis(action):
+            is_live = not await executor.explain_not_live(action)
+        else:
+            is_live = await executor.rehearse(action, f"{drill.id}/rehearsal/{uuid4().hex[:16]}")
         return await self.systems.judge_permission(self.name, action) if is_live else LinkResult.failed(_TURNED_OFF)
 
     async def _list_mentioned_plans(self, drill: Drill, actions: Sequence[Action]) -> list[Plan]:
@@ -89,8 +101,7 @@ class DrilledSystem:
             topology = None
         circumstances = Circumstances(drill.started_at, topology)
         async for action in iterate_in_time_slices(actions):
-            undo = self.systems.catalogue.undo(action)
-            plan = Plan(action=action, addresses=None, undo=undo, reversible=bool(undo), checks=(), rationale="Drill")
+            plan = self.systems.build_plan(action)
             decided = environment.policy.authorise(drill.build_incident(plan), plan, circumstances)
             if not plans or decided.rule not in NOT_ALLOWED_RULES:
                 plans.append(plan)
@@ -98,10 +109,11 @@ class DrilledSystem:
 
     async def _explain_not_live(self, plan: Plan) -> str:
         environment, (action,) = self.systems.environment, plan.actions
+        description = self.systems.describe(action)
         if self._find_executor(action) is None:
-            return f'"{text.describe_plan(plan)}" is not set up on {self.name}. Set it to Ask me under Allowed fixes.'
+            return f'"{description}" is not set up on {self.name}. Set it to Ask me under Allowed fixes.'
         setting = await environment.explain_not_live(action) if environment.explain_not_live else ""
-        return setting and f'In an incident, "{text.describe_plan(plan)}" would only be a dry run. {setting}'
+        return setting and f'In an incident, "{description}" would only be a dry run. {setting}'
 
     def _find_executor(self, action: Action) -> JournalExecutor | None:
         """Return the executor of an action, unless there is none or it would act on a namesake on another platform."""

@@ -4,7 +4,6 @@ from html import escape
 
 from incident_commander.core.fixes.drill import Drill
 from incident_commander.core.fixes.plan import Plan
-from incident_commander.core.texts.wording import describe_plan
 
 from ..setup.drill import describe_drill
 from .choices import AcknowledgementOffer, CardChoice
@@ -14,9 +13,9 @@ from .review import render_answer_button, render_request
 _TITLE = "Drill: nothing will change"
 
 
-def render_drill_card(drill: Drill, plan: Plan, onward: CardChoice, refusal: str, *, has_link: bool) -> str:
+def render_drill_card(drill: Drill, onward: CardChoice, refusal: str, *, has_link: bool) -> str:
     """Return the card that the link in a drill's page opens."""
-    content = _heading(drill) + _fix(plan) + render_card_warnings(refusal)
+    content = _heading(drill) + _fix(drill) + render_card_warnings(refusal)
     if drill.is_acknowledged:
         offer = AcknowledgementOffer("You have acknowledged this drill.", (onward,), is_done=True)
     elif has_link:
@@ -35,7 +34,7 @@ def render_drill_approval(drill: Drill, plan: Plan, approver: str, result: CardC
         render_answer_button(f"Approve as {approver}", approval, is_primary=True),
         render_answer_button("Deny the fix", denial, is_primary=False),
     )
-    return render_card_document(_TITLE, _heading(drill) + render_request(_fix(plan), buttons, result))
+    return render_card_document(_TITLE, _heading(drill) + render_request(_fix(drill), buttons, result))
 
 
 def render_drill_outcome(drill: Drill | None, result: CardChoice) -> str:
@@ -50,9 +49,9 @@ def _heading(drill: Drill) -> str:
     return f"{label}<h1>Approve a test fix</h1>"
 
 
-def _fix(plan: Plan) -> str:
+def _fix(drill: Drill) -> str:
     return (
-        f'<section class="step option"><h2>Fix</h2><p class="cause">{escape(describe_plan(plan))}</p>'
+        f'<section class="step option"><h2>Fix</h2><p class="cause">{escape(drill.description)}</p>'
         "<p>This is a drill. After you approve, the system is only asked whether it would allow this fix. "
         "<strong>Nothing will change.</strong></p></section>"
     )
