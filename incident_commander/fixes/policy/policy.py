@@ -212,14 +212,11 @@ class DenyAll:
         return ()
 
     def authorise(self, incident: Incident, plan: Plan, circumstances: Circumstances) -> Authorisation:
-        """Refuse every action, and say how to configure a policy."""
+        """Refuse every action, and say where it can be allowed."""
         if plan.action is None:
             return _NOTHING
-        return _build_denial(
-            NO_POLICY_RULE,
-            "No policy is configured, so no action can run on real systems. Turn a fix on under Allowed fixes, "
-            "or set IC_POLICY_FILE.",
-        )
+        reason = f"Under Allowed fixes, this fix is Off for {plan.action.listed_target}. No fix has been allowed yet."
+        return _build_denial(NO_POLICY_RULE, reason)
 
 
 def _build_table_rule(action: ActionName, level: FixLevel) -> Rule:

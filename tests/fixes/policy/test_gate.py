@@ -193,7 +193,7 @@ async def test_policy_is_asked_again_when_the_plan_passes() -> None:
 async def test_without_a_policy_nothing_passes() -> None:
     place = Place()
     place.policy = DenyAll()  # type: ignore[assignment]
-    await refused(Unauthorised, "No policy is configured", place)
+    await refused(Unauthorised, "this fix is Off for .* No fix has been allowed yet", place)
 
 
 @pytest.mark.parametrize(
