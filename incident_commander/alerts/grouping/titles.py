@@ -40,7 +40,9 @@ def is_about(title: str, name: str, service: str) -> bool:
     """Return whether a title refers to the alerts with the given name and service."""
     rest = title.removeprefix(name)
     named = rest != title and not rest[:1].isalnum()
-    return named and (not service or service.lower() in re.split(r"[\s:,()]+", title.lower()))
+    # A title leaves out a service that the alert's name already contains.
+    is_in_name = _says(name, service) and not rest.startswith(" on ")
+    return named and (not service or is_in_name or service.lower() in re.split(r"[\s:,()]+", title.lower()))
 
 
 async def choose_incident_title(unit: Unit, incident: Incident, alert: Alert) -> str:

@@ -117,6 +117,11 @@ async def test_an_incident_that_was_acknowledged_in_pagerduty_is_triggered_there
         assert not last_message(shop, "pagerduty").ending
 
 
+async def test_an_alert_whose_name_contains_its_service_is_not_listed_again(shop):
+    await shop.fire("prod-checkout-errors")
+    assert "Also firing" not in last_message(shop, "ana").body + last_message(shop, "ana").note
+
+
 async def test_the_people_who_are_being_paged_get_one_update_about_further_alerts(shop):
     await shop.fire("Errors")
     assert await shop.fire("Latency") == await shop.fire("Disk", "high") == []
