@@ -1,11 +1,12 @@
 """Chooses the one thing that a person should do about an incident."""
 
 from ..alert import DECLARED_SOURCE, URGENT
-from ..incident import Incident
 from ..record import IncidentRecord
 from ..texts.diagnosis_texts import CHECK_THE_ALERT
+from ..texts.drift import find_drift_warning
 from ..texts.stored_reasons import read_next_question
 from ..texts.wording import add_full_stop, format_as_one_line
+from .fix_run import find_plan
 from .model import IN_PROGRESS, StoryCause, StoryFix, StoryStep
 
 MAX_STEP_CHARACTERS = 1200
@@ -19,7 +20,7 @@ def choose_next_step(record: IncidentRecord, cause: StoryCause, fix: StoryFix) -
     if fix.state == "merged":
         return StoryStep(kind="none", text="Open the incident that the alerts were moved to.")
     if incident.ended_at is not None:
-        return _choose_after_end(incident)
+        return _choose_after_end(record, fix)
     if fix.state == "approve":
         choice = "Approve or deny the fix." if fix.plan else "Approve one of the two fixes, or deny them."
         return StoryStep(kind="approve", text=choice)
@@ -28,18 +29,22 @@ def choose_next_step(record: IncidentRecord, cause: StoryCause, fix: StoryFix) -
         return StoryStep(kind="act", text=add_full_stop(advice))
     if incident.severity in URGENT and not incident.taken_by and incident.traits.staffed:
         return StoryStep(kind="acknowledge", text="Acknowledge the incident so that it is not escalated further.")
+    if fix.state == "recovering" and {check.state for check in fix.checks} == {"passed"}:
+        return StoryStep(kind="wait", text="The checks have passed. Wait for the alerts to clear.")
     if fix.state in IN_PROGRESS:
         return StoryStep(kind="wait", text="Wait for the result. Nothing is needed from you now.")
     return StoryStep(kind="wait", text="Nothing is needed from you yet.")
 
 
-def _choose_after_end(incident: Incident) -> StoryStep:
+def _choose_after_end(record: IncidentRecord, fix: StoryFix) -> StoryStep:
+    incident = record.incident
     if incident.silenced_until:
         return StoryStep(kind="act", text="Check that the alerts stop firing. If they do not, the incident reopens.")
     if incident.status == "escalated":
         advice = incident.risk.advice if incident.risk else "In a real incident, a person would take over."
         return StoryStep(kind="act", text=advice)
-    return StoryStep(kind="none", text="Nothing is needed from you.")
+    plan = find_plan(record, fix.plan) if fix.state == "fixed" else None
+    return StoryStep(kind="none", text=(plan and find_drift_warning(plan)) or "Nothing is needed from you.")
 
 
 def _advise_person(record: IncidentRecord, cause: StoryCause, fix: StoryFix) -> str:

@@ -92,10 +92,12 @@ async def watch_checks(context: StageContext, receipt: Receipt, new_alerts: NewA
                 decided[index] = outcome
                 await context.note("check.judged", "verification", outcome, name=str(index))
         outcomes = tuple(decided.values())
-        if len(outcomes) == len(checks) or not all(outcome.met for outcome in outcomes):
+        has_failed = not all(outcome.met for outcome in outcomes)
+        if not has_failed:  # The last results are shown at once too, because the alerts may take long to clear.
+            await context.flush()
+        if has_failed or len(outcomes) == len(checks):
             await _note_run(context, outcomes, look.series, started_at, computing_seconds)
             return outcomes
-        await context.flush()
         if harm := await new_alerts.find_harm(look.at):
             return (*outcomes, harm)
         # A forecast may need an hour of data, and its source may charge for each query.

@@ -4,7 +4,9 @@ from itertools import groupby
 
 import pytest
 
+from incident_commander.core.aws.account import ManagedBy
 from incident_commander.core.story import build_story
+from incident_commander.diagnosis.changes.managers import format_drift_warning
 
 from .ledgers import BLOCKED, ERRORS, NO_ACTION, NOTHING, RELEASE, RESTART, ROLLBACK, Ledger
 
@@ -78,6 +80,14 @@ def test_an_incident_that_ends_without_a_fix_says_how():
     assert closed.fix.summary == "Ben closed the incident as a false alarm. A load test."
     merged = Ledger().set_status("closed", "", reason_code="merged", successor="inc-2").story
     assert (merged.fix.state, merged.next_step.text) == ("merged", "Open the incident that the alerts were moved to.")
+
+
+def test_the_next_step_names_what_is_awaited_and_how_to_keep_the_fix():
+    warning = format_drift_warning(ManagedBy(tool="Terraform"), "checkout")
+    ledger = ask_model(ROLLBACK.updated({"warnings": ("This costs money.", warning)})).show(severity="medium")
+    ledger.run(ledger.answer("approved")).verify(works=True)
+    steps = [build_story(record).next_step.text for record in ledger.history]
+    assert (steps[-1], "The checks have passed. Wait for the alerts to clear." in steps) == (warning, True)
 
 
 def test_a_guard_does_not_read_like_the_goal_of_the_fix():
