@@ -171,7 +171,7 @@ def connect_host(admin: Admin, host: PrivateHost, address: str) -> None:
     expect(hosts.get_by_role("alert")).to_contain_text("Nothing was saved.")
     admin.click(hosts.get_by_label("The fingerprints match"))
     admin.press(hosts, "Test and connect")
-    expect(admin.laptop.locator("#system-result")).to_contain_text("The host probe found shop")
+    expect(hosts.locator("#system-result")).to_contain_text("The host probe found shop")
     expect(hosts.locator("[data-system=web-1]")).to_contain_text("Passed its last test")
     admin.finishes("systems", 3)
     expect(admin.laptop.locator("#fixes summary").first).to_contain_text("No fix can run yet.")

@@ -50,7 +50,7 @@ def render_account_checklist() -> rx.Component:
         _step(
             "Add a device",
             "device",
-            has_channel & (ChannelsState.person != ""),
+            has_channel,
             render_channel_warnings(),
             render_add_channel_buttons(),
             rx.cond(ChannelsState.only_push, render_only_push_warning()),

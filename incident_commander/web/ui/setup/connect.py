@@ -29,7 +29,7 @@ _FORM = ConnectState.connection
 def render_system_connections() -> rx.Component:
     """Render each kind of system with its connected systems and, below the chosen kind, the form."""
     kinds = render_rows(SetupState.view.kinds, _render_kind, class_name="system-kinds")
-    return render_operator_controls(kinds, _render_result(), to="see and connect systems", right="administer")
+    return render_operator_controls(kinds, to="see and connect systems", right="administer")
 
 
 def render_system_dialogs() -> rx.Component:
@@ -99,6 +99,7 @@ def _render_kind(kind: SystemKind) -> rx.Component:
         rx.cond(kind.problem != "", rx.el.p(kind.problem, class_name="problem")),
         render_rows(kind.systems, lambda system: _render_system(system, is_editable), class_name="systems"),
         rx.cond(is_open, rx.cond(_FORM.is_choosing, _render_options(), _render_instructions())),
+        _render_result(kind),
         data_platform=kind.platform,
         key=kind.platform,
     )
@@ -210,15 +211,15 @@ def _render_error(control: str) -> rx.Component:
     return rx.el.p(problem, role="alert", class_name="problem")
 
 
-def _render_result() -> rx.Component:
-    control = OperatorState.told_by
+def _render_result(kind: SystemKind) -> rx.Component:
+    control, is_own = OperatorState.told_by, ConnectState.last_platform == kind.platform
     is_tested = control.startswith(TEST)
     failed = (is_tested | (control == CHOOSE)) & (OperatorState.problem != "")
     passed = (is_tested | (control == CONNECT)) & (OperatorState.notice != "")
     return rx.el.div(
-        rx.cond(failed, rx.el.p(OperatorState.problem, class_name="problem")),
-        rx.cond(passed, rx.fragment(rx.el.p(OperatorState.notice), render_health_rows(ConnectState.checks))),
+        rx.cond(is_own & failed, rx.el.p(OperatorState.problem, class_name="problem")),
+        rx.cond(is_own & passed, rx.fragment(rx.el.p(OperatorState.notice), render_health_rows(ConnectState.checks))),
         role="status",
-        id="system-result",
+        id=rx.cond(is_own, "system-result", f"system-result-{kind.platform}"),
         class_name="step-result",
     )

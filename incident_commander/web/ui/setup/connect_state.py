@@ -37,14 +37,17 @@ class ConnectionForm(Value):
 
 
 class ConnectState(SetupState):
-    """The form that an admin has open, and the checks of their last test."""
+    """The form that an admin has open, the checks of their last test, and the kind of system that they last used."""
 
     connection: ConnectionForm = ConnectionForm()
     checks: list[HealthRow] = []
+    last_platform: str = ""
 
     @handle_form(CHOOSE)
     async def choose(self, operations: Operations, by: str, form: Form) -> str:
         """Open the form for a kind of system."""
+        async with self:
+            self.last_platform = form["platform"][:MAX_PARAMETER_LENGTH]
         await _open_form(self, operations, form["platform"])
         return ""
 
@@ -81,6 +84,7 @@ class ConnectState(SetupState):
             return ""
         async with self:
             self.connection, self.checks = ConnectionForm(), [row for row in tested.rows if row.state == "ok"]
+            self.last_platform = shown.platform
             await self._read()
         return tested.result
 
@@ -91,6 +95,8 @@ class ConnectState(SetupState):
         platform, name = answers["platform"][:MAX_PARAMETER_LENGTH], answers["name"][:MAX_PARAMETER_LENGTH]
 
         async def work(operations: Operations, by: str) -> str:
+            async with self:
+                self.last_platform = platform
             rows = await _build_systems(self, operations).check(platform, name)
             async with self:
                 self.checks = [row for row in rows if row.state == "ok"]

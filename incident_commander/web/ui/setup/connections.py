@@ -34,6 +34,8 @@ _PROMETHEUS_VARIABLES = "IC_PROMETHEUS_URL=http://prometheus:9090\n# IC_PROMETHE
 _REACHABLE = """IC_HOST=0.0.0.0
 IC_PUBLIC_URL=http://YOUR_HOST:8000
 IC_ALERT_SECRETS='{"alertmanager": "YOUR_SECRET"}'  # 20 characters or more"""
+_SNS_TOPICS = """IC_SNS_TOPICS='["YOUR_TOPIC_ARN"]'"""
+_SNS_SUBSCRIBE = "aws sns subscribe --protocol https --topic-arn YOUR_TOPIC_ARN --notification-endpoint "
 _OTHER_SOURCES = """IC_LOKI_URL=http://loki:3100
 IC_OPENSEARCH_URL=https://opensearch:9200
 IC_TEMPO_URL=http://tempo:3200
@@ -81,8 +83,9 @@ def render_alerts_step() -> rx.Component:
                 rx.el.p("Merge this into ", rx.el.code("prometheus.yml"), " and reload Prometheus."),
                 render_command(SetupState.prometheus, label="Configuration for prometheus.yml"),
             ),
+            _render_cloudwatch_steps(),
             render_expandable(
-                "Grafana, CloudWatch, curl and other tools",
+                "Grafana, curl and other tools",
                 rx.el.ul(
                     *endpoints,
                     rx.el.li(
@@ -103,6 +106,31 @@ def render_alerts_step() -> rx.Component:
                 render_command(SetupState.deployment, label="Command that reports a deployment"),
             ),
         ),
+    )
+
+
+def _render_cloudwatch_steps() -> rx.Component:
+    unreachable = rx.el.p(
+        "SNS needs a public HTTPS address, and this page was opened without one. Put yours into the command."
+    )
+    is_https = SetupState.origin.startswith("https://")
+    origin = rx.cond(is_https & ~SetupState.is_local, SetupState.origin, "https://YOUR_HOST")
+    steps = (
+        rx.el.p("Make your alarms notify an SNS topic, for both ALARM and OK."),
+        rx.fragment(
+            rx.el.p("Add this to ", rx.el.code(".env"), " and restart. Without it, any AWS account can send alerts."),
+            render_command(_SNS_TOPICS, label="Variable that lists the SNS topics"),
+        ),
+        rx.fragment(
+            rx.el.p("Subscribe this server to the topic. It confirms the subscription by itself."),
+            rx.cond(SetupState.is_local | ~is_https, unreachable),
+            render_command(_SNS_SUBSCRIBE, origin, "/api/alerts/sns", label="Command that subscribes to the topic"),
+        ),
+    )
+    return render_expandable(
+        "CloudWatch alarms",
+        rx.el.ol(*map(rx.el.li, steps), class_name="instructions"),
+        rx.el.p("If AWS cannot reach this server, ", render_help_link("use an SQS queue instead.", "alarms")),
     )
 
 

@@ -18,7 +18,7 @@ STEPS = {"alerts": "Alerts", "team": "Team and phone", "systems": "Your systems"
 PARTS = {
     "ai": "Language model (recommended)",
     "notifications": "Shared channel, such as Slack (optional)",
-    "metrics": "Prometheus",
+    "metrics": "Metrics, such as Prometheus",
     "services": "Review your services (optional)",
 }
 """What has a status of its own, but is not a numbered step."""

@@ -162,7 +162,7 @@ def _of_sources(rows: Sequence[HealthRow], otherwise: str) -> ChecklistStep:
     names = ", ".join(row.name for row in rows)
     if any(row.unproven == "untested" for row in rows):
         return ChecklistStep(status=f"Connecting to {names}…")
-    return ChecklistStep(state="done", status=f"Connected to {names}.", rows=tuple(rows))
+    return ChecklistStep(state="done", status=f"Metrics are read from {names}.", rows=tuple(rows))
 
 
 def _services(operations: Operations) -> ChecklistStep:
