@@ -87,22 +87,29 @@ async def watch_checks(context: StageContext, receipt: Receipt, new_alerts: NewA
     while True:
         look = await _judge_now(context, receipt, first_outcome=decided.get(0))
         computing_seconds += look.computing_seconds
-        for index, outcome in enumerate(look.outcomes):
-            if outcome is not None and index not in decided:
-                decided[index] = outcome
-                await context.note("check.judged", "verification", outcome, name=str(index))
+        await _note_new_outcomes(context, look.outcomes, decided)
         outcomes = tuple(decided.values())
-        has_failed = not all(outcome.met for outcome in outcomes)
-        if not has_failed:  # The last results are shown at once too, because the alerts may take long to clear.
-            await context.flush()
-        if has_failed or len(outcomes) == len(checks):
-            await _note_run(context, outcomes, look.series, started_at, computing_seconds)
-            return outcomes
+        if not all(outcome.met for outcome in outcomes):
+            break
+        await context.flush()  # The last results are shown at once too, because the alerts may take long to clear.
+        if len(outcomes) == len(checks):
+            break
         if harm := await new_alerts.find_harm(look.at):
             return (*outcomes, harm)
         # A forecast may need an hour of data, and its source may charge for each query.
         pause = max(POLL, (look.at - receipt.completed_at) / 10) if checks[0].risk else POLL
         await context.environment.clock.advance_to(look.at + pause)
+    await _note_run(context, outcomes, look.series, started_at, computing_seconds)
+    return outcomes
+
+
+async def _note_new_outcomes(
+    context: StageContext, outcomes: Sequence[CheckOutcome | None], decided: dict[int, CheckOutcome]
+) -> None:
+    for index, outcome in enumerate(outcomes):
+        if outcome is not None and index not in decided:
+            decided[index] = outcome
+            await context.note("check.judged", "verification", outcome, name=str(index))
 
 
 @dataclass(frozen=True, slots=True)
