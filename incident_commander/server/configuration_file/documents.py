@@ -2,12 +2,13 @@
 
 import json
 import re
-import tomllib
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from datetime import date, time
 from typing import Any
+
+from incident_commander.core.files.toml import TomlError, parse_toml
 
 Content = Any
 """A value of TOML: a table, a list, or a single value."""
@@ -140,8 +141,8 @@ def _list_definitions(text: str) -> Iterator[tuple[int, KeyPath]]:
 
 def _split_key(dotted: str) -> KeyPath:
     try:
-        return next(walk_values(tomllib.loads(f"{dotted} = 0"), ()))[0]
-    except tomllib.TOMLDecodeError:  # The line is inside a text of several lines.
+        return next(walk_values(parse_toml(f"{dotted} = 0"), ()))[0]
+    except TomlError:  # The line is inside a text of several lines.
         return ()
 
 
