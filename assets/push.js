@@ -1,12 +1,16 @@
 // Subscribes this browser to push messages, and checks the subscription whenever the app opens.
 // The service worker is registered only when somebody asks for push messages.
-import { createElement as h, Fragment, useEffect, useState } from "react";
+import { createElement as h, Fragment, useEffect, useState, useSyncExternalStore } from "react";
 import { backendUrl } from "./backend.js";
 
 const SYSTEMS = ["iPhone", "iPad", "Android", "Windows", "Mac", "Linux"];
 const BROWSERS = { Edg: "Edge", Firefox: "Firefox", Chrome: "Chrome", Safari: "Safari" };
 const KNOWN = "push-device"; // in localStorage: the account, name, endpoint and push key at the last good check
 const CHECK_TIMEOUT_MS = 15_000;
+
+let pagedAccount = null; // whose pages this device gets, according to the last check
+const watchers = new Set();
+const watchPagedAccount = (watcher) => (watchers.add(watcher), () => watchers.delete(watcher));
 
 const knownDevice = () => JSON.parse(localStorage.getItem(KNOWN));
 const remember = (device) => localStorage.setItem(KNOWN, JSON.stringify(device));
@@ -84,8 +88,10 @@ async function check(isSignedIn) {
 // One check at a time, also across tabs, so that each sees what the one before has remembered.
 const checkInTurn = (isSignedIn) => navigator.locks?.request(KNOWN, () => check(isSignedIn)) ?? check(isSignedIn);
 
-export function AddDevice({ pushKey, onSubscribed }) {
+export function AddDevice({ pushKey, operator, onSubscribed }) {
   const [problem, setProblem] = useState("");
+  const account = useSyncExternalStore(watchPagedAccount, () => pagedAccount, () => null);
+  if (account?.toLowerCase() === operator.toLowerCase()) return h("p", { className: "device-added" }, "This device is added.");
   const add = async () => {
     setProblem("");
     await askPermission();
@@ -108,6 +114,8 @@ export function DeviceCheck({ operator, done, onChanged }) {
 
   const run = async () => {
     const answer = await checkInTurn(Boolean(operator));
+    pagedAccount = answer && answer.state !== "lost" ? answer.account : null;
+    watchers.forEach((watcher) => watcher());
     setLost(answer?.state === "lost" ? answer : null);
     if (answer && answer.state !== "working") onChanged();
   };

@@ -72,37 +72,73 @@ export function SignIn({ ways, onSignedIn, again }) {
   );
 }
 
+// A button whose label or value has changed may now do something else.
+const describeButton = (button) => `${button.value} ${button.textContent}`;
+
+// Returns a function that repeats a click or a submission, and returns whether that was possible.
+function buildRepetition({ type, target, submitter }) {
+  if (type === "submit") {
+    return () => {
+      if (!target.isConnected || !target.checkValidity()) return false;
+      target.requestSubmit(submitter?.isConnected ? submitter : null);
+      return true;
+    };
+  }
+  const pressed = target.closest?.("button[type=button]:not([data-opens], [data-closes])");
+  if (!pressed) return null;
+  const before = describeButton(pressed);
+  return () => {
+    if (!pressed.isConnected || pressed.disabled || describeButton(pressed) !== before) return false;
+    pressed.click();
+    return true;
+  };
+}
+
 // Asks a person who is signed in to prove it again, and then repeats the change that was refused.
-export function SignInAgain({ requests, operator, signedInAt, ways, onSignedIn }) {
+export function SignInAgain({ requests, operator, signedInAt, isBusy, isLoaded, ways, onSignedIn }) {
   const [refused, setRefused] = useState(null);
-  const [dialog, lastSubmitted, requestsBefore] = [useRef(null), useRef(null), useRef(requests)];
+  const [dialog, repeatLast, requestsBefore] = [useRef(null), useRef(null), useRef(null)];
 
   useEffect(() => {
-    const note = ({ target, submitter }) => (lastSubmitted.current = { form: target, submitter });
-    const forget = () => (lastSubmitted.current = null); // so that an earlier form is never repeated by mistake
-    const listeners = Object.entries({ submit: note, click: forget, change: forget });
-    listeners.forEach(([type, listener]) => document.addEventListener(type, listener, true));
-    return () => listeners.forEach(([type, listener]) => document.removeEventListener(type, listener, true));
-  }, []);
+    if (isBusy) return; // The server ignores other controls meanwhile, so none of them is the refused one.
+    const note = (event) => (repeatLast.current = buildRepetition(event));
+    const types = ["submit", "click", "change"];
+    types.forEach((type) => document.addEventListener(type, note, true));
+    return () => types.forEach((type) => document.removeEventListener(type, note, true));
+  }, [isBusy]);
+  // The server keeps its count when the tab is reloaded, so only requests after the first load are new.
   useEffect(() => {
-    if (requests > requestsBefore.current) setRefused({ ...lastSubmitted.current, signedInAt });
+    if (requestsBefore.current === null && !isLoaded) return;
+    if (requests > (requestsBefore.current ?? requests)) setRefused({ repeat: repeatLast.current, signedInAt });
     requestsBefore.current = requests;
-  }, [requests]);
-  useEffect(() => void dialog.current?.showModal(), [refused]);
+  }, [requests, isLoaded]);
   useEffect(() => {
-    if (!refused || !signedInAt || signedInAt === refused.signedInAt) return;
-    dialog.current.close();
-    if (refused.form?.isConnected) refused.form.requestSubmit(refused.submitter?.isConnected ? refused.submitter : null);
-  }, [signedInAt]);
+    if (!refused) return;
+    if (!dialog.current.open) dialog.current.showModal();
+    dialog.current.querySelector(refused.isLost ? "button" : "[type=password]").focus();
+  }, [refused]);
+  // The page loads again after a sign-in, which would clear the result of an earlier repetition.
+  useEffect(() => {
+    if (!refused || refused.isLost || !isLoaded || signedInAt <= refused.signedInAt) return;
+    if (refused.repeat?.()) dialog.current.close();
+    else setRefused({ isLost: true });
+  }, [signedInAt, isLoaded]);
 
   if (!refused) return null;
-  const title = "Sign in again to confirm";
+  const title = refused.isLost ? "Nothing was changed" : "Sign in again to confirm";
+  const close = button(refused.isLost ? "Close" : "Cancel", "quiet-button", () => dialog.current.close());
+  const content = refused.isLost
+    ? [h("p", { role: "alert" }, "You are signed in again, but your change could not be repeated. Make it once more.")]
+    : [
+        h("p", null, "This change gives Incident Commander more access. The admins are notified of it."),
+        ways.includes("oidc") && h("p", null, "Single sign-on leaves this page, so make the change once more afterwards."),
+        h(SignIn, { ways, onSignedIn, again: operator }),
+      ];
   return h(
     "dialog",
-    { ref: dialog, "aria-label": title, onClose: () => setRefused(null) },
-    h("div", { className: "panel-head" }, h("h2", null, title), button("Cancel", "quiet-button", () => dialog.current.close())),
-    h("p", null, "This change gives Incident Commander more access. The other admins are notified of it."),
-    h(SignIn, { ways, onSignedIn, again: operator }),
+    { ref: dialog, className: "sign-in-again", "aria-label": title, onClose: () => setRefused(null) },
+    h("div", { className: "panel-head" }, h("h2", null, title), close),
+    ...content,
   );
 }
 

@@ -239,6 +239,11 @@ export function WhenShown({ onShown }) {
   return null;
 }
 
+export function TextWithCode({ text }) {
+  const parts = (text ?? "").split(/`([^`]+)`/);
+  return h(Fragment, null, ...parts.map((part, place) => (place % 2 ? h("code", { className: "in-text" }, part) : part)));
+}
+
 // A tap that was aimed at what the parent showed before must not reach what it shows now.
 export function TapGuard({ content }) {
   const [place, first] = [useRef(null), useRef(content)];

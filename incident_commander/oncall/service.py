@@ -214,9 +214,13 @@ class Notifications:
         """Queue a critical notice in the caller's transaction, for the admins' own channels too."""
         await self._notice(unit, subject, body, "critical", list_first_channels(list_admin_recipients(self.routing)))
 
-    async def inform_admins(self, unit: Unit, subject: str, body: str) -> None:
-        """Queue a non-paging message for the admins and for the channels that get every notification."""
-        admins = list_first_channels(list_admin_recipients(self.routing))
+    async def inform_admins(self, unit: Unit, subject: str, body: str, left_out: str) -> None:
+        """Queue a non-paging message for the admins and for the channels that get every notification.
+
+        `left_out` is the name of an admin whose own channels do not get it, or an empty string.
+        """
+        author = self.routing.directory.anybody(left_out) if left_out else None
+        admins = list_first_channels(admin for admin in list_admin_recipients(self.routing) if admin != author)
         await self._inform(unit, (*admins, *self.routing.always), subject, body, "low")
 
     async def _notice(self, unit: Unit, subject: str, body: str, severity: Severity, also: Iterable[str] = ()) -> None:

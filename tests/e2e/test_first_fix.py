@@ -148,6 +148,7 @@ def get_on_call(admin: Admin) -> None:
     admin.press(phone, "Sign in as Ada")
     admin.press(phone, "Add this device")
     expect(step.locator("#phone")).to_contain_text("You get pages on Chrome on Linux.")
+    expect(phone.locator("#device-step")).to_contain_text("This device is added.")
     admin.press(step, "Preview")
     expect(step.locator(".review")).to_contain_text("Ada (for primary)")
     admin.sees(admin.laptop, "preview")
@@ -186,6 +187,7 @@ def allow_restart_and_drill(admin: Admin, host: PrivateHost) -> None:
     expect(step).to_contain_text("A fix is allowed. Run the drill to test it.")
     admin.press(step, "Run a drill")
     approve_on_phone(admin, "DRILL")
+    assert not any("more access" in message["title"] for message in admin.push.messages)
     admin.finishes("fixes", 4)
     assert host.run("systemctl show --value -p MainPID shop") == process
 
@@ -232,6 +234,7 @@ def break_and_disconnect(page: Page, viewer: Viewer) -> None:
 def approve_on_phone(admin: Admin, title: str) -> None:
     admin.tap_notification(title)
     admin.sees(admin.phone, f"card of {title}")
+    expect(admin.phone.locator("footer .primary")).to_have_text("Review fix")
     admin.press(admin.phone, "Review fix")
     admin.sees(admin.phone, f"approval of {title}")
     admin.press(admin.phone, "Approve as Ada")

@@ -108,7 +108,7 @@ def test_trust_is_set_by_hand_and_its_history_is_seen_by_everyone(server: Server
         row = watching.locator("#trust li[data-action=block_sources]")
         expect(row.locator(".trust-level")).to_have_attribute("data-state", level)
     row.locator("summary").click()
-    expect(row).to_contain_text("Ada Lovelace set the level to Ask first.")
+    expect(row).to_contain_text("Ada Lovelace set the level to Ask me.")
     expect(row).to_contain_text("we learn what it would do")
     trust.get_by_label("Fix").select_option("restart")
     trust.get_by_label("Level").select_option("auto")

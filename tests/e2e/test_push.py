@@ -117,6 +117,8 @@ def test_one_tap_on_a_push_notification_acknowledges_the_incident(paging, viewer
     expect(panel).to_contain_text("You are paged as ana")
     press(page, "Add this device")
     expect(panel.locator("li")).to_contain_text("Chrome on Linux")
+    expect(panel).to_contain_text("This device is added.")
+    expect(panel.get_by_role("button", name="Add this device")).to_have_count(0)
     expect(panel.locator(".caution")).to_contain_text("cannot override Do Not Disturb")
     assert axe(page) == []
     manifest = devtools.send("Page.getAppManifest")

@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field, replace
+from datetime import timedelta
 
 from ..access import Operator
 from ..entries import NotSaved
@@ -23,6 +24,10 @@ from .stored import (
 
 MAX_ATTEMPTS = 5
 """How often a change is tried if another change is saved while it is being validated."""
+MAX_FIRST_SETUP_AGE = timedelta(hours=1)
+"""How long after the first account was created admins are not told of their own changes, of which Setup makes many."""
+MAX_FIRST_ACCESS_EVENTS = 50
+"""An installation whose ledger has this many changes of access is not new."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,13 +58,13 @@ class SectionEditor:
     Attributes:
         settings: The settings from the environment, without anything that is saved.
         find_problem: Returns why a section cannot be loaded with the given settings, or an empty string if it can.
-        announce: Queues a message, given its subject and its body, for the admins.
+        announce: Queues a message, given its subject and its body, for the admins except the one that it names.
     """
 
     database: Database
     settings: Settings
     find_problem: Callable[[Settings, SectionName], str]
-    announce: Callable[[Unit, str, str], Awaitable[None]]
+    announce: Callable[[Unit, str, str, str], Awaitable[None]]
 
     async def read(self) -> SavedSections:
         """Return what is saved now."""
@@ -106,9 +111,16 @@ class SectionEditor:
             await self.announce_widening(unit, by, summary)
 
     async def announce_widening(self, unit: Unit, by: str, summary: str) -> None:
-        """Tell the admins that somebody has given more access."""
+        """Tell the admins that somebody has given more access. Telling that person too exposes a stolen session."""
         advice = f"If you did not expect this, review it at {self.settings.resolved_public_url()}/ops/settings."
-        await self.announce(unit, f"{by} gave Incident Commander more access", f"{by} {summary}. {advice}")
+        left_out = by if await self._is_first_setup(unit) else ""
+        await self.announce(unit, f"{by} gave Incident Commander more access", f"{by} {summary}. {advice}", left_out)
+
+    async def _is_first_setup(self, unit: Unit) -> bool:
+        events = await unit.ledger.recent("access.changed", MAX_FIRST_ACCESS_EVENTS)
+        if not 0 < len(events) < MAX_FIRST_ACCESS_EVENTS:
+            return False
+        return self.database.now() - min(event.recorded_at for event in events) < MAX_FIRST_SETUP_AGE
 
     def _apply(self, before: SavedSections, change: SectionChange) -> SavedSections:
         texts = dict(before.texts)

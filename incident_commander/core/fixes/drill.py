@@ -18,7 +18,7 @@ DRILL_PREFIX = "drill-"
 
 LinkName = Literal["fix", "page", "link", "approval", "policy", "system", "permission"]
 LINK_TITLES: dict[LinkName, str] = {
-    "fix": "A fix is allowed",
+    "fix": "A fix for the drill is allowed",
     "page": "The page is delivered",
     "link": "Its link opens on a phone",
     "approval": "The fix is approved",
@@ -28,7 +28,7 @@ LINK_TITLES: dict[LinkName, str] = {
 }
 """The links of the chain, in order."""
 _FAILURES: dict[LinkName, str] = {
-    "fix": "no fix is allowed",
+    "fix": "no fix that it can rehearse is allowed",
     "page": "the page was not delivered",
     "link": "the link in the page was not opened",
     "approval": "the paged person did not approve",

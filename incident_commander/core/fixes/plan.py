@@ -14,6 +14,13 @@ from .runbooks import RunbookTerms
 
 Argument = int | float | str
 TrustLevel = Literal["observe", "advise", "approve", "auto"]
+TRUST_LEVEL_WORDS: dict[TrustLevel, str] = {
+    "observe": "Observe",
+    "advise": "Advise",
+    "approve": "Ask me",
+    "auto": "Automatic",
+}
+"""What people read for each trust level. The last two mean the same as in the table of allowed fixes."""
 TRUST_LEVELS: tuple[TrustLevel, ...] = ("observe", "advise", "approve", "auto")
 """The trust levels, lowest first.
 

@@ -133,7 +133,7 @@ class _Example:
     def explain_not_automatic(self) -> str:
         spec, trust = self._situation.catalogue[self._name], self._situation.trust[self._name]
         if spec.approval_only:
-            return "A person must always approve this fix."
+            return "A wrong fix of this kind can do lasting harm, so a person must always approve it."
         if self._stays or not spec.reversible:
             return "This fix cannot be undone, so a person must always approve it."
         if trust.level != "auto":
@@ -196,7 +196,7 @@ def _explain_present_hold(level: FixLevel, decided: Authorisation, situation: Fi
     elif decided.rule == NO_MATCHING_RULE:
         label, sentence = "Not now", "The policy allows this fix only at other hours, or for another verdict."
     elif decided.rule == TRUST_RULE:
-        label, sentence = "Not trusted", f"{sentence} An admin can raise the level under Track record."
+        label, sentence = "Not trusted", f"{sentence} An admin can trust it again."
     elif any(freeze.id == decided.rule for freeze in situation.written.freezes):
         label = "Frozen"
     yield FixBlocker(label=label, sentence=sentence)

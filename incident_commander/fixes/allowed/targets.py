@@ -29,6 +29,7 @@ class FixUse:
         arguments, hosts: What an example of the action needs, so that it reaches this system.
         is_for_any_kind: Whether it can be the cure of a defect, which does not depend on the kind of service.
         is_discovered: Whether its resource was found by a tag.
+        needs_defect: Whether it can be planned only after something has gone wrong, so that no drill can rehearse it.
     """
 
     blockers: tuple[FixBlocker, ...] = ()
@@ -36,6 +37,7 @@ class FixUse:
     hosts: tuple[HostStep, ...] = ()
     is_for_any_kind: bool = False
     is_discovered: bool = False
+    needs_defect: bool = False
 
 
 @dataclass(frozen=True, slots=True)

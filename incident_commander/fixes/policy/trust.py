@@ -12,7 +12,7 @@ from pydantic import Field, field_validator, model_validator
 
 from incident_commander.core.base import Value
 from incident_commander.core.files.toml import load_toml
-from incident_commander.core.fixes.plan import TRUST_LEVELS, ActionName, TrustLevel
+from incident_commander.core.fixes.plan import TRUST_LEVEL_WORDS, TRUST_LEVELS, ActionName, TrustLevel
 
 from ..catalogue import Catalogue
 from .rules import Decision
@@ -89,6 +89,10 @@ class TrustState(Value):
         """Replace the wording that earlier versions stored for the default level."""
         return DEFAULT_LEVEL if reason == "where this class begins" else reason
 
+    @property
+    def _word(self) -> str:
+        return TRUST_LEVEL_WORDS[self.level]
+
     def apply_success(self, rules: TrustRules, highest: TrustLevel) -> "TrustState":
         """Return the state after one more confirmed success.
 
@@ -99,7 +103,7 @@ class TrustState(Value):
         if counted < rules.agreements or above == self.level:
             return self.model_copy(update={"agreements": min(counted, rules.agreements)})
         return TrustState(
-            level=above, reason=(f"The level was raised from {self.level} after {counted} confirmed successes.")
+            level=above, reason=(f"The level was raised from {self._word} after {counted} confirmed successes.")
         )
 
     def apply_backtest(self, agreements: int, rules: TrustRules, highest: TrustLevel, evidence: str) -> "TrustState":
@@ -113,7 +117,7 @@ class TrustState(Value):
         after = self.model_copy(update={"agreements": agreements - 1}).apply_success(rules, highest)
         if after.level == self.level:
             return after
-        return TrustState(level=after.level, reason=f"The level was raised from {self.level} by {evidence}.")
+        return TrustState(level=after.level, reason=f"The level was raised from {self._word} by {evidence}.")
 
     def reset_successes(self) -> "TrustState":
         """Return the state after a person reported an action as wrong, which resets the count."""
@@ -127,7 +131,7 @@ class TrustState(Value):
         lower = min(self.level, rules.demoted_to, key=TRUST_LEVELS.index)
         if lower == self.level:
             return self.reset_successes()
-        return TrustState(level=lower, reason=f"The level was lowered from {self.level}. {why}")
+        return TrustState(level=lower, reason=f"The level was lowered from {self._word}. {why}")
 
 
 def get_highest_trust_level(action: ActionName, catalogue: Catalogue) -> TrustLevel:

@@ -4,7 +4,7 @@ from uuid import uuid4
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.fixes.drill import LinkResult
-from incident_commander.core.fixes.plan import Action, HostStep
+from incident_commander.core.fixes.plan import Action, ActionName, HostStep
 from incident_commander.core.hosts import PROBE_POLICY_FILE
 from incident_commander.core.ports import ActionFailed
 
@@ -16,7 +16,7 @@ from .client.hosts_file import HostsFile, load_hosts_file
 
 _INSTANCES = "EC2 instances"
 """Stands for the hosts that are selected by a tag. A host's name cannot contain a space."""
-_RESTART = "restart"
+REHEARSED_ACTION: ActionName = "restart"
 
 
 class HostDrillSystems(DrillSystems):
@@ -35,7 +35,7 @@ class HostDrillSystems(DrillSystems):
         except ProbeFailed as error:
             raise _describe_failure(host, error) from error
         services = sorted(
-            report.services, key=lambda service: (not service.is_allowed(_RESTART), not service.is_listed)
+            report.services, key=lambda service: (not service.is_allowed(REHEARSED_ACTION), not service.is_listed)
         )
         return [self._build_restart(host, service.name) for service in services]
 
@@ -53,7 +53,7 @@ class HostDrillSystems(DrillSystems):
         return LinkResult.passed(f"A dry run showed that {PROBE_POLICY_FILE} on {action.host_names[0]} allows it.")
 
     def _build_restart(self, host: ListedHost, unit: str) -> Action:
-        action = self.catalogue.action(_RESTART, ServiceName(unit))
+        action = self.catalogue.action(REHEARSED_ACTION, ServiceName(unit))
         return action.updated({"hosts": (HostStep(host=host.name, unit=unit),)})
 
     def _load_file(self) -> HostsFile:

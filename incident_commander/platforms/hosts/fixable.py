@@ -22,9 +22,12 @@ from incident_commander.fixes.allowed.targets import FixableSystems, FixBlocker,
 
 from .client.client import ListedHost
 from .client.hosts_file import HostsFile
+from .client.ssm_documents import PROBE_PATH
+from .drill import REHEARSED_ACTION
 from .fixes import HostFixes
 from .places import MACHINE, build_host_place, build_live_name, list_ec2_systems
 from .probe.policy import HOST_SECTION_ACTIONS
+from .probe.suggesting.consent import FIX_DESCRIPTIONS
 from .telemetry.source import MAX_NAMED_HOSTS, HostsSource
 
 _SERVICE_ACTIONS = tuple(name for name in HOST_ACTIONS if name not in HOST_SECTION_ACTIONS)
@@ -40,12 +43,17 @@ _LATER_INSTANCES = (
 
 @dataclass(frozen=True, slots=True)
 class _Subject:
-    """A service on one host, or the host itself. `allows` says for each action whether the host would run it."""
+    """A service on one host, or the host itself. `allows` says for each action whether the host would run it.
+
+    Attributes:
+        has_section: Whether the host's policy file has a section for it. For the host itself, one that allows a fix.
+    """
 
     host: ListedHost
     name: str
     service: ServiceName
     allows: dict[ActionName, bool]
+    has_section: bool
 
     @property
     def step(self) -> HostStep:
@@ -101,7 +109,12 @@ class FixableHosts(FixableSystems):
                 f"on {where}" if first.name == first.service else f"{first.name} on {where}",
             )
         actions = dict.fromkeys(action for subject in subjects for action in subject.allows)
-        uses = {action: FixUse(tuple(_list_blockers(action, subjects)), hosts=(first.step,)) for action in actions}
+        uses = {
+            action: FixUse(
+                tuple(_list_blockers(action, subjects)), hosts=(first.step,), needs_defect=action != REHEARSED_ACTION
+            )
+            for action in actions
+        }
         live_names = tuple(dict.fromkeys(build_live_name(subject.host, subject.name) for subject in subjects))
         return FixTarget(
             group, first.service, where, place, uses, live_names, is_machine=first.name == MACHINE, note=note
@@ -113,10 +126,12 @@ def _list_subjects(host: ListedHost, state: HostState, report: HostReport) -> It
         if _is_worth_listing(unit, state, report):
             allows = {action: unit.is_allowed(action) for action in _SERVICE_ACTIONS if action not in _RUNBOOK_ACTIONS}
             runbook = dict.fromkeys(_RUNBOOK_ACTIONS, True) if unit.runbooks else {}
-            yield _Subject(host, unit.name, state.service_named(unit.name) or ServiceName(unit.name), allows | runbook)
+            service = state.service_named(unit.name) or ServiceName(unit.name)
+            yield _Subject(host, unit.name, service, allows | runbook, unit.is_listed)
     if report.host_policy is not None:
         allowed = report.host_policy.allow
-        yield _Subject(host, MACHINE, state.component, {action: action in allowed for action in HOST_SECTION_ACTIONS})
+        allows = {action: action in allowed for action in HOST_SECTION_ACTIONS}
+        yield _Subject(host, MACHINE, state.component, allows, bool(allowed))
 
 
 def _is_worth_listing(unit: HostService, state: HostState, report: HostReport) -> bool:
@@ -140,20 +155,23 @@ def _list_blockers(action: ActionName, subjects: Sequence[_Subject]) -> Iterator
 
 
 def _explain_refusal(action: ActionName, subjects: Sequence[_Subject]) -> str:
-    first = subjects[0]
-    if first.name == MACHINE:
-        hosts = format_shortened_list([subject.host.name for subject in subjects], MAX_NAMED_HOSTS)
-        remedy = (
-            f"Add {action} to `allow`, and set {_MACHINE_KEYS[action]}, under [host] in {PROBE_POLICY_FILE} on {hosts}."
-        )
-    else:
-        steps = tuple(subject.step for subject in subjects[:MAX_NAMED_HOSTS])
-        remedy = (
-            HostFixes()
-            .list_actions()[action]
-            .explain_not_allowed(Action(name=action, target=first.service, hosts=steps))
-        )
+    hosts = format_shortened_list([subject.host.name for subject in subjects], MAX_NAMED_HOSTS)
+    remedy = _describe_edit(action, subjects, hosts)
+    if action in FIX_DESCRIPTIONS and not subjects[0].has_section:
+        otherwise = f"If it does not offer this fix, {remedy[0].lower()}{remedy[1:]}"
+        remedy = f"Run `sudo {PROBE_PATH} suggest` on {hosts}, and then select Check again. {otherwise}"
     return f"Only root on the host can allow this fix. {remedy}"
+
+
+def _describe_edit(action: ActionName, subjects: Sequence[_Subject], hosts: str) -> str:
+    first, file = subjects[0], f"{PROBE_POLICY_FILE} on {hosts}"
+    if first.name == MACHINE:
+        return f"Add {action} to `allow`, and set {_MACHINE_KEYS[action]}, under [host] in {file}."
+    if not first.has_section:
+        return f"Add a section `[service {first.name}]` with `allow = {action}` to {file}."
+    steps = tuple(subject.step for subject in subjects[:MAX_NAMED_HOSTS])
+    refused = Action(name=action, target=first.service, hosts=steps)
+    return HostFixes().list_actions()[action].explain_not_allowed(refused)
 
 
 def _describe_gap(gap: Gap) -> str:

@@ -31,7 +31,7 @@ from incident_commander.oncall.predictions.upcoming import predict_next_page
 from incident_commander.oncall.service import Notifications
 
 from ..views.card.approval import KILL_SWITCH_IS_ON, describe_approval_refusal
-from ..views.card.choices import CardChoice, build_card_offer, build_incident_link
+from ..views.card.choices import REVIEW_FIX, CardChoice, build_card_offer, build_incident_link
 from ..views.card.content import build_card_summary
 from ..views.card.html import render_card_page, render_refusal_page
 from ..views.card.review import render_approval_page
@@ -79,13 +79,12 @@ def build_acknowledge_router(services: ApiServices, notifications: Notifications
             if review:
                 diffs = [build_diff_row(diff) for diff in await read_file_diffs(database, reader, incident_id)]
                 return render_approval_page(summary, options, reader.name, url, diffs)
-            onward = (CardChoice("Review fix", "?review=true"), *onward)
+            onward = (REVIEW_FIX, *onward)
         elif summary.needs_approval and not reader.name and not refusal:
             onward = (CardChoice("Sign in to approve", f"{url}?approve"), *onward)
         for_all = not find_foreign_alerts(paging, responder)
-        return render_card_page(
-            summary, build_card_offer(incident, share, person, newest, onward, confirmed=confirmed, for_all=for_all)
-        )
+        offer = build_card_offer(incident, share, person, newest, onward, confirmed=confirmed, for_all=for_all)
+        return render_card_page(summary, offer.lead_with(REVIEW_FIX))
 
     async def acknowledge(incident_id: IncidentId, person: str, seen: int | None, all_teams: bool) -> None:
         _, paging, newest = await load_paging_state(database, routing, incident_id)

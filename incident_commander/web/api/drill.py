@@ -9,7 +9,7 @@ from incident_commander.incidents.fixing.approvers import may_approve
 
 from ..setup.drill.service import Drills
 from ..views.card.approval import CANNOT_APPROVE
-from ..views.card.choices import CardChoice
+from ..views.card.choices import REVIEW_FIX, CardChoice
 from ..views.card.drill import render_drill_approval, render_drill_card, render_drill_outcome
 from ..views.setup.drill import WITHOUT_LINK
 
@@ -38,7 +38,7 @@ async def render_drill_link(
         return render_drill_card(drill, result, CANNOT_APPROVE, has_link=has_link)
     if review:
         return render_drill_approval(drill, drill.plan, reader.name, result)
-    return render_drill_card(drill, CardChoice("Review fix", "?review=true"), "", has_link=has_link)
+    return render_drill_card(drill, REVIEW_FIX, "", has_link=has_link)
 
 
 def is_phone_request(request: Request) -> bool:

@@ -103,14 +103,19 @@ class AllowedFixes:
         actions = (action for action in self._catalogue.actions if action in target.uses)
         return [self._compute_fix(systems, target, action, situation) for action in actions]
 
-    async def can_any_run(self) -> bool | None:
-        """Return whether some fix is on, and would really change its system. None means that it is not known yet."""
+    async def can_any_run(self, *, in_drill: bool = False) -> bool | None:
+        """Return whether some fix is on, and would really change its system. None means that it is not known yet.
+
+        Args:
+            in_drill: Whether only the fixes that a drill can rehearse count.
+        """
         await self.inventory.update(wait_seconds=0)
         situation, rows = await self.read_situation(), self.inventory.list_targets()
 
         def has_real_fix(systems: FixableSystems, target: FixTarget) -> bool:
             accepted = (name for name, use in target.uses.items() if not use.blockers)
-            real = (name for name in accepted if not systems.explain_not_live(target, name))
+            counted = (name for name in accepted if not (in_drill and target.uses[name].needs_defect))
+            real = (name for name in counted if not systems.explain_not_live(target, name))
             return any(compute_fix_cell(target, name, situation).level != "off" for name in real)
 
         if not situation.stops and await asyncio.to_thread(lambda: any(starmap(has_real_fix, rows))):

@@ -53,7 +53,6 @@ CALLER: ContextVar[Operator] = ContextVar("caller")
 """The operator who sent the event that is being handled."""
 
 SIGN_IN = "Sign in to do this."
-SIGN_IN_AGAIN = "Nothing was changed yet. This gives Incident Commander more access, so sign in again first."
 _REFUSALS = (
     ValueError, NotAwaiting, NotAdvised, NotQuarantined, NotRemembered, NotPossible, CannotRegroup, UnknownIncident,
     Unauthenticated, TooManyAttempts, NotRunning, OtherTeam, Forbidden,
@@ -105,10 +104,7 @@ class OperatorState(rx.State):
         who, path = CALLER.get(), self.router.url.path
         if self.told_by.startswith(TOAST) or (who.name and who.name != self.operator):
             self.told_by = self.notice = self.problem = ""
-        signed_in_at = who.signed_in_at.isoformat() if who.signed_in_at else ""
-        if self.problem == SIGN_IN_AGAIN and signed_in_at != self.signed_in_at:
-            self.problem = ""
-        self.signed_in_at = signed_in_at
+        self.signed_in_at = who.signed_in_at.isoformat() if who.signed_in_at else ""
         self.operator, self.rights = who.name, [right for right in RIGHTS if who.rights.has_somewhere(right)]
         query = self.router.url.query_parameters if path.rstrip("/") == PATHS["settings"] else {}
         self.closed = build_allowed_address(path, query) is None and path.rstrip("/") != ACCOUNT_PATH
@@ -188,7 +184,7 @@ async def run_control(state: OperatorState, control: str, work: Work) -> None:
         field = "".join(f"{part}: " for part in first["loc"][:1]).replace("_", " ")
         problem = capitalise_first_letter(field + first["msg"].removeprefix("Value error, "))
     except SignInNotFresh:
-        problem, needs_sign_in = SIGN_IN_AGAIN, True
+        needs_sign_in = True
     except _REFUSALS as refusal:
         problem = capitalise_first_letter(str(refusal))
     except Exception as error:  # show any error to the viewer, and enable the control again
@@ -204,7 +200,8 @@ async def run_control(state: OperatorState, control: str, work: Work) -> None:
         )
         if needs_sign_in:
             state.sign_in_requests += 1
-        state.done += control.startswith(TOAST) and not problem
+        elif control.startswith(TOAST) and not problem:
+            state.done += 1
 
 
 def handle_form(

@@ -8,6 +8,7 @@ from incident_commander.core.access import Operator
 from incident_commander.core.access.accounts import Accounts
 from incident_commander.core.access.holders import list_approvers
 from incident_commander.core.base import Value
+from incident_commander.core.fixes.plan import TRUST_RULE
 from incident_commander.core.fixes.policy import FIX_LEVEL_WORDS, FIX_LEVELS, FixLevel
 from incident_commander.core.store.repositories.accounts import Account
 from incident_commander.core.texts.messages import format_shortened_list
@@ -64,11 +65,13 @@ class FixCellView(Value):
 
 
 class FixDialogView(Value):
-    """What the dialog of a cell says."""
+    """What the dialog of a cell says. `is_distrusted` says that the fix is on, but its trust level stops it."""
 
     id: str
     title: str
     description: str
+    action: str
+    is_distrusted: bool
     blockers: tuple[FixBlocker, ...]
     notes: tuple[str, ...]
     choices: tuple[FixChoiceView, ...]
@@ -122,6 +125,7 @@ async def build_allowed_fixes_view(
         return AllowedFixesView()
     table = operations.allowed_fixes
     await table.inventory.update(_WAIT_SECONDS)
+    is_surveying = table.inventory.is_surveying  # A survey may end while the page is built.
     total, matching = len(list_fix_rows(table, who)), list_fix_rows(table, who, search)
     page = max(0, min(page, (len(matching) - 1) // MAX_PAGE_ROWS))
     start = page * MAX_PAGE_ROWS
@@ -146,7 +150,7 @@ async def build_allowed_fixes_view(
         can_edit=is_admin and not locked,
         locked=locked,
         problems=_shorten_problems(table.inventory.list_problems()) if who.rights.has("read") else (),
-        is_waiting=table.inventory.is_surveying and not total,
+        is_waiting=is_surveying and not total,
     )
 
 
@@ -205,7 +209,7 @@ class _PageBuilder:
             FixChoiceView(
                 level=level,
                 word=FIX_LEVEL_WORDS[level],
-                sentence=cell.why_not.get(level, _MEANINGS[level]),
+                sentence=f"Not available. {cell.why_not[level]}" if level in cell.why_not else _MEANINGS[level],
                 is_current=level == cell.level,
                 is_offered=level not in cell.why_not,
             )
@@ -215,10 +219,10 @@ class _PageBuilder:
             id=_identify_cell(fix),
             title=f"{self._name_fix(fix.action)}: {fix.target.service}",
             description=f"{capitalise_first_letter(fix.target.where)}. {self._catalogue[fix.action].description}",
-            blockers=tuple(
-                blocker.updated({"sentence": _quote_keys(blocker.sentence)}) for blocker in self._list_blockers(fix)
-            ),
-            notes=tuple(map(_quote_keys, notes)),
+            action=fix.action,
+            is_distrusted=cell.level != "off" and (cell.decided.decision, cell.decided.rule) == ("deny", TRUST_RULE),
+            blockers=self._list_blockers(fix),
+            notes=notes,
             choices=tuple(choices),
         )
 
@@ -265,11 +269,6 @@ class _PageBuilder:
 
     def _name_fix(self, action: str) -> str:
         return capitalise_first_letter(self._catalogue[action].word)
-
-
-def _quote_keys(sentence: str) -> str:
-    """Put the keys of files in quotation marks. The sentences are shared with messages, which use Markdown."""
-    return sentence.replace("`", '"')
 
 
 def _identify_cell(fix: AllowedFix) -> str:

@@ -6,7 +6,7 @@ from typing import Annotated, Literal
 from incident_commander.core.base import Value
 from incident_commander.core.fixes.ballot import Quarantined, Voter
 from incident_commander.core.fixes.operator import KillSwitch, TrustChange, TrustRow
-from incident_commander.core.fixes.plan import TRUST_LEVELS, TrustLevel
+from incident_commander.core.fixes.plan import TRUST_LEVEL_WORDS, TRUST_LEVELS
 from incident_commander.core.fixes.voter_faults import VoterFault
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.proposal_texts import DRY_RUN, describe_proposer
@@ -20,7 +20,6 @@ from .local_times import VERBATIM, Verbatim
 
 SHOWN_CHANGES = 6
 """The number of recent changes that are shown for each class of actions. `GET /api/trust` returns all of them."""
-LEVELS: dict[TrustLevel, str] = {"observe": "Observe", "advise": "Advise", "approve": "Ask first", "auto": "Automatic"}
 """The display names of the trust levels."""
 _CHANGES = {
     "agreed": "{by} approved or confirmed an action that worked.",
@@ -211,13 +210,16 @@ def build_trust_rows(rows: Sequence[TrustRow]) -> tuple[TrustClassRow, ...]:
 
 def describe_trust_change(change: TrustChange) -> str:
     """Describe a trust change in one sentence that names the action and the kind of incident."""
-    said = _CHANGES[change.cause].format(by=change.by, before=LEVELS[change.before], after=LEVELS[change.after])
+    said = _CHANGES[change.cause].format(
+        by=change.by, before=TRUST_LEVEL_WORDS[change.before], after=TRUST_LEVEL_WORDS[change.after]
+    )
     return f"{text.format_as_label(change.action)}, {_WORLDS[change.world]}: {said}"
 
 
 def describe_trust_raise(change: TrustChange) -> str:
     """Return what a person did who raised a trust level, as a clause that follows their name."""
-    return f"raised the trust level of {change.action} from {LEVELS[change.before]} to {LEVELS[change.after]}"
+    before, after = TRUST_LEVEL_WORDS[change.before], TRUST_LEVEL_WORDS[change.after]
+    return f"raised the trust level of {change.action} from {before} to {after}"
 
 
 def build_fault_rows(faults: Mapping[Voter, VoterFault] | None) -> tuple[FaultRow, ...]:

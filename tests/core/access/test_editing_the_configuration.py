@@ -3,6 +3,7 @@
 import asyncio
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
+from unittest.mock import AsyncMock
 
 import pytest
 from sqlalchemy import text
@@ -74,6 +75,24 @@ async def test_more_access_needs_a_fresh_sign_in_and_is_recorded_and_announced(t
         assert "Ana allowed restarts of cart." in announcement
 
 
+async def test_admins_are_not_told_of_their_own_changes_only_during_the_first_setup(tmp_path, monkeypatch):
+    async with team_in(tmp_path) as team:
+        announce = AsyncMock()
+        editor = replace(team.commander.operations.setup.sections, announce=announce)
+        await team.member("admin", "Ana")
+        await editor.save(signed_in(), allow("cart"))
+        monkeypatch.setattr("incident_commander.core.configuration.editor.MAX_FIRST_SETUP_AGE", timedelta(0))
+        await editor.save(signed_in(), allow("search"))
+        assert [sent.args[-1] for sent in announce.await_args_list] == ["Ana", ""]
+
+
+async def test_the_configuration_leaves_out_the_defaults_that_the_server_fills_in(tmp_path):
+    async with team_in(tmp_path, host="127.0.0.1", port=8123, allowed_origins=[]) as team:
+        origins = {row.name: row.origin for row in await list_value_origins(team.commander.operations)}
+    assert not origins.keys() & {"IC_HOST", "IC_ALLOWED_ORIGINS"}
+    assert origins["IC_PORT"] == "The option --port of the command up, or IC_PORT"
+
+
 async def test_raising_trust_is_announced_and_needs_a_fresh_sign_in_only_on_the_page(tmp_path, monkeypatch):
     async def set_on_page(who, level, world="live"):
         CALLER.set(who)
@@ -95,8 +114,8 @@ async def test_raising_trust_is_announced_and_needs_a_fresh_sign_in_only_on_the_
         raised = await team.operator.put("/api/trust/scale_out", json={"level": "auto", "reason": "it works"})
         assert raised.is_success, raised.text
         on_page, through_api = list_queued_messages(team)
-        assert "Ana raised the trust level of scale_out from Advise to Ask first." in on_page
-        assert "raised the trust level of scale_out from Ask first to Automatic." in through_api
+        assert "Ana raised the trust level of scale_out from Advise to Ask me." in on_page
+        assert "raised the trust level of scale_out from Ask me to Automatic." in through_api
 
 
 async def test_a_session_and_the_operator_token_are_fresh_but_a_personal_token_is_not(tmp_path):

@@ -17,12 +17,15 @@ from incident_commander.core.entries import NotSaved
 from incident_commander.core.files.toml import parse_toml
 from incident_commander.core.fixes.plan import Action
 from incident_commander.core.fixes.policy import FIX_LEVELS
+from incident_commander.core.telemetry import Topology
 from incident_commander.platforms.aws import sources as aws_sources
 from incident_commander.platforms.aws.actions.tagged.stored import AccountDiscovery, store_discovery
+from incident_commander.platforms.hosts.client.ssh import SshTransport
 from incident_commander.platforms.kubernetes import fixable as cluster_fixes
 from incident_commander.platforms.kubernetes import sources as cluster_sources
 from incident_commander.web.setup.fresh_systems import add_policy_reset
 from incident_commander.web.views.allowed_fixes import MAX_PAGE_ROWS, AllowedFixesView
+from incident_commander.web.views.setup.fixes import build_fixes_step
 from tests.platforms.kubernetes.client.test_redaction import state_of
 
 from .allowing import STALE, allowing, fresh_admin, script_hosts, write_ecs_services, write_hosts, write_webhooks
@@ -85,6 +88,42 @@ async def test_a_newcomer_turns_on_all_that_a_host_allows_in_one_change(site):
 
     await site.set(None, "", "off", who=STALE)
     assert await site.read_section("policy") == {"name": "default"}
+
+
+async def test_the_step_says_beforehand_which_fix_a_drill_needs(site):
+    await site.save(hosts=write_hosts("web-1"))
+    await site.set("appd", "restore_file", "ask")
+    assert "a drill cannot rehearse it. On a host, it needs Restart" in (await build_fixes_step(site.operations)).status
+    await site.set("appd", "restart", "ask")
+    assert (await build_fixes_step(site.operations)).status == "A fix is allowed. Run the drill to test it."
+
+
+async def test_a_host_that_allows_nothing_yet_is_told_to_run_suggest(site):
+    await site.save(hosts=write_hosts("web-1"))
+    refusals = {
+        key[2]: fix.cell.blockers[0].sentence for key, fix in (await site.cells()).items() if fix.target.is_machine
+    }
+    assert "Run `sudo /usr/local/bin/incident-commander-probe suggest` on web-1" in refusals["truncate_file"]
+    assert "suggest" not in refusals["stop_process"]
+
+
+async def test_a_host_whose_first_request_was_cancelled_is_asked_again(tmp_path, monkeypatch):
+    async def hang(*_):
+        began.set()
+        await asyncio.Event().wait()
+
+    began = asyncio.Event()
+    script_hosts(monkeypatch)
+    async with allowing(tmp_path) as site:
+        monkeypatch.setattr(site.table.inventory, "update", AsyncMock())
+        await site.save(hosts=write_hosts("web-1"))
+        with monkeypatch.context() as patches:
+            patches.setattr(SshTransport, "exchange", hang)
+            first = asyncio.create_task(site.environment.hosts.refresh())
+            await began.wait()
+            first.cancel()
+        ((_, state, _),) = await site.environment.hosts.survey(Topology(), [], anew=False)
+        assert [service.name for service in state.report.services] == ["appd", "nginx"]
 
 
 async def test_another_host_with_the_same_service_inherits_nothing(site):

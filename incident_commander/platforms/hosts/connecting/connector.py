@@ -46,7 +46,8 @@ class HostConnector(Connector):
         ConnectionField(
             name="address",
             label="Address",
-            hint="The command prints the host's addresses. Enter one that this server can reach with SSH.",
+            hint="The command prints the host's addresses. Enter one that this server can reach with SSH. If the port "
+            "is not 22, add it, as in 10.0.0.11:2222.",
             placeholder="10.0.0.11",
             is_required=True,
         ),

@@ -170,7 +170,9 @@ class HostsSource:
         gaps: list[Gap] = []
         listed = await self.list_hosts(gaps)
         ages = {name: time.monotonic() - self._reports.asked_at.get(name, -math.inf) for name in listed}
-        due = [name for name in listed if ages[name] >= min_age_seconds or self._reports.gaps.get(name)]
+        # A host whose first request was cancelled, or has not ended, counts as asked, but its services are unknown.
+        answered = {name for name, gap in self._reports.gaps.items() if gap is None}
+        due = [name for name in listed if ages[name] >= min_age_seconds or name not in answered]
         oldest_first = sorted(due, key=ages.__getitem__, reverse=True)
         # An instance that failed may need a command of its own, so it counts like a host that is asked alone.
         sharing = {name for name in _list_batched(listed) if not self._reports.gaps.get(name)}

@@ -19,12 +19,16 @@ from .channels_state import CONTROL, ChannelsState, PersonalRow
 
 
 class AddDevice(rx.Component):
-    """The button that asks for permission to show notifications, and subscribes the browser to push messages."""
+    """The button that asks for permission to show notifications, and subscribes the browser to push messages.
+
+    It gives way to a sentence once this browser gets the pages of `operator`.
+    """
 
     library = "$/public/push.js"
     tag = "AddDevice"
 
     push_key: rx.Var[str]
+    operator: rx.Var[str]
     on_subscribed: rx.EventHandler[passthrough_event_spec(Form)]  # type: ignore[type-arg, valid-type]
 
 
@@ -80,7 +84,9 @@ def render_only_push_warning() -> rx.Component:
 def render_add_channel_buttons() -> rx.Component:
     """Render the buttons that add this device, a number or an address."""
     return rx.el.div(
-        AddDevice.create(push_key=ChannelsState.push_key, on_subscribed=ChannelsState.add_device),
+        AddDevice.create(
+            push_key=ChannelsState.push_key, operator=ChannelsState.operator, on_subscribed=ChannelsState.add_device
+        ),
         rx.foreach(ChannelsState.templates, _address_opener),
         class_name="buttons",
     )

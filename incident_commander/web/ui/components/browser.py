@@ -85,6 +85,14 @@ class WhenShown(_InBrowser):
     on_shown: rx.EventHandler[no_args_event_spec]  # type: ignore[type-arg, valid-type]
 
 
+class TextWithCode(_InBrowser):
+    """Shows a sentence that is shared with messages and commands. What it has between backticks is shown as code."""
+
+    tag = "TextWithCode"
+
+    text: rx.Var[str]
+
+
 class TapGuard(_InBrowser):
     """Makes its parent's buttons ignore taps for a moment after `content` has changed, because they may have moved."""
 
@@ -177,6 +185,8 @@ class SignInAgain(_Session):
     tag = "SignInAgain"
 
     requests: rx.Var[int]
+    is_busy: rx.Var[bool]
+    is_loaded: rx.Var[bool]
     operator: rx.Var[str]
     signed_in_at: rx.Var[str]
     ways: rx.Var[list[str]]

@@ -6,6 +6,7 @@ import reflex as rx
 
 from incident_commander.core.health import COMPONENT_LABELS, STATE_NAMES, UNPROVEN_NAMES, HealthRow
 
+from .browser import TextWithCode
 from .panels import render_rows
 
 
@@ -19,7 +20,9 @@ def render_health_rows(items: Sequence[HealthRow]) -> rx.Component:
         return rx.el.li(
             rx.el.span(class_name="dot", aria_hidden="true"),
             rx.el.span(rx.match(row.name, *COMPONENT_LABELS.items(), row.name), class_name="check-name"),
-            rx.el.span(row.detail, " ", rx.cond(row.link != "", link), class_name="check-detail"),
+            rx.el.span(
+                TextWithCode.create(text=row.detail), " ", rx.cond(row.link != "", link), class_name="check-detail"
+            ),
             state,
             data_state=rx.cond(row.unproven == "untested", "untested", row.state),
         )

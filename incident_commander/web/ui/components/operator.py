@@ -9,7 +9,7 @@ from incident_commander.core.access.overview import ACCOUNT_PATH
 from incident_commander.core.access.rights import Right, find_lowest_role
 
 from ..operator import REFUSED, OperatorState
-from .browser import SignInAgain, SignInForm, SignOut
+from .browser import SignInAgain, SignInForm, SignOut, TextWithCode
 from .dialogs import render_dialog, render_dialog_button
 from .icons import render_icon
 from .panels import render_muted_text
@@ -32,6 +32,8 @@ def render_sign_in_dialog() -> rx.Component:
     """Render the dialogs for signing in and out, and for confirming a change with a fresh sign-in."""
     again = SignInAgain.create(
         requests=OperatorState.sign_in_requests,
+        is_busy=OperatorState.busy != "",
+        is_loaded=rx.State.is_hydrated,
         operator=OperatorState.operator,
         signed_in_at=OperatorState.signed_in_at,
         ways=OperatorState.ways,
@@ -104,7 +106,7 @@ def render_control_outcome(control: str) -> rx.Component:
             mine,
             rx.cond(
                 OperatorState.problem != "",
-                rx.el.span(OperatorState.problem, class_name="problem"),
+                rx.el.span(TextWithCode.create(text=OperatorState.problem), class_name="problem"),
                 rx.el.span(OperatorState.notice),
             ),
         ),
@@ -188,8 +190,9 @@ def render_checkbox(*label: str, wide: bool = False, **attributes: object) -> rx
 
 def render_control_error(control: str) -> rx.Component:
     """Render the error message of a dialog's control."""
+    is_mine = (OperatorState.told_by == control) | (OperatorState.told_by == REFUSED)
     return rx.el.p(
-        rx.cond((OperatorState.told_by == control) | (OperatorState.told_by == REFUSED), OperatorState.problem, ""),
+        rx.cond(is_mine, TextWithCode.create(text=OperatorState.problem)),
         role="alert",
         class_name="problem control-outcome",
     )

@@ -7,7 +7,7 @@ from ..operator import TOAST, OperatorState
 from ..ops.bulk.state import BulkState
 from ..ops.incident.people_state import PeopleState
 from ..ops.state import LiveState
-from .browser import ConfirmationToast, DeviceCheck, Shell
+from .browser import ConfirmationToast, DeviceCheck, Shell, TextWithCode
 from .panels import render_event_button
 
 
@@ -33,7 +33,7 @@ def _result() -> rx.Component:
     undo_all = BulkState.undo(OperatorState.done)  # type: ignore[misc]
     return ConfirmationToast.create(
         rx.el.p(
-            rx.el.span(said, class_name=rx.cond(failed, "problem", "")),
+            rx.el.span(TextWithCode.create(text=said), class_name=rx.cond(failed, "problem", "")),
             rx.cond(OperatorState.about != "", rx.el.small(OperatorState.about, title=OperatorState.about)),
         ),
         rx.cond(

@@ -4,10 +4,9 @@ from typing import get_args
 
 import reflex as rx
 
-from incident_commander.core.fixes.plan import ActionName
+from incident_commander.core.fixes.plan import TRUST_LEVEL_WORDS, ActionName
 from incident_commander.core.texts.wording import format_as_label
 from incident_commander.web.views.operator import (
-    LEVELS,
     FaultRow,
     QuarantineRow,
     TrustCell,
@@ -106,10 +105,9 @@ def render_trust_levels() -> rx.Component:
         "Track record",
         render_muted_text(
             "Each kind of fix has a trust level, which limits it for all services. At Observe, the agents only record "
-            "it. At Advise, they recommend it. At Ask first, they run it after an approval. Repeated successes raise "
+            "it. At Advise, they recommend it. At Ask me, they run it after an approval. Repeated successes raise "
             "the level, and one failure or rollback lowers it."
         ),
-        render_rows(create_row_list_var(LiveState.trust), _class, render_empty_state("Loading."), class_name="trust"),
         render_operator_controls(
             rx.el.details(
                 rx.el.summary("Set a level"),
@@ -117,7 +115,7 @@ def render_trust_levels() -> rx.Component:
                     render_choice_field(
                         "Fix", "action", [(name, format_as_label(name)) for name in get_args(ActionName)]
                     ),
-                    render_choice_field("Level", "level", list(LEVELS.items())),
+                    render_choice_field("Level", "level", list(TRUST_LEVEL_WORDS.items())),
                     render_choice_field(
                         "Applies to", "world", [("live", "Real incidents"), ("practice", "Demo incidents")]
                     ),
@@ -131,6 +129,7 @@ def render_trust_levels() -> rx.Component:
             right="administer",
         ),
         render_control_outcome("trust"),
+        render_rows(create_row_list_var(LiveState.trust), _class, render_empty_state("Loading."), class_name="trust"),
         name="trust",
         note="How far each kind of fix is trusted",
     )
@@ -154,16 +153,12 @@ def _class(row: TrustClassRow) -> rx.Component:
 
 
 def _standing(incidents: str, cell: TrustCell) -> rx.Component:
-    level = rx.match(cell.level, *LEVELS.items(), "")
+    level = rx.match(cell.level, *TRUST_LEVEL_WORDS.items(), "")
     return rx.el.p(rx.el.strong(f"{incidents}: "), level, ". ", cell.agreements, ". ", cell.reason)
 
 
 def _level(cell: TrustCell) -> rx.Component:
-    steps = (
-        rx.cond(cell.level == level, render_chip(word, level, "trust-level"), rx.el.span(word, aria_hidden="true"))
-        for level, word in LEVELS.items()
-    )
-    return rx.el.span(*steps, class_name="trust-steps")
+    return render_chip(rx.match(cell.level, *TRUST_LEVEL_WORDS.items(), ""), cell.level, "trust-level")
 
 
 def _change(row: TrustChangeRow) -> rx.Component:

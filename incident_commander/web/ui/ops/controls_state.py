@@ -22,6 +22,7 @@ from incident_commander.web.views.operator import describe_trust_change, describ
 from ..operator import CALLER, TOAST, Form, OperatorState, handle_form, run_control
 
 APPROVALS, KILL_SWITCH = f"{TOAST}approvals", f"{TOAST}kill-switch"
+RESTORE_TRUST = f"{TOAST}restore trust"
 ARGUMENT = "argument:"
 """The prefix of form fields that change an argument of the action."""
 LEVELS: dict[str, TrustLevel] = {level: level for level in TRUST_LEVELS}
@@ -72,14 +73,13 @@ class ControlState(OperatorState):
     async def set_trust(self, operations: Operations, by: str, form: Form) -> str:
         """Set the trust level of a class of actions. Raising it for real incidents gives more access."""
         action, level = _choice(CLASSES, form, "action"), _choice(LEVELS, form, "level")
-        world = _choice(BY_NAME, form, "world")
-        reason = validate_reason(_field(form, "reason"))
+        return await _set_trust(operations, by, action, _choice(BY_NAME, form, "world"), level, _field(form, "reason"))
 
-        async def confirm(unit: Unit, change: TrustChange) -> None:
-            require_fresh_sign_in(CALLER.get())
-            await operations.setup.sections.announce_widening(unit, by, describe_trust_raise(change))
-
-        return describe_trust_change(await operations.trust.put(action, world, level, by, reason, on_raise=confirm))
+    @handle_form(RESTORE_TRUST)
+    async def restore_trust(self, operations: Operations, by: str, form: Form) -> str:
+        """Let a class of actions run in real incidents again, after an approval."""
+        action = _choice(CLASSES, form, "action")
+        return await _set_trust(operations, by, action, "live", "approve", _field(form, "reason"))
 
     @handle_form("quarantined")
     async def release_agent(self, operations: Operations, by: str, form: Form) -> str:
@@ -111,6 +111,17 @@ class ControlState(OperatorState):
             return "All demo runs are ended. Their incidents stay in the list."
 
         await run_control(self, "practice", work)
+
+
+async def _set_trust(
+    operations: Operations, by: str, action: ActionName, world: World, level: TrustLevel, reason: str
+) -> str:
+    async def confirm(unit: Unit, change: TrustChange) -> None:
+        require_fresh_sign_in(CALLER.get())
+        await operations.setup.sections.announce_widening(unit, by, describe_trust_raise(change))
+
+    change = await operations.trust.put(action, world, level, by, validate_reason(reason), on_raise=confirm)
+    return describe_trust_change(change)
 
 
 def _responder(operations: Operations, by: str) -> Responder:

@@ -14,10 +14,19 @@ from incident_commander.web.views.allowed_fixes import (
 )
 from incident_commander.web.views.pages.address import MAX_PARAMETER_LENGTH
 
-from ..components.browser import Every, TapGuard, WhenShown
+from ..components.browser import Every, TapGuard, TextWithCode, WhenShown
 from ..components.dialogs import render_dialog
 from ..components.icons import render_icon
-from ..components.operator import SIGNED_IN, has_viewer_right, render_control_error, render_operator_controls
+from ..components.operator import (
+    SIGNED_IN,
+    has_viewer_right,
+    render_control_error,
+    render_control_form,
+    render_hidden_field,
+    render_operator_controls,
+    render_reason_field,
+    render_submit_button,
+)
 from ..components.panels import (
     render_empty_state,
     render_event_button,
@@ -26,6 +35,7 @@ from ..components.panels import (
     render_warning,
 )
 from ..operator import OperatorState
+from ..ops.controls_state import RESTORE_TRUST, ControlState
 from .allowed_fixes_state import CHECK_AGAIN, SET_LEVEL
 from .allowed_fixes_state import AllowedFixesState as State
 
@@ -52,7 +62,7 @@ def render_allowed_fixes() -> rx.Component:
     )
     content = rx.fragment(
         rx.cond(_VIEW.locked != "", rx.el.p(render_icon("lock"), " ", _VIEW.locked, class_name="muted fixes-locked")),
-        rx.foreach(_VIEW.problems, lambda problem: render_warning(rx.el.p(problem))),
+        rx.foreach(_VIEW.problems, lambda problem: render_warning(rx.el.p(TextWithCode.create(text=problem)))),
         rx.cond(_VIEW.total > 0, table, _render_nothing()),
     )
     may_see = SIGNED_IN & has_viewer_right("read")
@@ -70,10 +80,11 @@ def _render_nothing() -> rx.Component:
         has_viewer_right("administer"),
         rx.fragment(" ", rx.el.a("Connect a host, AWS or a cluster", href=f"{SETUP_PATH}#systems"), " first."),
     )
+    nothing = render_empty_state("There is no service to fix yet.", connect)
     return rx.cond(
         _VIEW.is_waiting,
         render_empty_state("Asking your systems for their services…"),
-        render_empty_state("There is no service to fix yet.", connect),
+        rx.cond(rx.Var.create(_VIEW.problems).length() == 0, nothing),
     )
 
 
@@ -106,6 +117,7 @@ def _render_toolbar() -> rx.Component:
     ask_all = render_event_button(
         rx.cond(State.search == "", "Set all to Ask me", "Set all matches to Ask me"),
         on_click=State.set_level(_VIEW.selection, "ask"),  # type: ignore[misc]
+        value=_VIEW.selection,  # so that it is not pressed again after a sign-in if the rows have changed
         aria_disabled=_IS_BUSY,
     )
     return rx.el.div(
@@ -190,7 +202,7 @@ def _render_cell_dialog(dialog: FixDialogView) -> rx.Component:
     def render_choice(choice: FixChoiceView) -> rx.Component:
         return render_event_button(
             rx.el.strong(choice.word),
-            rx.el.span(choice.sentence),
+            rx.el.span(TextWithCode.create(text=choice.sentence)),
             style="fix-choice",
             on_click=State.set_level(dialog.id, choice.level),  # type: ignore[misc]
             disabled=~(choice.is_offered & _VIEW.can_edit),
@@ -203,10 +215,11 @@ def _render_cell_dialog(dialog: FixDialogView) -> rx.Component:
         dialog.title,
         render_muted_text(dialog.description),
         rx.foreach(dialog.blockers, _render_blocker),
+        rx.cond(dialog.is_distrusted & has_viewer_right("administer"), _render_trust_form(dialog.action)),
         rx.el.div(
             rx.foreach(dialog.choices, render_choice), class_name="fix-choices", role="group", aria_label="Level"
         ),
-        rx.foreach(dialog.notes, lambda note: render_muted_text(note)),
+        rx.foreach(dialog.notes, lambda note: render_muted_text(TextWithCode.create(text=note))),
         rx.cond(_VIEW.locked != "", render_muted_text(_VIEW.locked)),
         rx.cond(OperatorState.told_by == SET_LEVEL + dialog.id, render_control_error(SET_LEVEL + dialog.id)),
         kind="fix-dialog",
@@ -215,4 +228,15 @@ def _render_cell_dialog(dialog: FixDialogView) -> rx.Component:
 
 
 def _render_blocker(blocker: FixBlocker) -> rx.Component:
-    return render_warning(rx.el.p(rx.el.strong(blocker.label, ". "), blocker.sentence))
+    return render_warning(rx.el.p(rx.el.strong(blocker.label, ". "), TextWithCode.create(text=blocker.sentence)))
+
+
+def _render_trust_form(action: str) -> rx.Component:
+    return render_control_form(
+        render_hidden_field("action", action),
+        render_reason_field("Why can this fix be trusted again, for all services?"),
+        render_submit_button("Trust it again", RESTORE_TRUST, "secondary"),
+        render_control_error(RESTORE_TRUST),
+        on_submit=ControlState.restore_trust,
+        reset=False,
+    )

@@ -3,10 +3,10 @@
 import asyncio
 
 from incident_commander.core.access import validate_reason
+from incident_commander.core.fixes.plan import TRUST_LEVEL_WORDS
 from incident_commander.core.texts.wording import format_as_label, format_count
 from incident_commander.incidents.backtest.service import import_outcome_sheet
 from incident_commander.web.views.operations import Operations
-from incident_commander.web.views.operator import LEVELS
 
 from ..operator import Form, OperatorState, handle_form
 from ..services import get_running_services
@@ -41,7 +41,8 @@ class BacktestState(OperatorState):
         id, seen, reason = (form[name] for name in ("backtest", "report", "reason"))
         changes = (await operations.backtesting.confirm(id, seen, by, validate_reason(reason))).changes
         moved = (
-            f"{format_as_label(change.action)} changed from {LEVELS[change.before]} to {LEVELS[change.after]}."
+            f"{format_as_label(change.action)} changed from {TRUST_LEVEL_WORDS[change.before]} "
+            f"to {TRUST_LEVEL_WORDS[change.after]}."
             for change in changes
             if change.before != change.after
         )

@@ -5,7 +5,7 @@ import reflex as rx
 from incident_commander.platforms.connecting import ConnectionField, ConnectionStep
 from incident_commander.web.views.setup.systems import SystemKind, SystemRow
 
-from ..components.browser import ScrollIntoView
+from ..components.browser import ScrollIntoView, TextWithCode
 from ..components.commands import render_command
 from ..components.dialogs import render_dialog, render_dialog_button
 from ..components.health import render_health_rows
@@ -40,8 +40,11 @@ def render_system_dialogs() -> rx.Component:
             "disconnect-system",
             "Disconnect this system?",
             rx.el.p(
-                "Incident Commander will stop reading and fixing it. What you installed there stays until you "
-                "remove it."
+                "Incident Commander will stop reading and fixing it. Its allowed fixes are set to Off, and stay off if "
+                "you connect it again. What you installed there stays until you remove it."
+            ),
+            rx.el.p(
+                "If a fix is still being verified there, it can no longer be undone once this server has restarted."
             ),
             render_control_form(
                 platform,
@@ -96,7 +99,7 @@ def _render_kind(kind: SystemKind) -> rx.Component:
             class_name="system-head",
         ),
         rx.cond(~is_editable, rx.el.p(render_icon("lock"), rx.el.span(kind.locked), class_name="locked")),
-        rx.cond(kind.problem != "", rx.el.p(kind.problem, class_name="problem")),
+        rx.cond(kind.problem != "", rx.el.p(TextWithCode.create(text=kind.problem), class_name="problem")),
         render_rows(kind.systems, lambda system: _render_system(system, is_editable), class_name="systems"),
         rx.cond(is_open, rx.cond(_FORM.is_choosing, _render_options(), _render_instructions())),
         _render_result(kind),
@@ -183,7 +186,7 @@ def _render_instruction(step: ConnectionStep) -> rx.Component:
         render_expandable("Read or copy the file", render_command(step.file_text, label=step.file_name)),
     )
     return rx.el.li(
-        rx.el.p(step.sentence),
+        rx.el.p(TextWithCode.create(text=step.sentence)),
         rx.cond(step.file_name != "", file),
         rx.cond(step.command != "", render_command(step.command, label=step.sentence)),
         class_name=rx.cond(step.is_alternative, "alternative", ""),
@@ -202,13 +205,13 @@ def _render_field(field: ConnectionField) -> rx.Component:
             rx.el.label(checkbox, rx.el.span(field.label), class_name="tick wide"),
             rx.el.label(rx.el.span(field.label), entry, class_name="wide"),
         ),
-        rx.cond(field.hint != "", rx.el.p(field.hint, class_name="muted field-hint")),
+        rx.cond(field.hint != "", rx.el.p(TextWithCode.create(text=field.hint), class_name="muted field-hint")),
     )
 
 
 def _render_error(control: str) -> rx.Component:
     problem = rx.cond(OperatorState.told_by == control, OperatorState.problem, "")
-    return rx.el.p(problem, role="alert", class_name="problem")
+    return rx.el.p(TextWithCode.create(text=problem), role="alert", class_name="problem")
 
 
 def _render_result(kind: SystemKind) -> rx.Component:
@@ -217,8 +220,13 @@ def _render_result(kind: SystemKind) -> rx.Component:
     failed = (is_tested | (control == CHOOSE)) & (OperatorState.problem != "")
     passed = (is_tested | (control == CONNECT)) & (OperatorState.notice != "")
     return rx.el.div(
-        rx.cond(is_own & failed, rx.el.p(OperatorState.problem, class_name="problem")),
-        rx.cond(is_own & passed, rx.fragment(rx.el.p(OperatorState.notice), render_health_rows(ConnectState.checks))),
+        rx.cond(is_own & failed, rx.el.p(TextWithCode.create(text=OperatorState.problem), class_name="problem")),
+        rx.cond(
+            is_own & passed,
+            rx.fragment(
+                rx.el.p(TextWithCode.create(text=OperatorState.notice)), render_health_rows(ConnectState.checks)
+            ),
+        ),
         role="status",
         id=rx.cond(is_own, "system-result", f"system-result-{kind.platform}"),
         class_name="step-result",

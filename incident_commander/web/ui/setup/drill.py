@@ -8,9 +8,9 @@ from sqlalchemy.exc import SQLAlchemyError
 from incident_commander.core.store import DatabaseClosed
 from incident_commander.web.setup.drill.service import SystemChoice
 from incident_commander.web.views.operations import Operations
-from incident_commander.web.views.setup.drill import DrillLinkRow, DrillView, build_drill_view
+from incident_commander.web.views.setup.drill import DRILL_NEEDS, DrillLinkRow, DrillView, build_drill_view
 
-from ..components.browser import Every, WhenShown
+from ..components.browser import Every, TextWithCode, WhenShown
 from ..components.dialogs import render_dialog_button
 from ..components.icons import render_icon
 from ..components.operator import SIGNED_IN, has_viewer_right, render_control_outcome, render_submit_button
@@ -85,7 +85,7 @@ def render_drill() -> rx.Component:
         rx.el.h3("Drill", id="drill-title"),
         render_muted_text(
             "A drill pages only you, and asks you to approve a fix. The system is then asked whether it would allow "
-            "that fix. Nothing changes."
+            f"that fix. The drill changes nothing. {DRILL_NEEDS}"
         ),
         rx.el.div(rx.cond(drill.state != "", result), role="status"),
         rx.cond(drill.state == "running", _render_running_controls(), _render_start_form()),
@@ -152,7 +152,7 @@ def _render_link(link: DrillLinkRow) -> rx.Component:
         sign,
         rx.el.span(link.title, class_name="drill-title"),
         rx.el.span(words, class_name="drill-state"),
-        rx.cond(link.detail != "", rx.el.span(link.detail, class_name="drill-detail")),
+        rx.cond(link.detail != "", rx.el.span(TextWithCode.create(text=link.detail), class_name="drill-detail")),
         data_link=link.name,
         data_state=link.state,
     )

@@ -11,7 +11,7 @@ def render_fixes_step() -> rx.Component:
     """Render the table of allowed fixes and the drill."""
     return render_setup_step(
         "fixes",
-        "Every fix is off until you allow it. Set one to Ask me, and then run the drill.",
+        "Every fix is off until you allow it. Set some to Ask me, such as Restart, and then run the drill.",
         rx.el.div(render_allowed_fixes(), id="actions"),
         render_drill(),
     )

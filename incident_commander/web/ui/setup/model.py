@@ -6,7 +6,7 @@ from incident_commander.web.setup import model_terms as terms
 from incident_commander.web.setup.saved import Provider
 from incident_commander.web.views.setup.model import ProviderView
 
-from ..components.browser import ScrollIntoView
+from ..components.browser import ScrollIntoView, TextWithCode
 from ..components.commands import render_command
 from ..components.dialogs import render_dialog, render_dialog_button
 from ..components.operator import (
@@ -158,7 +158,7 @@ def _provider(provider: Provider, shown: ProviderView, *fields: rx.Component) ->
     return render_expandable(
         terms.PROVIDERS[provider],
         render_muted_text(shown.price),
-        rx.cond(shown.missing != "", rx.el.p(shown.missing, class_name="problem"), form),
+        rx.cond(shown.missing != "", rx.el.p(TextWithCode.create(text=shown.missing), class_name="problem"), form),
         custom_attrs={"name": "provider"},
         data_provider=provider,
     )

@@ -6,6 +6,7 @@ import reflex as rx
 
 from incident_commander.web.views.setup.step import ChecklistStep, Configured
 
+from ..components.browser import TextWithCode
 from ..components.health import render_health_rows
 from ..components.help import render_help_link
 from ..components.icons import render_icon
@@ -101,11 +102,19 @@ def render_step_result(name: str) -> rx.Component:
     outcome, control = SetupState.outcome, OperatorState.told_by
     failed = (control.startswith(f"test {name} ") | control.startswith(f"save {name}")) & (OperatorState.problem != "")
     passed = rx.el.div(
-        rx.el.p(outcome.summary, " ", rx.cond(outcome.href != "", rx.el.a("View the incident", href=outcome.href))),
+        rx.el.p(
+            TextWithCode.create(text=outcome.summary),
+            " ",
+            rx.cond(outcome.href != "", rx.el.a("View the incident", href=outcome.href)),
+        ),
         render_health_rows(outcome.rows),
     )
     return rx.el.div(
-        rx.cond(failed, rx.el.p(OperatorState.problem, class_name="problem"), rx.cond(outcome.step == name, passed)),
+        rx.cond(
+            failed,
+            rx.el.p(TextWithCode.create(text=OperatorState.problem), class_name="problem"),
+            rx.cond(outcome.step == name, passed),
+        ),
         role="status",
         class_name="step-result",
     )
@@ -115,7 +124,10 @@ def _render_details(
     name: str, heading: rx.Component, purpose: str, *content: rx.Component, **attributes: object
 ) -> rx.Component:
     step = get_step_status(name)
-    status = rx.cond(SetupState.ready, rx.el.span(step.status, class_name="step-status", data_state=step.state))
+    status = rx.cond(
+        SetupState.ready,
+        rx.el.span(TextWithCode.create(text=step.status), class_name="step-status", data_state=step.state),
+    )
     body = rx.el.div(
         render_muted_text(purpose, " ", render_help_link(_GUIDES[name], name)),
         render_health_rows(step.rows),

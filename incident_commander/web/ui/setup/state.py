@@ -81,6 +81,7 @@ class SetupState(OperatorState):
         settings = get_access_service().identity.settings
         self.origin, self.program, self.outcome = find_server_url(self.router), find_program_command(), SetupResult()
         self.progress = []
+        self.problem = ""  # It may be about a field that is empty again.
         self.token_origin = describe_setting_origin("operator_token") if settings.operator_token else ""
         self.is_local = is_loopback(urlsplit(self.origin).hostname or "")
         warning = text.capitalise_first_letter(check_visitor_access(settings).detail).replace("`", '"')

@@ -22,7 +22,7 @@ from .parts import render_mark, render_setup_step, render_step_result, render_st
 from .state import SetupState
 
 _TEAM = SetupState.team
-_PROXY = "caddy reverse-proxy --from incidents.example.com --to 127.0.0.1:8000"
+_PROXY = "caddy reverse-proxy --from incidents.example.com --to "
 _PUBLIC = """IC_PUBLIC_URL=https://incidents.example.com
 IC_ANONYMOUS=none
 IC_ALERT_SECRETS='{"default": "YOUR_SECRET"}'  # 20 characters or more"""
@@ -75,16 +75,19 @@ def _render_phone() -> rx.Component:
     how = render_expandable(
         "How to get an HTTPS address",
         rx.el.p("Point a DNS name at this machine, and run a proxy that gets a certificate for it, such as Caddy:"),
-        render_command(_PROXY, label="Command that runs an HTTPS proxy"),
+        render_command(_PROXY, _TEAM.local_address, label="Command that runs an HTTPS proxy"),
         rx.el.p(
             "Then add this to ",
             rx.el.code(".env"),
-            " and restart. The last two lines keep strangers out. ",
+            " and restart. The address decides which sites may sign in, so only the server's own files can set it, and "
+            "it is read at the start. The last two lines keep strangers out. ",
             render_help_link("Read the hosting guide.", "hosting"),
         ),
         render_command(_PUBLIC, label="Variables for a public address"),
     )
-    add = AddDevice.create(push_key=ChannelsState.push_key, on_subscribed=ChannelsState.add_device)
+    add = AddDevice.create(
+        push_key=ChannelsState.push_key, operator=OperatorState.operator, on_subscribed=ChannelsState.add_device
+    )
     devices = rx.fragment(
         rx.cond(
             _TEAM.devices != "",

@@ -1,6 +1,6 @@
 """Decides what the card offers a person, given who has acknowledged their part of the incident."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Literal
 
 from incident_commander.core.incident import Incident
@@ -19,6 +19,10 @@ class CardChoice:
     method: Literal["get", "post"] = "get"
 
 
+REVIEW_FIX = CardChoice("Review fix", "?review=true")
+"""It comes first for somebody who may approve, because an approval also acknowledges the incident."""
+
+
 @dataclass(frozen=True, slots=True)
 class AcknowledgementOffer:
     """The state of the acknowledgement as a sentence, and the choices. The first choice is the primary button."""
@@ -26,6 +30,10 @@ class AcknowledgementOffer:
     state: str
     choices: tuple[CardChoice, ...]
     is_done: bool = False
+
+    def lead_with(self, choice: CardChoice) -> "AcknowledgementOffer":
+        """Return the offer with one of its choices as the primary button."""
+        return replace(self, choices=tuple(sorted(self.choices, key=lambda other: other != choice)))
 
 
 def build_incident_link(summary: CardSummary, incident_url: str) -> CardChoice:

@@ -6,7 +6,7 @@ from incident_commander.core.fixes.drill import Drill
 from incident_commander.core.fixes.plan import Plan
 
 from ..setup.drill import describe_drill
-from .choices import AcknowledgementOffer, CardChoice
+from .choices import REVIEW_FIX, AcknowledgementOffer, CardChoice
 from .html import render_card_document, render_card_warnings, render_offer_page
 from .review import render_answer_button, render_request
 
@@ -22,7 +22,7 @@ def render_drill_card(drill: Drill, onward: CardChoice, refusal: str, *, has_lin
         offer = AcknowledgementOffer("", (CardChoice(f"Acknowledge as {drill.person}", "?", "post"), onward))
     else:
         offer = AcknowledgementOffer("", (onward,))
-    return render_offer_page(_TITLE, content, offer)
+    return render_offer_page(_TITLE, content, offer.lead_with(REVIEW_FIX))
 
 
 def render_drill_approval(drill: Drill, plan: Plan, approver: str, result: CardChoice) -> str:

@@ -7,6 +7,7 @@ from incident_commander.oncall.links import PATH
 
 WITHOUT_LINK = "here"
 """Takes the place of the signed token in the address of a drill's card, for a reader who is signed in."""
+DRILL_NEEDS = "On a host, it needs Restart to be allowed for one service."
 
 
 class DrillLinkRow(Value):

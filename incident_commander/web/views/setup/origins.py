@@ -17,6 +17,12 @@ from ..operations import Operations
 
 SAVED = "Saved in the browser or with config apply"
 _FILE_SETTINGS = frozenset({"notify_file", *(section.setting for section in SECTIONS.values())})
+_SET_AT_START = {
+    "host": "The option --host of the command up, or IC_HOST",
+    "port": "The option --port of the command up, or IC_PORT",
+    "data_dir": "IC_DATA_DIR in the environment or in .env",
+}
+"""The command `up` passes these to the server as variables, wherever their values come from."""
 
 
 class ValueOrigin(Value):
@@ -82,15 +88,23 @@ def _list_settings(settings: Settings, applied_now: Mapping[str, object]) -> Ite
     for name in Settings.model_fields:
         is_waiting = applied_now.get(name) != applied_at_start.get(name)
         note = "A change from config apply waits for a restart." if is_waiting else ""
-        if name in settings.model_fields_set - _FILE_SETTINGS:
+        if name in settings.model_fields_set - _FILE_SETTINGS and not _is_filled_in_default(settings, name):
             yield _describe_setting(settings, name).updated({"note": note})
         elif is_waiting:
             yield ValueOrigin(name=get_setting_variable(name), origin="The default", note=note)
+
+
+def _is_filled_in_default(settings: Settings, name: str) -> bool:
+    """Return whether a setting has its default, and is one of those that the server sets at every start."""
+    if name not in (*_SET_AT_START, "allowed_origins"):
+        return False
+    default = Settings.model_fields[name].get_default(call_default_factory=True)
+    return getattr(settings, name) in (default, default.resolve() if isinstance(default, Path) else default)
 
 
 def _describe_setting(settings: Settings, name: str) -> ValueOrigin:
     value = getattr(settings, name)
     is_choice = get_origin(Settings.model_fields[name].annotation) is Literal
     is_harmless = is_choice or isinstance(value, Path | int | float | Decimal)
-    origin = describe_setting_origin(name, settings)
+    origin = _SET_AT_START.get(name) or describe_setting_origin(name, settings)
     return ValueOrigin(name=get_setting_variable(name), origin=origin, value=str(value) if is_harmless else "")

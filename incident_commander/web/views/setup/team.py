@@ -29,6 +29,7 @@ class TeamView(Value):
         may_create_account: Whether no account that can be used, or that was revoked, has the viewer's name.
         devices: The names of the viewer's personal channels.
         can_check_address: Whether IC_PUBLIC_URL is set.
+        local_address: The host and port at which a proxy on the server's machine reaches it.
         people: Who is in the routes. It is empty if there are no routes.
         test_recipient: The person to whom a test page is offered. It is empty if no approver has a channel.
     """
@@ -39,6 +40,7 @@ class TeamView(Value):
     address_rows: tuple[HealthRow, ...] = ()
     is_address_fit: bool = False
     can_check_address: bool = False
+    local_address: str = ""
     has_routes: bool = False
     people: str = ""
     test_recipient: str = ""
@@ -84,10 +86,16 @@ async def build_team_view(operations: Operations, admin: Operator) -> TeamView:
         address_rows=(address,),
         is_address_fit=address.state == "ok",
         can_check_address=bool(settings.public_url),
+        local_address=_format_local_address(settings.host, settings.port),
         has_routes=routing.file is not None,
         people=format_shortened_list(list(routing.file.people), MAX_NAMES_SHOWN) if routing.file else "",
         test_recipient=next(iter(own or approvers), ""),
     )
+
+
+def _format_local_address(host: str, port: int) -> str:
+    host = {"0.0.0.0": "127.0.0.1", "::": "::1"}.get(host, host)
+    return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 
 def _list_paged_approvers(operations: Operations) -> list[Recipient]:

@@ -43,7 +43,8 @@ def suggest_policy(policy: Policy, *, is_agreed: bool) -> None:
         apply_suggestion(policy)
         return
     option = "" if policy.path == os.path.realpath(POLICY_FILE) else f" --policy {policy.path}"
-    print(f"These fixes are not allowed yet. To allow them, run:\n\n  sudo {sys.argv[0]}{option} accept")
+    mode = "suggest" if sys.stdout.isatty() else "accept"  # Without a terminal, `suggest` cannot ask.
+    print(f"These fixes are not allowed yet. To allow them, run:\n\n  sudo {sys.argv[0]}{option} {mode}")
 
 
 def apply_suggestion(policy: Policy) -> None:
