@@ -104,7 +104,7 @@ def render_trust_levels() -> rx.Component:
     return render_folded_panel(
         "Track record",
         render_muted_text(
-            "Each kind of fix has a trust level, which limits it for all services. At Observe, the agents only record "
+            "Each kind of fix earns a level, which limits it for all services. At Observe, the agents only record "
             "it. At Advise, they recommend it. At Ask me, they run it after an approval. Repeated successes raise "
             "the level, and one failure or rollback lowers it."
         ),
