@@ -219,7 +219,7 @@ def describe_trust_change(change: TrustChange) -> str:
 def describe_trust_raise(change: TrustChange) -> str:
     """Return what a person did who raised a trust level, as a clause that follows their name."""
     before, after = TRUST_LEVEL_WORDS[change.before], TRUST_LEVEL_WORDS[change.after]
-    return f"raised the trust level of {change.action} from {before} to {after}"
+    return f"raised the level of {change.action} from {before} to {after}"
 
 
 def build_fault_rows(faults: Mapping[Voter, VoterFault] | None) -> tuple[FaultRow, ...]:

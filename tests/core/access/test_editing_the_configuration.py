@@ -114,8 +114,8 @@ async def test_raising_trust_is_announced_and_needs_a_fresh_sign_in_only_on_the_
         raised = await team.operator.put("/api/trust/scale_out", json={"level": "auto", "reason": "it works"})
         assert raised.is_success, raised.text
         on_page, through_api = list_queued_messages(team)
-        assert "Ana raised the trust level of scale_out from Advise to Ask me." in on_page
-        assert "raised the trust level of scale_out from Ask me to Automatic." in through_api
+        assert "Ana raised the level of scale_out from Advise to Ask me." in on_page
+        assert "raised the level of scale_out from Ask me to Automatic." in through_api
 
 
 async def test_a_session_and_the_operator_token_are_fresh_but_a_personal_token_is_not(tmp_path):
