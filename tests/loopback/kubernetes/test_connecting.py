@@ -152,7 +152,7 @@ async def test_the_saved_cluster_works_and_its_token_is_not_stored_in_clear_text
     kubeconfig, announcements = paste(team.plane, {"token": team.token}), []
     tested = await Form().connect(namespaces=team.namespace, fixes="on", kubeconfig=kubeconfig)
 
-    async def announce(_unit, _subject: str, body: str) -> None:
+    async def announce(_unit, _subject: str, body: str, _left_out: str) -> None:
         announcements.append(body)
 
     settings = Settings(browser_editing="all")
