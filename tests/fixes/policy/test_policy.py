@@ -179,7 +179,7 @@ def test_doing_nothing_needs_no_permission(policy: FilePolicy) -> None:
 def test_without_a_policy_every_action_is_denied_with_the_remedy() -> None:
     answer = decide(DenyAll(), plan())
     assert answer.decision == "deny"
-    assert "IC_POLICY_FILE" in answer.reason
+    assert "Under Allowed fixes, this fix is Off" in answer.reason
 
 
 @pytest.mark.parametrize("name", ["rollback", "scale_out", "raise_pool", "rate_limit", "block_sources"])
