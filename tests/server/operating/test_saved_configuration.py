@@ -15,7 +15,8 @@ from incident_commander.core.store import LedgerKeyUnusable
 from incident_commander.server.operating import startup
 from tests.core.store.databases import migrate_from_template
 
-SECTIONS = SavedSections(texts={"policy": 'name = "ours"'}, keys={"read": "r"}, keys_for_actions={"act": "a"})
+TEXTS = {"policy": 'name = "ours"', "costs": "service,item,low,high,source\ncart,revenue,100,200,finance\n"}
+SECTIONS = SavedSections(texts=TEXTS, keys={"read": "r"}, keys_for_actions={"act": "a"})
 
 
 @pytest.fixture
@@ -39,6 +40,13 @@ def test_applied_settings_are_used_at_the_start_unless_a_variable_sets_them(save
     listed = command("settings")[1]
     assert "IC_ANONYMOUS = none" in listed
     assert "IC_POLICY_FILE = (saved in the database, not shown)" in listed
+
+
+@pytest.mark.usefixtures("processes")
+def test_doctor_checks_the_saved_sections(saved, command):
+    report = command("doctor")[1]
+    assert "the saved policy" in report
+    assert "the saved list of costs: 1 price" in report
 
 
 def test_a_server_never_runs_without_the_saved_access_settings(saved, monkeypatch):

@@ -17,7 +17,7 @@ from incident_commander.web.setup.saved import Saved
 
 def check_cost_file(settings: Settings, saved: Saved) -> HealthRow:
     """Check that the cost file can be read, and that all of its services appear in the telemetry."""
-    if settings.cost_file is None:
+    if (file := settings.find_file("costs")) is None:
         detail = f"a minute of outage is assumed to cost {INDUSTRY_DEFAULT.amount.text()}; set IC_COST_FILE"
         return HealthRow(name=ROW, state="off", detail=detail)
     try:
@@ -25,11 +25,11 @@ def check_cost_file(settings: Settings, saved: Saved) -> HealthRow:
     except ValueError:  # the rows of the telemetry and of the actions say what is wrong
         known = frozenset()
     try:
-        prices = load_costs(settings.cost_file, known).prices
+        prices = load_costs(file, known).prices
     except CostFileError as error:
         return HealthRow(name=ROW, state="down", detail=str(error))
     unchecked = "" if known else "; without metrics the names of services are not checked"
-    return HealthRow.valid(ROW, f"{settings.cost_file}: {format_count(len(prices), 'price')}{unchecked}")
+    return HealthRow.valid(ROW, f"{file}: {format_count(len(prices), 'price')}{unchecked}")
 
 
 async def _known(settings: Settings, saved: Saved) -> frozenset[str]:

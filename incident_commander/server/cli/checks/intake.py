@@ -26,10 +26,10 @@ def check_alert_intake(settings: Settings) -> tuple[HealthRow, ...]:
 
 def _sender_files(settings: Settings) -> tuple[HealthRow, ...]:
     name = "sender files"
-    if not settings.alert_senders:
+    if not (files := settings.find_senders()):
         return ()
     try:
-        senders = load_senders(settings.alert_senders)
+        senders = load_senders(files)
     except SenderFileError as error:
         return (HealthRow(name=name, state="down", detail=str(error)),)
     problems = (

@@ -47,7 +47,7 @@ def try_(
     path = asked if asked in READERS else next((path for path in READERS if path.endswith(asked)), "")
     if endpoint and not path:
         raise typer.BadParameter(f"{endpoint!r} is not one of {', '.join(READERS)}", param_hint="--endpoint")
-    senders = load_senders([*(sender or ()), *read_installed_settings().alert_senders])
+    senders = load_senders([*(sender or ()), *read_installed_settings().find_senders()])
     headers = {name.strip().lower(): text.strip() for name, _, text in (each.partition(":") for each in header or ())}
     read = preview_alerts(_body(file), headers, senders, path)
     if as_json:

@@ -27,7 +27,7 @@ def postmortem(
     versions: Annotated[bool, typer.Option("--versions", help="List the versions instead of writing one.")] = False,
 ) -> None:
     """Write the postmortem of an incident."""
-    status = load_status_file(read_installed_settings().status_file) if public else None
+    status = load_status_file(read_installed_settings().find_file("status")) if public else None
     key = IncidentId(incident.strip() if incident.isprintable() else ascii(incident))
     with exit_on_error(UnknownIncident, NotPossible):
         record, figure = run_on_database("no postmortem was written", lambda database: load_with_figure(database, key))

@@ -21,7 +21,7 @@ def status_page(
     folder: Annotated[Path, typer.Argument(help="The folder to write to. It is created if needed.")],
 ) -> None:
     """Write the public status page as static files, so that you can host it separately from your own systems."""
-    file = load_status_file(read_installed_settings().status_file)
+    file = load_status_file(read_installed_settings().find_file("status"))
     if file is None:
         raise BadSettings("IC_STATUS_FILE is not set, so nothing is public; docs/how-to/reports.md has an example")
     if (folder / INDEX).exists() and not (folder / SUMMARY).exists():
