@@ -25,7 +25,7 @@ from .stored import (
 MAX_ATTEMPTS = 5
 """How often a change is tried if another change is saved while it is being validated."""
 MAX_FIRST_SETUP_AGE = timedelta(hours=1)
-"""How long after the first account was created admins are not told of their own changes, of which Setup makes many."""
+"""Until the first account is this old, admins are not notified of their own changes, because Setup makes many."""
 MAX_FIRST_ACCESS_EVENTS = 50
 """An installation whose ledger has this many changes of access is not new."""
 

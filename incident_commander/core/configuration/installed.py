@@ -9,10 +9,9 @@ from pydantic import JsonValue
 from ..settings import BadSettings, Settings, read_settings
 from ..store import DatabaseUnusable, LedgerKeyUnusable, UnsupportedDatabase
 from ..store.encrypted import EncryptedKey
-from ..store.ledger_key import LedgerKey
 from ..store.upkeep.before_start import read_value_document
 from .saved_variables import SAVED_VARIABLES, UNSAVED_SETTINGS
-from .secret_key import LEDGER_FILE, derive_ledger_key
+from .secret_key import load_ledger_key
 from .stored import KEYS_FOR_ACTIONS, KEYS_FOR_READING, SECTION_TEXTS, SavedSections
 
 T = TypeVar("T")
@@ -52,7 +51,7 @@ def _load_value(settings: Settings, key: EncryptedKey[T]) -> T | None:
     document = read_value_document(settings.resolved_database_url(), key.stored)
     if document is None:
         return None
-    ledger_key = derive_ledger_key(settings) or LedgerKey.load(settings.keys_dir / LEDGER_FILE)
+    ledger_key = load_ledger_key(settings)
     try:
         return key.content.validate_json(ledger_key.cipher.decrypt(key.stored.parse(document).encrypted))
     except (InvalidToken, ValueError):  # The error of a parser can quote a secret.

@@ -44,6 +44,11 @@ def derive_ledger_key(settings: Settings) -> LedgerKey | None:
     return LedgerKey(Ed25519PrivateKey.from_private_bytes(_keys(settings.secret_key.get_secret_value())["ledger"]))
 
 
+def load_ledger_key(settings: Settings) -> LedgerKey:
+    """Return the installation's key without creating one. Raises BadSettings or LedgerKeyUnusable."""
+    return derive_ledger_key(settings) or LedgerKey.load(settings.keys_dir / LEDGER_FILE)
+
+
 def find_key_files(settings: Settings) -> list[Path]:
     """Return the file that the ledger's key comes from. The list is empty if it comes from no file."""
     if settings.secret_key is None:

@@ -3,7 +3,7 @@
 from ..fixes.plan import Plan
 
 MAY_UNDO = "may undo a manual fix"
-"""Each such warning contains these words, by which it is told from a plan's other warnings."""
+"""Each such warning contains these words, which distinguish it from a plan's other warnings."""
 
 
 def find_drift_warning(plan: Plan) -> str:

@@ -10,12 +10,11 @@ from zipfile import ZIP_DEFLATED, BadZipFile, ZipFile
 from pydantic import ValidationError
 
 from incident_commander.core.base import UtcDatetime
-from incident_commander.core.configuration.secret_key import LEDGER_FILE, derive_ledger_key
+from incident_commander.core.configuration.secret_key import LEDGER_FILE, derive_ledger_key, load_ledger_key
 from incident_commander.core.files.private_files import open_atomic_file
 from incident_commander.core.release import RELEASE, Release
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import describe_database_url, upgrade_schema
-from incident_commander.core.store.ledger_key import LedgerKey
 from incident_commander.core.store.upkeep.dump import Dumped, dump_database, is_unused, load_database_dump
 
 from .data_folder import prepare_data_folder
@@ -42,7 +41,7 @@ def write_backup(settings: Settings, path: Path) -> Manifest:
     """Write a backup. It is safe to call this while workers are running. Raises BackupRefused on failure."""
     if path.exists():
         raise BackupRefused(f"{path} exists already; choose a new file name")
-    key = derive_ledger_key(settings) or LedgerKey.load(settings.keys_dir / LEDGER_FILE)
+    key = load_ledger_key(settings)
     made_at = datetime.now(UTC)
     with open_atomic_file(path) as file, ZipFile(file, "w", ZIP_DEFLATED, strict_timestamps=False) as backup:
         with backup.open(_ROWS, "w", force_zip64=True) as rows:

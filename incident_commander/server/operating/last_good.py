@@ -6,12 +6,11 @@ from collections.abc import Mapping
 from cryptography.fernet import InvalidToken
 from pydantic import JsonValue
 
-from incident_commander.core.configuration.secret_key import LEDGER_FILE, derive_ledger_key
+from incident_commander.core.configuration.secret_key import load_ledger_key
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database
 from incident_commander.core.store.encrypted import Ciphertext, EncryptedValues
 from incident_commander.core.store.keys import KeyFamily
-from incident_commander.core.store.ledger_key import LedgerKey
 from incident_commander.core.store.upkeep.before_start import read_value_document
 
 from .parts import OptionalPart
@@ -41,7 +40,7 @@ def read_snapshot(settings: Settings, part: OptionalPart) -> JsonValue:
     stored = read_value_document(settings.resolved_database_url(), _SNAPSHOTS.of(part.name))
     if stored is None:
         raise NothingStored(part.name)
-    key = derive_ledger_key(settings) or LedgerKey.load(settings.keys_dir / LEDGER_FILE)
+    key = load_ledger_key(settings)
     try:
         snapshot: JsonValue = json.loads(key.cipher.decrypt(_SNAPSHOTS.parse(stored).encrypted))
     except InvalidToken:

@@ -66,14 +66,9 @@ def build_systems_step(
         sources: The state of the hosts, clusters and accounts after their last use on this worker.
     """
     systems = list(chain.from_iterable(kind.systems for kind in kinds))
-    failing = tuple(row for row in sources if row.state in ("down", "degraded"))
-    failed = [system.name for system in systems if system.result == "failed"]
-    failed += [kind.title for kind in kinds if kind.problem]
-    if names := failed or [row.name for row in failing]:
-        if not is_for_admin:
-            return ChecklistStep(state="problem", status="There is a problem with a connected system.")
-        status = f"There is a problem with {format_shortened_list(names, MAX_NAMES_SHOWN)}."
-        return ChecklistStep(state="problem", status=status, rows=failing)
+    if problem := _describe_failures(kinds, systems, sources):
+        without_names = ChecklistStep(state="problem", status="There is a problem with a connected system.")
+        return problem if is_for_admin else without_names
     if metrics.state == "problem":
         return ChecklistStep(state="problem", status=metrics.status)
     if any(system.result == "answered" for system in systems) or any(row.result == "ok" for row in sources):
@@ -84,6 +79,20 @@ def build_systems_step(
     if systems or sources:
         return ChecklistStep(status="No connected system has been tested yet.")
     return ChecklistStep(status="No system is connected yet.")
+
+
+def _describe_failures(
+    kinds: Sequence[SystemKind], systems: Sequence[SystemRow], sources: Sequence[HealthRow]
+) -> ChecklistStep | None:
+    """Return a status that names the systems whose test or last use has failed, or None if there are none."""
+    failing_sources = tuple(row for row in sources if row.state in ("down", "degraded"))
+    names = [system.name for system in systems if system.result == "failed"]
+    names += [kind.title for kind in kinds if kind.problem]
+    names = names or [row.name for row in failing_sources]
+    if not names:
+        return None
+    status = f"There is a problem with {format_shortened_list(names, MAX_NAMES_SHOWN)}."
+    return ChecklistStep(state="problem", status=status, rows=failing_sources)
 
 
 def _describe_kind(
