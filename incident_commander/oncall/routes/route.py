@@ -1,5 +1,6 @@
 """Defines a route, which says who is notified of certain alerts and how they escalate."""
 
+import hashlib
 import json
 from collections.abc import Iterator
 from datetime import datetime
@@ -22,10 +23,11 @@ from ..matching import (
     is_about_services,
     parse_alert_matchers,
 )
+from .step_options import MAX_WAIT_MINUTES as MAX_WAIT_MINUTES
+from .step_options import StepOptions
 
 MIN_WAIT_MINUTES = 1
 DEFAULT_WAIT_MINUTES = 10
-MAX_WAIT_MINUTES = 24 * 60
 MAX_ROUTE_NAME_CHARACTERS = 200
 
 
@@ -66,6 +68,8 @@ class Route(Importable):
         then: The recipients to notify next, one at a time, until somebody acknowledges the incident.
         take_within_minutes: The wait after each step, from 1 to 1440 minutes. A list gives one wait for each step, and
             its last number is the wait before the steps repeat.
+        steps: The options of those steps that wait, take turns or choose people's rules.
+        page_any_severity: Whether medium and low alerts page, escalate and repeat as critical and high ones do.
         repeat: How many times the chain is repeated, or true to repeat it until somebody acknowledges. The default is
             true, unless the route notifies only shared channels and has no `then`.
         page_risks_outside: The working hours. A risk pages if its limit is expected before they next begin.
@@ -83,6 +87,8 @@ class Route(Importable):
     take_within_minutes: Annotated[float | tuple[float, ...], BeforeValidator(_waits)] = DEFAULT_WAIT_MINUTES
     repeat: Annotated[bool | int | None, BeforeValidator(_repeats)] = None
     page_risks_outside: HoursList | None = None
+    steps: tuple[StepOptions, ...] = Field(default=(), exclude_if=lambda steps: not steps)
+    page_any_severity: bool = Field(default=False, exclude_if=lambda pages: not pages)
 
     def __repr_args__(self) -> Iterator[tuple[str | None, Any]]:
         # Workers compare a digest of this text to find out whether they would page the same people.
@@ -94,8 +100,17 @@ class Route(Importable):
 
     @cached_property
     def key(self) -> str:
-        """The escalation chain's key, which is stable across reloads. Routes with the same recipients share a key."""
-        return json.dumps([self.notify, self.then])
+        """The escalation chain's key, which is stable across reloads. Routes with the same steps share a key."""
+        if not self.steps and not self.page_any_severity:
+            return json.dumps([self.notify, self.then])
+        options = hashlib.sha256(repr((self.step_options, self.page_any_severity)).encode()).hexdigest()[:12]
+        return json.dumps([self.notify, self.then, [options]])
+
+    @cached_property
+    def step_options(self) -> tuple[StepOptions, ...]:
+        """The options of every step in order, including the steps that set none."""
+        written = {options.number: options for options in self.steps}
+        return tuple(written.get(number) or StepOptions(number=number) for number in range(1, len(self.then) + 2))
 
     @property
     def wait_minutes(self) -> tuple[float, ...]:
@@ -189,4 +204,17 @@ class Route(Importable):
                 f"'take_within_minutes' needs one wait for each step, so its list must have a length of {steps}; "
                 "the last wait is the time before the steps repeat"
             )
+        return self
+
+    @model_validator(mode="after")
+    def _options_have_steps(self) -> Self:
+        numbers = [options.number for options in self.steps]
+        for number in numbers:
+            if number > 1 + len(self.then):
+                raise ValueError(
+                    f"'steps' has options for step {number}, but the route's last step is {1 + len(self.then)}; "
+                    "step 1 is 'notify', and each name in 'then' is another step"
+                )
+            if numbers.count(number) > 1:
+                raise ValueError(f"'steps' has two entries for step {number}; combine them into one")
         return self
