@@ -19,5 +19,12 @@ class Importable(Value):
 
     def __repr_args__(self) -> Iterator[tuple[str | None, Any]]:
         # Workers compare their routes by a digest of this text, also with workers of a version without these keys.
-        unset = (("imported_from", ""), ("link_by_name", True), ("steps", ()), ("page_any_severity", False))
+        unset = (
+            ("imported_from", ""),
+            ("link_by_name", True),
+            ("steps", ()),
+            ("page_any_severity", False),
+            ("urgent", None),
+            ("page_again_after_minutes", None),
+        )
         return (each for each in super().__repr_args__() if each not in unset)

@@ -25,6 +25,11 @@ class ContactAddress:
     recipient: str = field(repr=False)
 
     @property
+    def needs_number(self) -> bool:
+        """Whether it is a call or a text that was written without a number, as `call:` or `sms:`."""
+        return not self.recipient
+
+    @property
     def written(self) -> str:
         """The address as an entry of a `notify` list."""
         return written_address(self.method, self.recipient)
@@ -61,6 +66,8 @@ def parse_contact_address(entry: str) -> ContactAddress | None:
         return None
     prefix, _, rest = entry.strip().partition(":")
     if method := _PREFIXES.get(prefix.lower()):
+        if method != "email" and not rest.strip():
+            return ContactAddress(method, "")
         return ContactAddress(method, normalise_recipient(method, rest))
     if "@" in entry:
         return ContactAddress("email", normalise_recipient("email", entry))

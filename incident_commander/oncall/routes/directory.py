@@ -311,7 +311,7 @@ def _channels(name: str, source: _Source) -> tuple[Iterator[Channel | None], lis
 
 
 def _address_channel(address: ContactAddress, name: str, senders: Senders) -> Channel | None:
-    if address.method not in senders:
+    if address.needs_number or address.method not in senders:
         return None
     try:
         channel = senders[address.method].channel(address.recipient)

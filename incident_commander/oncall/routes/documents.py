@@ -53,7 +53,9 @@ def replace_urls(document: Document, replace: Callable[[str, str], str]) -> Docu
     Args:
         replace: Returns the replacement for a URL and its key, such as `people.ana.notify` or `schedules.shop.ical`.
     """
-    secret = re.compile(r"people\0[^\0]*(\0then)?\0notify|channels\0[^\0]*|schedules\0[^\0]*\0ical(_overrides)?")
+    secret = re.compile(
+        r"people\0[^\0]*(\0urgent)?(\0then)?\0notify|channels\0[^\0]*|schedules\0[^\0]*\0ical(_overrides)?"
+    )
 
     def visit(value: object, keys: tuple[str, ...], depth: int) -> object:
         if isinstance(value, dict) and depth:

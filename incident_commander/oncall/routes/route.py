@@ -28,6 +28,8 @@ from .step_options import StepOptions
 
 MIN_WAIT_MINUTES = 1
 DEFAULT_WAIT_MINUTES = 10
+MAX_ACKNOWLEDGED_MINUTES = 7 * 24 * 60
+"""A week, which is as long as most shifts."""
 MAX_ROUTE_NAME_CHARACTERS = 200
 
 
@@ -72,6 +74,8 @@ class Route(Importable):
         page_any_severity: Whether medium and low alerts page, escalate and repeat as critical and high ones do.
         repeat: How many times the chain is repeated, or true to repeat it until somebody acknowledges. The default is
             true, unless the route notifies only shared channels and has no `then`.
+        page_again_after_minutes: How long an acknowledgement lasts. If alerts still fire then, the steps start again.
+            By default, an acknowledgement lasts until the incident is resolved.
         page_risks_outside: The working hours. A risk pages if its limit is expected before they next begin.
     """
 
@@ -86,6 +90,9 @@ class Route(Importable):
     then: Names = ()
     take_within_minutes: Annotated[float | tuple[float, ...], BeforeValidator(_waits)] = DEFAULT_WAIT_MINUTES
     repeat: Annotated[bool | int | None, BeforeValidator(_repeats)] = None
+    page_again_after_minutes: float | None = Field(
+        default=None, ge=MIN_WAIT_MINUTES, le=MAX_ACKNOWLEDGED_MINUTES, exclude_if=lambda minutes: minutes is None
+    )
     page_risks_outside: HoursList | None = None
     steps: tuple[StepOptions, ...] = Field(default=(), exclude_if=lambda steps: not steps)
     page_any_severity: bool = Field(default=False, exclude_if=lambda pages: not pages)

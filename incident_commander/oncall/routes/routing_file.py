@@ -35,7 +35,7 @@ class RoutingError(ValueError):
 Destinations = Annotated[
     tuple[Annotated[str, AfterValidator(normalise_notify_entry)], ...], BeforeValidator(wrap_single_string)
 ]
-"""Apprise URLs, phone numbers and email addresses."""
+"""Apprise URLs, phone numbers and email addresses. `call:` or `sms:` alone stands for the person's own number."""
 
 
 Urls = Annotated[Destinations, Field(min_length=1)]
@@ -53,6 +53,13 @@ class LaterContact(Value):
         return timedelta(minutes=self.after_minutes)
 
 
+class UrgentRules(Value):
+    """How a person is paged by a step that uses urgent rules. The keys mean the same as the person's own."""
+
+    notify: Destinations
+    then: tuple[LaterContact, ...] = Field(default=(), max_length=10)
+
+
 class NotifiedPerson(Importable):
     """A person who is notified.
 
@@ -60,6 +67,7 @@ class NotifiedPerson(Importable):
         notify: The person's first channels. If there are none, even in their account, `then` is used at once.
         names: The names that schedules use for the person, such as full names, email addresses and PagerDuty IDs.
         then: Fallback contact methods for alerts of critical or high severity, such as an SMS and then a call.
+        urgent: What replaces `notify` and `then` in a step that uses urgent rules. Without it, they apply there too.
         account: The name of the person's account. Its own devices and addresses are notified together with `notify`.
         link_by_name: Whether a person without `account` has the rights of an account that has one of their names.
         time_zone: Where the person lives, so that their pages at night can be counted. It has no effect on paging.
@@ -67,6 +75,7 @@ class NotifiedPerson(Importable):
 
     notify: Destinations
     then: tuple[LaterContact, ...] = Field(default=(), max_length=10)
+    urgent: UrgentRules | None = Field(default=None, exclude_if=lambda rules: rules is None)
     names: Names = ()
     account: str = ""
     link_by_name: bool = Field(default=True, exclude_if=lambda links: links)
@@ -74,8 +83,12 @@ class NotifiedPerson(Importable):
 
     @property
     def destinations(self) -> tuple[str, ...]:
-        """The URLs and addresses of all contacts, in order."""
-        return (*self.notify, *(each for contact in self.then for each in contact.notify))
+        """The URLs and addresses of all contacts, in order, with those of the urgent rules last."""
+        entries: list[str] = []
+        for rules in (self, self.urgent) if self.urgent else (self,):
+            entries += rules.notify
+            entries += (entry for contact in rules.then for entry in contact.notify)
+        return tuple(entries)
 
 
 class Team(Importable):

@@ -18,7 +18,11 @@ WrittenReferences = dict[str, dict[str, str]]
 """For each table, the reference that the admin wrote for each secret, by a keyed digest of its place and its value."""
 WRITTEN_REFERENCES = EncryptedKey("saved/secret references", WrittenReferences)
 
-DESTINATIONS = ("routes.people.*.notify", "routes.people.*.then.notify", "routes.channels")
+DESTINATIONS = (
+    *("routes.people.*.notify", "routes.people.*.then.notify"),
+    *("routes.people.*.urgent.notify", "routes.people.*.urgent.then.notify"),
+    "routes.channels",
+)
 """The places that hold Apprise URLs, phone numbers and email addresses."""
 _SECRET_TEXTS = (
     *("routes.schedules.*.ical", "routes.schedules.*.ical_overrides"),
