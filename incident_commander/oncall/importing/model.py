@@ -7,6 +7,8 @@ that the tool gave them. A reference can point to an object that does not exist,
 from datetime import timedelta
 from typing import Literal
 
+from pydantic import Field
+
 from incident_commander.core.alert import Severity
 from incident_commander.core.base import UtcDatetime, Value
 
@@ -203,6 +205,8 @@ class ImportedRule(Value):
         scope: The conditions that identify the rule's owner in the old tool, such as a team, service or integration.
         conditions: The rule's own conditions that were understood. All of them must hold.
         unknown_conditions: Further conditions that were not understood, as the old tool shows them.
+        suggested_matchers: For an unknown condition, matchers that probably mean the same, separated by commas. They
+            are only a guess, so they are never saved unless a person confirms them.
         severities: The severities that the rule is limited to, if any.
         windows: The times that the rule is limited to, if any.
         escalation: The ID of the escalation, or None if the rule notifies nobody on purpose.
@@ -212,6 +216,7 @@ class ImportedRule(Value):
     scope: tuple[ImportedCondition, ...] = ()
     conditions: tuple[ImportedCondition, ...] = ()
     unknown_conditions: tuple[str, ...] = ()
+    suggested_matchers: dict[str, str] = Field(default_factory=dict, exclude_if=lambda suggested: not suggested)
     severities: tuple[Severity, ...] | None = None
     windows: tuple[WeeklyWindow, ...] = ()
     escalation: str | None
