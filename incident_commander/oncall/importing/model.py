@@ -37,11 +37,11 @@ class ImportFinding(Value):
 
 
 class ImportedContact(Value):
-    """One way in which a person is notified of an urgent alert.
+    """One way in which a person is notified.
 
     Attributes:
         address: A phone number with its country code, such as `+14155550123`, or an email address. It is empty for a
-            push to the old tool's app.
+            push to the old tool's app, and for a call or a text whose number the tool does not show.
         after: The time since the person's first notification.
     """
 
@@ -55,6 +55,7 @@ class ImportedPerson(Value):
 
     Attributes:
         aliases: The person's other names, such as a user name or a Slack user ID.
+        urgent_contacts: What replaces `contacts` in a step that uses urgent rules, if the person has such rules.
     """
 
     id: str
@@ -62,6 +63,7 @@ class ImportedPerson(Value):
     email: str = ""
     aliases: tuple[str, ...] = ()
     contacts: tuple[ImportedContact, ...] = ()
+    urgent_contacts: tuple[ImportedContact, ...] = ()
 
 
 class ImportedTeam(Value):
@@ -163,11 +165,28 @@ class ImportedTarget(Value):
     id: str
 
 
+class AlertThreshold(Value):
+    """The number of alerts that must arrive within a period."""
+
+    min_alerts: int
+    within: timedelta
+
+
 class ImportedStep(Value):
-    """A step of an escalation. `after` is the time since the alert, not since the previous step."""
+    """A step of an escalation. It waits for its time, then for its threshold, and then for its windows.
+
+    Attributes:
+        after: The time since the alert, not since the previous step. Waits for thresholds and windows do not count.
+        takes_turns: Whether each escalation pages only the next of the targets.
+        rules: Which of each person's contacts are used. By default, the alert's severity decides.
+    """
 
     after: timedelta
     targets: tuple[ImportedTarget, ...]
+    threshold: AlertThreshold | None = None
+    windows: tuple[WeeklyWindow, ...] = ()
+    takes_turns: bool = False
+    rules: Literal["urgent", "ordinary"] | None = None
 
 
 class ImportedEscalation(Value):
@@ -177,6 +196,7 @@ class ImportedEscalation(Value):
         repeats: How many times the steps are repeated.
         repeats_after: The wait between the last step and a repetition.
         is_complete: Whether every step was understood. If not, a finding explains it, and it never becomes a mute.
+        pages_any_severity: Whether the steps are the same for alerts of every severity.
     """
 
     id: str
@@ -185,6 +205,7 @@ class ImportedEscalation(Value):
     repeats: int = 0
     repeats_after: timedelta | None = None
     is_complete: bool = True
+    pages_any_severity: bool = False
 
 
 class ImportedCondition(Value):
@@ -210,6 +231,7 @@ class ImportedRule(Value):
         severities: The severities that the rule is limited to, if any.
         windows: The times that the rule is limited to, if any.
         escalation: The ID of the escalation, or None if the rule notifies nobody on purpose.
+        acknowledgement_timeout: The time after which an acknowledged alert pages again, if there is one.
     """
 
     name: str
@@ -220,6 +242,7 @@ class ImportedRule(Value):
     severities: tuple[Severity, ...] | None = None
     windows: tuple[WeeklyWindow, ...] = ()
     escalation: str | None
+    acknowledgement_timeout: timedelta | None = None
 
 
 class HeartbeatToImport(Value):

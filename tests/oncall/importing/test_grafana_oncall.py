@@ -151,7 +151,7 @@ async def test_levels_overrides_and_swaps_apply_even_if_the_list_misses_a_shift(
     await assert_on_call(api, {f"03-{day:02} 10:00": who for day, who in enumerate(["c", "a", "b", "bd", "a", "d"], 8)})
 
 
-async def test_a_thousand_people_take_few_requests_and_missing_phone_numbers_are_reported():
+async def test_a_thousand_people_take_few_requests_and_a_text_keeps_its_place():
     steps = [{"type": "notify_by_mobile_app"}, {"type": "wait", "duration": 300}, {"type": "notify_by_sms"}]
     api = GrafanaOnCall(
         users=[*(user(f"U{n}", f"user{n}", teams=["T"]) for n in range(1000)), user("V", "viewer", role="viewer")],
@@ -166,9 +166,8 @@ async def test_a_thousand_people_take_few_requests_and_missing_phone_numbers_are
 
     assert len(organisation.people) == len(organisation.teams[0].members) == 1000
     contacts = [(each.method, each.after) for each in organisation.people[0].contacts]
-    assert contacts == [("push", timedelta()), ("email", timedelta(minutes=5))]
-    viewers, phones = organisation.findings
-    assert (viewers.subject, phones.subject.endswith("and 980 more")) == ("viewer", True)
+    assert contacts == [("push", timedelta()), ("email", timedelta()), ("sms", timedelta(minutes=5))]
+    assert [finding.subject for finding in organisation.findings] == ["viewer"]
     assert len(api.requests) < 60
     assert {(each.method, each.url.host) for each in api.requests} == {("GET", "oncall.example.com")}
     shares = [each.share for each in api.progress]

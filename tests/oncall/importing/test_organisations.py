@@ -118,7 +118,7 @@ async def test_example_alerts_page_everybody_whom_the_old_tool_pages_first(moved
     for number, page in enumerate(moved.mock.expected_pages):
         alert = await received(page, tmp_path / str(number))
         routes = choose_routes(moved.routes.routes, RouteCriteria.of(alert), page.at)
-        here = moved.members(name for route in routes for name in route.notify)
+        here = moved.members(name for route in routes for name in paged_first(route))
         there = moved.members(moved.name_of.get(each.lower(), each) for each in page.targets)
         exact += here == there
         if here != there:
@@ -127,6 +127,12 @@ async def test_example_alerts_page_everybody_whom_the_old_tool_pages_first(moved
             missed.append(page.why)
     print(f"{moved.organisation.tool}: {exact} alerts page the same people; {len(missed)} leave somebody out")
     assert not missed
+
+
+def paged_first(route):
+    """Return the names in the first step. Simultaneous steps with other rules follow it by one minute."""
+    follows_at_once = route.wait_minutes[0] == 1 and len({step.rules for step in route.step_options[:2]}) == 2
+    return (*route.notify, *route.then[:1]) if follows_at_once else route.notify
 
 
 async def received(page, folder):

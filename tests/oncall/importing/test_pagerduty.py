@@ -18,8 +18,9 @@ async def test_a_thousand_people_take_ten_requests_and_no_routing_key_is_kept():
     api, progress = pagerduty(1000), []
     organisation = await imported(SOURCE, api, report=progress.append)
     assert (len(organisation.people), sum(each.startswith("/users") for each in api.requests)) == (1000, 10)
-    contacts = [(each.method, each.address, each.after.seconds) for each in organisation.people[7].contacts]
+    contacts = [(each.method, each.address, each.after.seconds) for each in organisation.people[7].urgent_contacts]
     assert contacts == [("email", "person7@example.com", 0), ("sms", "+14155550007", 120)]
+    assert [(each.method, each.after.seconds) for each in organisation.people[7].contacts] == [("email", 1800)]
     assert organisation.teams[0].members == ("U0", "U1", "U2")
     shares = [each.share for each in progress]
     assert shares == sorted(shares)
@@ -51,10 +52,19 @@ async def test_incidents_escalate_only_while_their_urgency_is_high():
     high, low = organisation.escalations
     assert [each.after.seconds for each in high.steps] == [0, 600]
     assert (high.repeats, high.repeats_after) == (2, timedelta(minutes=20))
-    assert (low.steps, low.repeats) == (high.steps[:1], 0)
+    assert (low.steps, low.repeats) == ((high.steps[0].updated({"rules": "ordinary"}),), 0)
     rules = [(each.escalation, [window.start_minute // 60 for window in each.windows]) for each in organisation.rules]
     assert rules == [(high.id, [9, 105]), (low.id, [])] * 2
-    assert "low-urgency" in problems(organisation, "checkout")
+    assert {step.rules for step in high.steps} == {"urgent"}
+
+
+@pytest.mark.parametrize(("urgency", "pages_any_severity"), [("high", True), ("severity_based", False)])
+async def test_a_service_keeps_its_urgency_and_its_acknowledgement_timeout(urgency, pages_any_severity):
+    service = {"incident_urgency_rule": {"urgency": urgency}, "acknowledgement_timeout": 1800}
+    plan = plan_import(await imported(SOURCE, pagerduty(service=service)), None, NOW)
+    route = plan.routing_file().routes[0]
+    assert (route.page_any_severity, route.page_again_after_minutes) == (pages_any_severity, 30)
+    assert not [finding for finding in plan.findings if "no routing rule uses it" in finding.problem]
 
 
 async def test_what_cannot_be_converted_is_reported():
@@ -75,11 +85,11 @@ async def test_what_cannot_be_converted_is_reported():
     for subject, said in {
         "Person 0": "SMS notification after 2 minutes",
         "Teams": "could not be read",
-        "Turns": "round robin",
         "Upgrade": "not imported",
         "checkout": "disabled",
     }.items():
         assert said in problems(organisation, subject)
+    assert organisation.escalations[0].steps[0].takes_turns
 
 
 def with_second_service():

@@ -37,7 +37,7 @@ async def test_only_the_invalid_part_is_left_out_and_later_pages_are_read():
     odd = person(1) | {"notification_rules": [None, *person(1)["notification_rules"]]}
     api.paths["/users"] = paged("users", [None, {"name": "Nameless"}, odd, *map(person, range(2, 150))])
     organisation = await imported(PAGERDUTY, api)
-    assert (len(organisation.people), len(organisation.people[0].contacts)) == (149, 2)
+    assert (len(organisation.people), len(organisation.people[0].urgent_contacts)) == (149, 2)
     assert [each.name for each in organisation.schedules[0].rotations] == ["Weekly"]
     assert "schedule_layers.0.rotation_virtual_start" in problems(organisation, "Payments schedule")
     assert "part of notification_rules was ignored" in problems(organisation, "Person 1")

@@ -41,7 +41,7 @@ def convert_rule_conditions(rule: ImportedRule, *, mutes: bool) -> Document:
     conditions = {
         "matchers": list(map(str, matchers)),
         "severities": list(rule.severities or ()),
-        "hours": list(map(_hours, rule.windows)),
+        "hours": list(map(format_weekly_window, rule.windows)),
     }
     return {key: values for key, values in conditions.items() if values}
 
@@ -71,13 +71,14 @@ def _is_valid(condition: ImportedCondition) -> bool:
 
 def _is_valid_window(window: WeeklyWindow) -> bool:
     try:
-        parse_weekly_hours(_hours(window))
+        parse_weekly_hours(format_weekly_window(window))
     except ValueError:
         return False
     return window.start_minute < window.end_minute
 
 
-def _hours(window: WeeklyWindow) -> str:
+def format_weekly_window(window: WeeklyWindow) -> str:
+    """Return a window as the routes file writes it, such as `Fri 18:00-Mon 09:00 Europe/Berlin`."""
     start, end = window.start_minute, min(window.end_minute, window.start_minute + WEEK_MINUTES)
     last_day = "" if start // DAY_MINUTES == end // DAY_MINUTES else f"{_day(end)} "
     return f"{_day(start)} {format_clock_time(start)}-{last_day}{format_clock_time(end)} {window.time_zone}"

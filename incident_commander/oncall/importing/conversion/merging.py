@@ -125,9 +125,8 @@ class Merge:
     def comparable(self, key: str, entry: Document) -> Document:
         """Return the part of an entry that imports maintain, in a form that does not change when a name changes."""
         if key == "people":
-            return build_routes_document(
-                NotifiedPerson.model_validate({"notify": entry["notify"], "then": entry.get("then", ())})
-            )
+            contacts = {"notify": entry["notify"], "then": entry.get("then", ()), "urgent": entry.get("urgent")}
+            return build_routes_document(NotifiedPerson.model_validate(contacts))
         hidden = {each: True for each in CALENDARS if each in entry}  # a saved URL cannot be read
         content = {each: value for each, value in entry.items() if each not in (ORIGIN, "name")} | hidden
         content = with_names(content, lambda name: self._origins.get(name, name))

@@ -7,11 +7,11 @@ from datetime import timedelta
 from itertools import pairwise
 
 from incident_commander.core.texts.messages import format_shortened_list
-from incident_commander.oncall.channels.addresses import BadAddress, build_contact_entry
+from incident_commander.oncall.channels.addresses import BadAddress, build_contact_entry, written_address
 from incident_commander.oncall.routes.documents import Document
 from incident_commander.oncall.routes.route import MAX_WAIT_MINUTES
 
-from ..model import ImportedPerson, ImportFinding
+from ..model import ImportedContact, ImportedPerson, ImportFinding
 from .confirmed_pairs import describe_namesakes
 from .merging import MAX_NAMED, ORIGIN, Merge, convert_to_valid_name, fold_name, list_person_names
 from .recognition import collect_person_addresses, find_namesakes, recognise_people
@@ -27,9 +27,14 @@ _EDIT_THEM = "Edit them on the People tab of the On call page."
 _ADD_NUMBERS = "Add their phone numbers on the People tab of the On call page."
 _REMARKS = {
     "push": (
-        "Push notifications to the app of {tool} cannot be imported, so another contact is paged at once for {names}.",
+        "Push notifications to the app of {tool} cannot be imported, so other contacts take their place for {names}.",
         "Invite them, so that they can turn on push notifications on their Account page.",
         False,
+    ),
+    "number": (
+        "{tool} does not show phone numbers. Calls and texts are skipped until you add a number for {names}.",
+        _ADD_NUMBERS,
+        True,
     ),
     "email": ("Only an email address is known for {names}. An email may not wake anybody.", _ADD_NUMBERS, True),
     "nothing": ("No phone number or email address is known for {names}, so they cannot be paged.", _EDIT_THEM, True),
@@ -116,8 +121,8 @@ def _update(merge: Merge, person: ImportedPerson, name: str, remarks: _Remarks) 
     merge.claim(name, origin)
     contacts = _contacts(person, name, defaultdict(list))
     if was_theirs and merge.versions.knows(origin):
-        merge.put("people", name, entry | contacts)
-    elif not (entry.get("notify") or entry.get("then") or entry.get("account")):
+        merge.put("people", name, {key: value for key, value in entry.items() if key != "urgent"} | contacts)
+    elif not (entry.get("notify") or entry.get("then") or entry.get("urgent") or entry.get("account")):
         entry.update(_contacts(person, name, remarks))
         merge.versions.remember(origin, merge.comparable("people", entry))
         if entry["notify"]:
@@ -129,10 +134,17 @@ def _update(merge: Merge, person: ImportedPerson, name: str, remarks: _Remarks) 
 
 
 def _contacts(person: ImportedPerson, name: str, remarks: _Remarks) -> Document:
-    """Return a person's `notify` and `then`. The first contact is paged at once, and the others keep their times."""
-    timed = _timed_addresses(person, name, remarks)
-    if all("@" in address for _, address in timed):
-        remarks["email" if timed else "nothing"].append(name)
+    """Return a person's `notify` and `then`, and their `urgent` rules if those differ."""
+    ordinary = _timed_addresses(person.contacts, person.email, name, remarks)
+    urgent = _timed_addresses(person.urgent_contacts or person.contacts, person.email, name, remarks)
+    if all("@" in address for _, address in urgent):
+        remarks["email" if urgent else "nothing"].append(name)
+    rules = _build_rules(ordinary, name, remarks)
+    return rules if urgent == ordinary else rules | {"urgent": _build_rules(urgent, name, remarks)}
+
+
+def _build_rules(timed: Sequence[tuple[float, str]], name: str, remarks: _Remarks) -> Document:
+    """Return `notify` and `then`. The first contact is paged at once, and the others keep their times."""
     groups: dict[float, dict[str, None]] = {}
     for minutes, address in timed:
         groups.setdefault(minutes if minutes > timed[0][0] else 0, {})[address] = None
@@ -145,14 +157,24 @@ def _contacts(person: ImportedPerson, name: str, remarks: _Remarks) -> Document:
     return {"notify": list(groups.get(0, ())), "then": later[:MAX_LATER_CONTACTS]}
 
 
-def _timed_addresses(person: ImportedPerson, name: str, remarks: _Remarks) -> list[tuple[float, str]]:
-    """Return a person's addresses with their times in minutes. The first phone number takes the place of a push."""
+def _timed_addresses(
+    contacts: Sequence[ImportedContact], email: str, name: str, remarks: _Remarks
+) -> list[tuple[float, str]]:
+    """Return addresses with their times in minutes. The first phone number takes the place of a push.
+
+    A call or a text without a number stays in its place. If no other address is left, `email` is added.
+    """
+    without_number: list[tuple[float, str]] = []
     timed: list[tuple[float, str]] = []
     pushed_at: list[float] = []
-    for contact in sorted(person.contacts, key=lambda each: each.after):
+    for contact in sorted(contacts, key=lambda each: each.after):
         minutes = contact.after / timedelta(minutes=1)
         if contact.method == "push":
             pushed_at.append(minutes)
+            continue
+        if contact.method != "email" and not contact.address:
+            without_number.append((minutes, written_address(contact.method, "")))
+            remarks["number"].append(name)
             continue
         try:
             timed.append((minutes, build_contact_entry(contact.method, contact.address)))
@@ -165,8 +187,8 @@ def _timed_addresses(person: ImportedPerson, name: str, remarks: _Remarks) -> li
         timed[phone] = (min(pushed_at[0], timed[phone][0]), timed[phone][1])
     if not timed:
         with suppress(BadAddress):  # the report says that this person cannot be paged
-            timed.append((0, build_contact_entry("email", person.email)))
-    return sorted(timed, key=lambda each: each[0])
+            timed.append((0, build_contact_entry("email", email)))
+    return sorted((*without_number, *timed), key=lambda each: each[0])
 
 
 def _logins(person: ImportedPerson) -> list[str]:

@@ -128,8 +128,8 @@ def _relevant_findings(organisation: Organisation) -> list[ImportFinding]:
 
 def _general_findings(organisation: Organisation) -> list[ImportFinding]:
     problem = (
-        "Routes ignore letter case and accept common synonyms. Low-severity alerts notify nobody, and medium-severity "
-        "alerts notify only the first step. If nobody is on call in a route's only step, everybody is paged."
+        "Routes ignore letter case and accept common synonyms. "
+        "If nobody is on call in a route's only step, everybody is paged."
     )
     advice = "Check the routes of your most important alerts on the Escalation tab of the On call page."
     finding = ImportFinding(kind="rule", subject="All rules", problem=problem, advice=advice, affects_paging=False)

@@ -47,9 +47,11 @@ def find_namesakes(merge: Merge, people: Iterable[ImportedPerson], known: Mappin
 def collect_person_addresses(person: Document) -> set[str]:
     """Return the phone numbers and email addresses that a person in the routes is paged on, in a comparable form."""
     addresses = set()
-    for entry in (each for contact in (person, *person.get("then", ())) for each in contact.get("notify", ())):
+    urgent = person.get("urgent") or {}
+    contacts = (person, *person.get("then", ()), urgent, *urgent.get("then", ()))
+    for entry in (each for contact in contacts for each in contact.get("notify", ())):
         with suppress(BadAddress):
-            if address := parse_contact_address(entry):
+            if (address := parse_contact_address(entry)) and not address.needs_number:
                 addresses.add(build_phone_number_key(address.recipient).casefold())
     return addresses
 
@@ -155,9 +157,11 @@ def _user_identifiers(person: ImportedPerson) -> set[str]:
 
 
 def _emails(person: ImportedPerson) -> set[str]:
-    addresses = (person.email, *(contact.address for contact in person.contacts if contact.method == "email"))
+    contacts = (*person.contacts, *person.urgent_contacts)
+    addresses = (person.email, *(contact.address for contact in contacts if contact.method == "email"))
     return {address.strip().casefold() for address in addresses if "@" in address}
 
 
 def _phones(person: ImportedPerson) -> set[str]:
-    return {build_phone_number_key(contact.address) for contact in person.contacts if normalise_number(contact.address)}
+    contacts = (*person.contacts, *person.urgent_contacts)
+    return {build_phone_number_key(contact.address) for contact in contacts if normalise_number(contact.address)}

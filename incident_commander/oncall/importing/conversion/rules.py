@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.utilities.shortening import flatten_text
 from incident_commander.oncall.routes.documents import Document
-from incident_commander.oncall.routes.route import MAX_ROUTE_NAME_CHARACTERS
+from incident_commander.oncall.routes.route import MAX_ACKNOWLEDGED_MINUTES, MAX_ROUTE_NAME_CHARACTERS, MIN_WAIT_MINUTES
 
 from ..model import ImportedRule, Organisation
 from .conditions import convert_rule_conditions, make_rule_expressible
@@ -63,7 +63,7 @@ class RuleConverter:
                 key, name = compute_entry_digest(conditions), _route_name(routed.rule)
                 seen[key] += 1
                 steps = build_route_steps(routed.timeline, self._targets, f"{key}-{seen[key]}", name)
-                routes.append({"name": name} | conditions | steps)
+                routes.append({"name": name} | conditions | steps | _convert_timeout(routed))
             else:
                 problem = (
                     "The rule mutes all remaining alerts. Here, those alerts take the last route and page somebody."
@@ -91,6 +91,9 @@ class RuleConverter:
                     "rule", rule.name, problem, "Choose its steps on the Escalation tab of the On call page."
                 )
             self._report_differences(rule, mutes=not timeline.steps)
+            if timeline.steps and not timeline.pages_any_severity and "low" in (rule.severities or ()):
+                problem = "The rule pages for low-severity alerts. Here, those alerts notify nobody."
+                self._merge.report("rule", rule.name, problem, "Let its route page at any severity.")
             if timeline.steps or not rule.unknown_conditions:
                 yield Routed(rule, timeline)
 
@@ -110,9 +113,14 @@ class RuleConverter:
         elif mutes and rule.conditions:
             problem = "These alerts notify nobody, as in the old tool."
             self._merge.report("rule", rule.name, problem, _CHECK_ROUTE, affects_paging=False)
-        if not mutes and "low" in (rule.severities or ()):
-            problem = "The rule pages for low-severity alerts. Here, those alerts notify nobody."
-            self._merge.report("rule", rule.name, problem, "Give the alerts that must page a higher severity.")
+
+
+def _convert_timeout(routed: Routed) -> Document:
+    timeout = routed.rule.acknowledgement_timeout
+    if timeout is None or not routed.timeline.steps:
+        return {}
+    minutes = round(timeout.total_seconds() / 60, 2)
+    return {"page_again_after_minutes": min(max(minutes, MIN_WAIT_MINUTES), MAX_ACKNOWLEDGED_MINUTES)}
 
 
 def _route_name(rule: ImportedRule) -> str:

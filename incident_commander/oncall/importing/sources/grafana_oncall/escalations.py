@@ -1,34 +1,28 @@
 """Converts Grafana OnCall's escalation chains."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
 from datetime import timedelta
 
 from incident_commander.oncall.importing import model
 
+from ..times import DAY_MINUTES, EVERY_DAY, build_weekly_windows
 from . import shapes
 
 _DEFAULT_WAIT = timedelta(minutes=5)
 _REPEATS = 5
 """How often Grafana OnCall repeats a chain. It cannot be configured."""
 _ROUND_ROBIN = "notify_person_next_each_time"
+_IF_TIME = "notify_if_time_from_to"
+_IF_ALERTS = "notify_if_num_alerts_in_window"
+_MIN_WINDOW_MINUTES = 5
+"""If both times are equal, Grafana OnCall waits for that moment. A window must be long enough not to be missed."""
 _ADD_A_CHANNEL = "Add the channel on the On call page, and add it to the route."
 _CHECK_THE_ROUTE = "Check the route's steps on the On call page."
 _UNCONVERTED = {
-    _ROUND_ROBIN: (
-        "pages its people in turn. Here, it pages all of them at once",
-        "To page one person at a time, put them in a schedule.",
-    ),
     "notify_user_group": ("pages a Slack user group, and was left out", "Add the group's members to the route."),
     "notify_whole_channel": ("notifies a whole Slack channel, and was left out", _ADD_A_CHANNEL),
     "trigger_webhook": ("calls an outgoing webhook, and was left out", _ADD_A_CHANNEL),
-    "notify_if_time_from_to": (
-        "continues only at certain times of day. Here, the later steps are paged at any time",
-        "To limit the times, set the route's hours.",
-    ),
-    "notify_if_num_alerts_in_window": (
-        "continues only after a number of alerts. Here, the first alert is enough",
-        "Move the threshold into the alert rule.",
-    ),
     "resolve": (
         "resolves the alert. Here, the incident stays open until its alerts are resolved or somebody closes it",
         "Check that the sender resolves its alerts.",
@@ -41,72 +35,139 @@ _UNCONVERTED = {
 """The end of a sentence that begins with `Step N`, and the advice, for each type of step that has no equivalent."""
 _UNKNOWN = ("names nobody or has an unknown type, and was left out", _CHECK_THE_ROUTE)
 _AFTER_REPEATS = ("runs only after the chain has been repeated. Here, it is part of every round", _CHECK_THE_ROUTE)
+_CONDITION_LEFT_OUT = (
+    "has a condition that was left out because of the steps after it, so people can be paged earlier here",
+    _CHECK_THE_ROUTE,
+)
+_COUNTS_DIFFERENTLY = (
+    "counts every notification from the sender. Here, an alert that is sent again while it fires counts only once",
+    "If the sender repeats one alert, lower the step's number of alerts on the On call page.",
+)
+_WAIT_BEFORE_COUNT = (
+    "counts alerts before a wait. Here, the wait comes first, so people can be paged earlier",
+    _CHECK_THE_ROUTE,
+)
 
 
 def convert_escalation_chains(
     chains: Sequence[shapes.GrafanaNamedItem],
     policies: Sequence[shapes.GrafanaEscalationStep],
+    users: Sequence[shapes.GrafanaUser],
     findings: list[model.ImportFinding],
 ) -> tuple[model.ImportedEscalation, ...]:
     """Return the chains as escalations, and report each step that has no equivalent."""
-    if len({bool(each.important) for each in policies if _targets(each)}) > 1:
-        used = "important" if prefers_important_rules(policies) else "default"
-        problem = f"Each person has one set of notification rules here. Their {used} rules were imported."
-        advice = "Check on the People tab that these rules wake people up."
-        findings.append(
-            model.ImportFinding(kind="account", subject="Notification rules", problem=problem, advice=advice)
+    usernames = {user.id: user.username for user in users}
+    in_order = sorted(policies, key=lambda policy: policy.position)
+    escalations = []
+    for chain in chains:
+        reader = _ChainReader(usernames)
+        reader.read([policy for policy in in_order if policy.escalation_chain_id == chain.id])
+        escalations.append(reader.build_escalation(chain))
+        findings += (
+            model.ImportFinding(kind="escalation", subject=chain.title, problem=f"Step {number} {text}.", advice=advice)
+            for number, text, advice in sorted(reader.problems)
         )
-    in_order = sorted(policies, key=lambda each: each.position)
-    return tuple(
-        _escalation(chain, [each for each in in_order if each.escalation_chain_id == chain.id], findings)
-        for chain in chains
-    )
+    return tuple(escalations)
 
 
-def prefers_important_rules(policies: Sequence[shapes.GrafanaEscalationStep]) -> bool:
-    """Return whether most steps page people by their important notification rules, not by their default ones."""
-    paging = [bool(each.important) for each in policies if _targets(each)]
-    return paging.count(True) > paging.count(False)
+@dataclass(frozen=True, slots=True)
+class _Condition:
+    """A step that holds the chain until certain hours or a number of alerts. `after` is the sum of earlier waits."""
+
+    number: int
+    after: timedelta
+    policy: shapes.GrafanaEscalationStep
 
 
-def convert_wait(seconds: int | None) -> timedelta:
-    return timedelta(seconds=seconds) if seconds else _DEFAULT_WAIT
+@dataclass(slots=True)
+class _ChainReader:
+    """Reads the steps of one chain.
 
+    Attributes:
+        conditions: The conditions since the last step that pages. They become options of the next one.
+        last_wait: The wait before the chain repeats, or None if it does not repeat.
+    """
 
-def _escalation(
-    chain: shapes.GrafanaNamedItem,
-    policies: Sequence[shapes.GrafanaEscalationStep],
-    findings: list[model.ImportFinding],
-) -> model.ImportedEscalation:
-    targets: dict[timedelta, list[model.ImportedTarget]] = {}
-    problems: list[tuple[int, str, str]] = []
-    elapsed = timedelta()
-    last_wait: timedelta | None = None  # set once the chain repeats
-    for number, policy in enumerate(policies, 1):
-        if policy.type == "wait":
-            elapsed += convert_wait(policy.duration)
-        elif policy.type == "repeat_escalation":
-            last_wait = elapsed - max(targets, default=elapsed)
-        elif problem := _problem(policy, follows_repeats=last_wait is not None):
-            problems.append((number, *problem))
-        if policy.type == "resolve":
-            break
-        if paged := _targets(policy):
-            targets.setdefault(elapsed, []).extend(paged)
-    findings += (
-        model.ImportFinding(kind="escalation", subject=chain.title, problem=f"Step {number} {problem}.", advice=advice)
-        for number, problem, advice in problems
-    )
-    return model.ImportedEscalation(
-        id=chain.id,
-        name=chain.title,
-        steps=tuple(
-            model.ImportedStep(after=after, targets=tuple(dict.fromkeys(each))) for after, each in targets.items()
-        ),
-        repeats=0 if last_wait is None else _REPEATS,
-        repeats_after=last_wait or None,
-        is_complete=not problems,
-    )
+    usernames: Mapping[str, str]
+    steps: list[model.ImportedStep] = field(default_factory=list)
+    problems: list[tuple[int, str, str]] = field(default_factory=list)
+    conditions: list[_Condition] = field(default_factory=list)
+    elapsed: timedelta = timedelta()
+    last_wait: timedelta | None = None
+
+    def read(self, policies: Sequence[shapes.GrafanaEscalationStep]) -> None:
+        for number, policy in enumerate(policies, 1):
+            if policy.type == "wait":
+                self.elapsed += timedelta(seconds=policy.duration) if policy.duration else _DEFAULT_WAIT
+            elif policy.type in (_IF_TIME, _IF_ALERTS):
+                self.conditions.append(_Condition(number, self.elapsed, policy))
+            elif policy.type == "repeat_escalation":
+                self.last_wait = self.elapsed - max((step.after for step in self.steps), default=self.elapsed)
+                self._leave_out_conditions()
+            elif problem := _problem(policy, follows_repeats=self.last_wait is not None):
+                self.problems.append((number, *problem))
+            if policy.type == "resolve":
+                break
+            if _targets(policy):
+                self.steps.append(self._build_step(policy))
+
+    def build_escalation(self, chain: shapes.GrafanaNamedItem) -> model.ImportedEscalation:
+        waits_first = bool(self.steps and self.steps[0].after)
+        return model.ImportedEscalation(
+            id=chain.id,
+            name=chain.title,
+            steps=tuple(self.steps),
+            repeats=0 if self.last_wait is None else _REPEATS,
+            repeats_after=self.last_wait if self.last_wait or waits_first else None,
+            is_complete=not self.problems,
+            pages_any_severity=True,
+        )
+
+    def _build_step(self, policy: shapes.GrafanaEscalationStep) -> model.ImportedStep:
+        targets = list(dict.fromkeys(_targets(policy)))
+        if policy.type == _ROUND_ROBIN:  # Grafana OnCall goes through them by user name
+            targets.sort(key=lambda target: self.usernames.get(target.id, ""))
+        windows = self._take_windows()  # a step waits for its hours last
+        threshold = self._take_threshold()
+        self._leave_out_conditions()
+        return model.ImportedStep(
+            after=self.elapsed,
+            targets=tuple(targets),
+            threshold=threshold,
+            windows=windows,
+            takes_turns=policy.type == _ROUND_ROBIN,
+            rules="urgent" if policy.important else "ordinary",
+        )
+
+    def _take_condition(self, kind: str) -> _Condition | None:
+        return self.conditions.pop() if self.conditions and self.conditions[-1].policy.type == kind else None
+
+    def _take_windows(self) -> tuple[model.WeeklyWindow, ...]:
+        """Return the hours of the last condition, which are in UTC. A wait after it moves them by its length."""
+        if (condition := self._take_condition(_IF_TIME)) is None:
+            return ()
+        opens, closes = condition.policy.notify_if_time_from, condition.policy.notify_if_time_to
+        if opens is None or closes is None:  # Grafana OnCall skips such a step
+            return ()
+        start, end = (clock.hour * 60 + clock.minute for clock in (opens, closes))
+        delay = (self.elapsed - condition.after) // timedelta(minutes=1)
+        return build_weekly_windows(EVERY_DAY, start + delay, (end - start) % DAY_MINUTES or _MIN_WINDOW_MINUTES, "UTC")
+
+    def _take_threshold(self) -> model.AlertThreshold | None:
+        """Return the threshold of the last condition. Grafana OnCall continues only above its number."""
+        if (condition := self._take_condition(_IF_ALERTS)) is None:
+            return None
+        alerts, minutes = condition.policy.num_alerts_in_window, condition.policy.num_minutes_in_window
+        if not alerts or not minutes:
+            return None
+        self.problems.append((condition.number, *_COUNTS_DIFFERENTLY))
+        if condition.after < self.elapsed:
+            self.problems.append((condition.number, *_WAIT_BEFORE_COUNT))
+        return model.AlertThreshold(min_alerts=alerts + 1, within=timedelta(minutes=minutes))
+
+    def _leave_out_conditions(self) -> None:
+        self.problems += ((condition.number, *_CONDITION_LEFT_OUT) for condition in self.conditions)
+        self.conditions.clear()
 
 
 def _problem(policy: shapes.GrafanaEscalationStep, *, follows_repeats: bool) -> tuple[str, str] | None:

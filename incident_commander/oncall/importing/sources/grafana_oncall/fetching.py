@@ -15,7 +15,7 @@ from ..pagination import MAX_PAGES, build_endless_list_error, quote_path_segment
 from ..parsing import ShapeT, identify_entry, parse_response_entries
 from ..source import COMPARED_PERIOD, ImportProgress, ReportProgress
 from . import shapes
-from .escalations import convert_escalation_chains, prefers_important_rules
+from .escalations import convert_escalation_chains
 from .people import convert_grafana_teams, convert_grafana_users, select_pageable_users
 from .rules import convert_grafana_heartbeats, convert_grafana_routes
 from .schedules import convert_grafana_schedule
@@ -50,7 +50,7 @@ async def read(client: Client, start: datetime, report: ReportProgress) -> model
     teams = await api.all(shapes.GrafanaNamedItem, "teams")
     chains = await api.all(shapes.GrafanaNamedItem, "escalation_chains")
     policies = await api.all(shapes.GrafanaEscalationStep, "escalation_policies")
-    notification_rules = await api.notification_rules(important=prefers_important_rules(policies))
+    notification_rules = await api.notification_rules()
     integrations = await api.all(shapes.GrafanaIntegration, "integrations")
     routes = await api.all(shapes.GrafanaRoute, "routes")
     schedules = await api.all(shapes.GrafanaSchedule, "schedules")
@@ -71,7 +71,7 @@ async def read(client: Client, start: datetime, report: ReportProgress) -> model
                 convert_grafana_schedule(each, shifts, swaps, final_shifts[each.id], known, start, findings)
                 for each in schedules
             ),
-            escalations=convert_escalation_chains(chains, policies, findings),
+            escalations=convert_escalation_chains(chains, policies, users, findings),
             rules=convert_grafana_routes(integrations, routes, findings),
             heartbeats=convert_grafana_heartbeats(integrations, findings),
             findings=tuple(dict.fromkeys(findings)),
@@ -113,10 +113,9 @@ class _Api:
                 )
             raise ImportFailed(f"{TITLE} did not accept the API key; {advice}") from None
 
-    async def notification_rules(self, *, important: bool) -> list[shapes.GrafanaNotificationRule]:
+    async def notification_rules(self) -> list[shapes.GrafanaNotificationRule]:
         try:
-            filters = {"important": str(important).lower()}
-            return await self.all(shapes.GrafanaNotificationRule, "personal_notification_rules", filters)
+            return await self.all(shapes.GrafanaNotificationRule, "personal_notification_rules")
         except ImportRefused:
             problem = "This key cannot read personal notification rules, so everybody is paged by email."
             advice = "Import again with an OnCall API token instead of a service account token, or edit each person."

@@ -1,18 +1,19 @@
 """Converts Grafana OnCall's users, their notification rules and their teams."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from datetime import timedelta
 
+from incident_commander.oncall.channels.addresses import Method
 from incident_commander.oncall.importing import model
 
 from . import shapes
-from .escalations import convert_wait
 
 _MAX_LISTED_NAMES = 20
 _ROLES_WITHOUT_PAGES = ("viewer", "none")
-_BY_PHONE = ("notify_by_sms", "notify_by_phone_call")
-_BY_PUSH = ("notify_by_mobile_app", "notify_by_mobile_app_critical")
+_BY_CRITICAL_PUSH = "notify_by_mobile_app_critical"
+_BY_PUSH = ("notify_by_mobile_app", _BY_CRITICAL_PUSH)
+_BY_PHONE: dict[str | None, Method] = {"notify_by_sms": "sms", "notify_by_phone_call": "call"}
 _BY_EMAIL = "notify_by_email"
 
 
@@ -49,11 +50,8 @@ def convert_grafana_users(
     for rule in sorted(rules, key=lambda each: each.position):
         rules_by_user[rule.user_id].append(rule)
     methods = [(user.username, {rule.type for rule in rules_by_user[user.id]}) for user in users]
-    if names := [name for name, used in methods if used.intersection(_BY_PHONE)]:
-        problem = "Text messages and calls were not imported, because Grafana OnCall's API does not show phone numbers."
-        findings.append(_finding(names, problem, "Add each person's phone number on the People tab."))
     if names := [name for name, used in methods if used - {*_BY_PHONE, *_BY_PUSH, _BY_EMAIL, "wait", None}]:
-        problem = "Personal notifications in chat apps, such as Slack and Telegram, or by webhook were not imported."
+        problem = "Personal notifications in chat apps, such as Slack and Telegram, or by webhook became emails."
         findings.append(
             _finding(names, problem, "Add a channel URL or a phone number for each person on the People tab.")
         )
@@ -63,7 +61,8 @@ def convert_grafana_users(
             name=user.username,
             email=user.email or "",
             aliases=(user.slack.user_id,) if user.slack and user.slack.user_id else (),
-            contacts=_contacts(user.email or "", rules_by_user[user.id]),
+            contacts=_contacts(user.email or "", rules_by_user[user.id], important=False),
+            urgent_contacts=_contacts(user.email or "", rules_by_user[user.id], important=True),
         )
         for user in users
     )
@@ -80,20 +79,33 @@ def convert_grafana_teams(
     )
 
 
-def _contacts(email: str, rules: Sequence[shapes.GrafanaNotificationRule]) -> tuple[model.ImportedContact, ...]:
-    """Return a user's contacts. An email takes the place of each notification that cannot be converted."""
+def _contacts(
+    email: str, rules: Sequence[shapes.GrafanaNotificationRule], *, important: bool
+) -> tuple[model.ImportedContact, ...]:
+    """Return the contacts of a user's important or default rules. Without default rules, a user gets an email."""
     contacts: list[model.ImportedContact] = []
     after = timedelta()
-    for rule in rules:
+    for rule in (rule for rule in rules if bool(rule.important) == important):
         if rule.type == "wait":
-            after += convert_wait(rule.duration)
-        elif rule.type in _BY_PUSH:
-            contacts.append(model.ImportedContact(method="push", after=after))
-        elif email:
-            contacts.append(model.ImportedContact(method="email", address=email, after=after))
-    if email and not any(each.address for each in contacts):
-        contacts.insert(0, model.ImportedContact(method="email", address=email))
+            after += timedelta(seconds=rule.duration or 0)
+        else:
+            contacts += (contact.updated({"after": after}) for contact in _convert_notification(rule.type, email))
+    if email and not contacts and not important:
+        contacts.append(model.ImportedContact(method="email", address=email))
     return tuple(dict.fromkeys(contacts))
+
+
+def _convert_notification(kind: str | None, email: str) -> Iterator[model.ImportedContact]:
+    """Yield a notification's contacts. An email replaces one that we cannot send, and a text joins a critical push."""
+    if kind in _BY_PHONE:
+        yield model.ImportedContact(method=_BY_PHONE[kind])  # the API does not show the number
+        return
+    if kind in _BY_PUSH:
+        yield model.ImportedContact(method="push")
+    if kind == _BY_CRITICAL_PUSH:
+        yield model.ImportedContact(method="sms")
+    if email:
+        yield model.ImportedContact(method="email", address=email)
 
 
 def _finding(names: Sequence[str], problem: str, advice: str) -> model.ImportFinding:

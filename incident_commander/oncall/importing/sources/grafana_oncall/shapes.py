@@ -1,5 +1,6 @@
 """Describes the parts of Grafana OnCall's responses that are read. They follow its `public_api` serializers."""
 
+from datetime import time
 from typing import Annotated, TypeVar
 
 from pydantic import AwareDatetime, BeforeValidator, Field, JsonValue, NaiveDatetime
@@ -52,6 +53,7 @@ class GrafanaNotificationRule(Item):
     position: int = 0
     type: str | None = None
     duration: int | None = None
+    important: bool | None = None
 
 
 class GrafanaSchedule(GrafanaNamedItem):
@@ -114,6 +116,10 @@ class GrafanaEscalationStep(Item):
     persons_to_notify_next_each_time: Listed[str] = ()
     notify_on_call_from_schedule: str | None = None
     team_to_notify: str | None = None
+    notify_if_time_from: time | None = None
+    notify_if_time_to: time | None = None
+    num_alerts_in_window: int | None = None
+    num_minutes_in_window: int | None = None
 
 
 class GrafanaRoute(Item):

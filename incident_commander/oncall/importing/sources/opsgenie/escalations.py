@@ -19,7 +19,7 @@ def convert_opsgenie_escalations(
     direct = {each.id: each for each in notified if each.type == "schedule"}
     for each in direct.values():
         step = ImportedStep(after=timedelta(), targets=(ImportedTarget(kind="schedule", id=each.id),))
-        escalations.append(ImportedEscalation(id=each.id, name=each.title, steps=(step,)))
+        escalations.append(ImportedEscalation(id=each.id, name=each.title, steps=(step,), pages_any_severity=True))
     return tuple(escalations)
 
 
@@ -51,6 +51,7 @@ class _EscalationReader:
             repeats=repeat.count,
             repeats_after=timedelta(minutes=repeat.wait_interval) if repeat.count else None,
             is_complete=self.is_complete and bool(targets),
+            pages_any_severity=True,
         )
 
     def _note(self, problem: str, advice: str) -> None:

@@ -1,5 +1,6 @@
-"""Converts PagerDuty's users, their high-urgency notification rules and their teams."""
+"""Converts PagerDuty's users, their notification rules and their teams."""
 
+from collections.abc import Sequence
 from datetime import timedelta
 
 from incident_commander.oncall.importing.model import ImportedContact, ImportedPerson, ImportedTeam, ImportFinding
@@ -26,24 +27,38 @@ def convert_pagerduty_teams(account: PagerDutyAccount) -> tuple[ImportedTeam, ..
 
 
 def _person(user: shapes.PagerDutyUser, findings: list[ImportFinding]) -> ImportedPerson:
-    methods = {each.id: each for each in user.contact_methods if each.address}
-    steps = [
-        (methods.get(rule.contact_method.id, rule.contact_method), timedelta(minutes=rule.start_delay_in_minutes))
-        for rule in user.notification_rules
-        if rule.urgency != "low" and rule.contact_method
-    ]
+    steps = _list_notifications(user, is_urgent=True)
     if not steps:
         findings.append(build_no_rules_finding(user.title))
         steps = [(each, timedelta()) for each in user.contact_methods]
+    urgent = _convert_notifications(user, steps, findings)
+    if not urgent and user.email:
+        urgent = (ImportedContact(method="email", address=user.email),)
+    ordinary = _convert_notifications(user, _list_notifications(user, is_urgent=False), findings)
+    return ImportedPerson(
+        id=user.id, name=user.title, email=user.email, contacts=ordinary or urgent, urgent_contacts=urgent
+    )
+
+
+def _list_notifications(user: shapes.PagerDutyUser, *, is_urgent: bool) -> list[tuple[shapes.ContactMethod, timedelta]]:
+    methods = {method.id: method for method in user.contact_methods if method.address}
+    return [
+        (methods.get(rule.contact_method.id, rule.contact_method), timedelta(minutes=rule.start_delay_in_minutes))
+        for rule in user.notification_rules
+        if (rule.urgency != "low") == is_urgent and rule.contact_method
+    ]
+
+
+def _convert_notifications(
+    user: shapes.PagerDutyUser, steps: Sequence[tuple[shapes.ContactMethod, timedelta]], findings: list[ImportFinding]
+) -> tuple[ImportedContact, ...]:
     contacts = []
     for stored, after in steps:
         if contact := _contact(stored, after):
             contacts.append(contact)
         else:
             findings.append(build_bad_contact_finding(user.title, stored.kind.removesuffix("_contact_method"), after))
-    if not contacts and user.email:
-        contacts.append(ImportedContact(method="email", address=user.email))
-    return ImportedPerson(id=user.id, name=user.title, email=user.email, contacts=sort_unique_contacts(contacts))
+    return sort_unique_contacts(contacts)
 
 
 def _contact(stored: shapes.ContactMethod, after: timedelta) -> ImportedContact | None:

@@ -1,13 +1,14 @@
 """Converts PagerDuty's services, the routers of its event orchestrations and its rulesets into rules."""
 
 from collections.abc import Iterable, Iterator, Sequence
+from datetime import timedelta
 
 from incident_commander.oncall.importing.model import ImportedCondition, ImportedRule, ImportFinding, WeeklyWindow
 
 from ..conditions import UNKNOWN_ESCALATION, UNREADABLE, Alternative, build_one_of_condition
 from ..times import DAY_MINUTES, build_weekly_windows, measure_range_minutes
 from . import shapes
-from .escalations import build_low_urgency_id
+from .escalations import build_low_urgency_id, build_severity_based_id
 from .expressions import find_event_field_label, parse_condition_expression, parse_ruleset_conditions
 from .fetching import PagerDutyAccount
 
@@ -54,6 +55,8 @@ class _RuleReader:
         elif service.status == "disabled":
             yield rule
         else:
+            if service.acknowledgement_timeout > 0:
+                rule = rule.updated({"acknowledgement_timeout": timedelta(seconds=service.acknowledgement_timeout)})
             yield from self._to_other_policies(service, rule)
             yield from _by_urgency(service, rule)
 
@@ -129,7 +132,7 @@ def _add_conditions(rule: ImportedRule, further: Alternative) -> ImportedRule:
 def _minding_severities(rules: list[ImportedRule]) -> list[ImportedRule]:
     """Keep no mute that depends on a severity, because an alert's labels can give it another one here.
 
-    A condition on the severity `low` is harmless, because such alerts notify nobody anyway.
+    A condition on the severity `low` is kept, because only an event that says so has that severity.
     """
     if any(each.label == "severity" and each.value != "low" for rule in rules for each in rule.conditions):
         return _with_uncertain_mutes(rules, "the event has the same severity here as in PagerDuty")
@@ -156,6 +159,8 @@ def _by_urgency(service: shapes.PagerDutyService, rule: ImportedRule) -> Iterato
 
     def escalation(urgency: shapes.Urgency) -> str:
         policy = service.escalation_policy.id
+        if urgency.urgency == "severity_based":
+            return build_severity_based_id(policy)
         return build_low_urgency_id(policy) if urgency.urgency == "low" else policy
 
     urgency = service.incident_urgency_rule
@@ -186,8 +191,8 @@ _DIFFERENCES = (
     ImportFinding(
         kind="account",
         subject="Severities",
-        problem="PagerDuty can page for events of every severity. Here, a warning notifies only the first step of its "
-        "route, and an info event notifies nobody.",
+        problem="If a service's urgency follows the severity, a warning notifies only the first step of its route, "
+        "and an info event notifies nobody. The same applies to the last route.",
         advice="Send the severity critical or error for every event that must wake somebody up.",
     ),
 )

@@ -55,20 +55,13 @@ def _differences(service: shapes.PagerDutyService) -> Iterator[tuple[str, str]]:
             "If you still need it, enable it in PagerDuty and import again.",
         )
         return
-    rule = service.incident_urgency_rule
-    if any(each.urgency == "low" for each in (rule, rule.during_support_hours, rule.outside_support_hours)):
-        yield (
-            "This service has low-urgency incidents. They do not escalate, but they now notify the first level "
-            "through the same contacts as urgent ones, also at night.",
-            "If they should not wake anybody, make the low-urgency route notify a chat channel or an email address.",
-        )
     if service.scheduled_actions:
         yield (
             "PagerDuty raises the urgency of open incidents when the support hours begin, which was not imported.",
             "Review the open incidents at the start of the day.",
         )
-    if service.acknowledgement_timeout or service.auto_resolve_timeout:
+    if service.auto_resolve_timeout:
         yield (
-            "The timeouts after which PagerDuty pages again or resolves an incident by itself were not imported.",
+            "The timeout after which PagerDuty resolves an incident by itself was not imported.",
             "Make sure that the senders resolve their alerts, and that people close the incidents they acknowledge.",
         )
