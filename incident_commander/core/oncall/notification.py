@@ -52,6 +52,8 @@ class Escalation(Value):
         alerts: The most recent alerts that started the escalation, as (name, service) pairs.
         pages: The pages of the current pass through the escalation chain.
         earlier_channels: The channels that were paged earlier in this escalation, and are no longer in `pages`.
+        turns: For each step that takes turns, by its index, the members that it has paged in the current pass.
+        skips_waits: Whether no step holds the alerts back, because they have become more severe.
     """
 
     started_at: UtcDatetime
@@ -62,6 +64,8 @@ class Escalation(Value):
     alerts: tuple[tuple[str, str], ...] = ()
     pages: tuple[QueuedPage, ...] = ()
     earlier_channels: tuple[str, ...] = Field(default=(), exclude_if=lambda channels: not channels)
+    turns: dict[int, tuple[str, ...]] = Field(default={}, exclude_if=lambda turns: not turns)
+    skips_waits: bool = Field(default=False, exclude_if=lambda skips: not skips)
 
     @property
     def channels(self) -> tuple[str, ...]:

@@ -36,6 +36,7 @@ from ..incident_text import (
 )
 from ..routes.directory import list_channels
 from ..routes.routing import Recipient, Routing, list_first_channels
+from .fallback import FALLBACK
 from .history import Condition, FiringEpisode, PagingHistory
 from .paging_plan import DuePage, PagingPlan
 from .responsibility import Assignment
@@ -133,7 +134,9 @@ def _envelope_of(due: DuePage, paging: PagingPlan, update: UpdateDecision) -> En
         return Envelope(change, severity, True, round=due.round, request=paging.responders[due.page.route].request)
     if change == "new" and update.change in ("back", "worse"):
         change = update.change
-    urgent = (severity in URGENT and change not in ("more_alerts", "already_resolved")) or change in (
+    routed = paging.routes.get(due.page.route.removeprefix(FALLBACK))
+    is_severe = routed.route.is_urgent_at(severity) if routed else severity in URGENT
+    urgent = (is_severe and change not in ("more_alerts", "already_resolved")) or change in (
         "untaken",
         "handed_over",
     )

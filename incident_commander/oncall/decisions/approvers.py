@@ -32,12 +32,7 @@ def find_approvers_to_page(
     for preferred in (on_routes, set(list_on_call_recipients(routing, now))):
         if approvers := [approver for approver in able if approver in preferred]:
             return approvers
-    return [approver for approver in able if not _is_away(approver, routing, now)] or able
-
-
-def _is_away(person: Recipient, routing: Routing, now: datetime) -> bool:
-    absences = routing.on_call.away_of(person.name) if routing.on_call else ()
-    return any(absence.starts_at <= now < absence.ends_at for absence in absences)
+    return [approver for approver in able if not routing.is_away(approver.name, now)] or able
 
 
 def _approvers(record: IncidentRecord, routing: Routing) -> list[Recipient]:

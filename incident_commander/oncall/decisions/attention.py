@@ -68,6 +68,16 @@ class RouteAlerts:
         return min(self.unseen or self.active, key=precedence)
 
     @property
+    def is_urgent(self) -> bool:
+        """Whether the alerts page at once, escalate and repeat."""
+        return self.route.is_urgent_at(self.lead.condition.severity)
+
+    @property
+    def is_notified(self) -> bool:
+        """Whether the alerts are severe enough for the route's recipients to hear of them."""
+        return self.route.is_notified_at(self.lead.condition.severity)
+
+    @property
     def may_wait(self) -> bool:
         """Whether the alerts can wait for the next shift: they are not urgent, and their senders have said so."""
         conditions = (episode.condition for episode in self.unseen or self.active)
@@ -218,10 +228,8 @@ def find_incident_holder(acknowledgements: Sequence[Acknowledgement], routes: It
 
 def wakes_somebody(routed: RouteAlerts) -> bool:
     """Return whether a route pages someone for its alerts, as opposed to only informing them."""
-    severity = routed.lead.condition.severity
-    return bool((routed.route.then or routed.handover) and severity != "low") or bool(
-        routed.route.notify and severity in URGENT
-    )
+    escalates = bool(routed.route.then or routed.handover)
+    return (escalates and routed.is_notified) or (bool(routed.route.notify) and routed.is_urgent)
 
 
 def is_silenced(condition: Condition, silences: Sequence[Silence], now: datetime) -> bool:

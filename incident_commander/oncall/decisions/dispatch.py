@@ -20,6 +20,7 @@ from ..delivery.publishing import record_published_update
 from ..incident_text import load_recent_record
 from ..routes.directory import list_channels
 from ..routes.routing import Routing
+from ..steps.turns import LastTurns, store_last_turns
 from ..trial_mode.rehearsal import Rehearsal
 from .acknowledging import build_acknowledgement_message
 from .addressing import (
@@ -86,6 +87,7 @@ async def prepare_dispatch(
     *,
     may_quote_model: bool = False,
     in_trial_mode: bool = False,
+    last_turns: LastTurns | None = None,
 ) -> Dispatch:
     """Decide whom to notify about an incident and write the messages, without storing anything.
 
@@ -93,8 +95,11 @@ async def prepare_dispatch(
         ops: The URL of /ops.
         may_quote_model: Whether messages may contain a model's own title and summary.
         in_trial_mode: Whether to leave out everything that real alerts would cause.
+        last_turns: Who had the last turn in each step that takes turns.
     """
-    paging = compute_paging_plan(incident, history, before, routing, silences, now, in_trial_mode=in_trial_mode)
+    paging = compute_paging_plan(
+        incident, history, before, routing, silences, now, in_trial_mode=in_trial_mode, last_turns=last_turns
+    )
     later_alerts = LaterAlerts(paging, incident, history, before, routing, silences, now)
     later_alerts.page_holders()
     update = UpdateDecision(None, before)
@@ -199,6 +204,7 @@ async def store_dispatches(unit: Unit, dispatches: Sequence[Dispatch], now: date
             outdated.append(dispatch.incident.id)
             continue
         await _change_incident(unit, incident, dispatch, now)
+        await store_last_turns(unit, dispatch.paging.taken_turns)
         if dispatch.known is not None and dispatch.known != known:
             await unit.outbox.remember(incident.id, dispatch.known)
         for notification in dispatch.notifications:

@@ -9,7 +9,8 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.oncall.notification import Escalation, IncidentEscalations, NotifiedState
 
 from ..routes.directory import list_channels
-from ..routes.routing import Recipient, Routing, list_first_channels
+from ..routes.routing import Routing, list_first_channels
+from ..steps.turns import LastTurns
 from .attention import (
     RouteAlerts,
     apply_responsibility,
@@ -37,6 +38,7 @@ def compute_paging_plan(
     now: datetime,
     *,
     in_trial_mode: bool = False,
+    last_turns: LastTurns | None = None,
 ) -> PagingPlan:
     """Compute who should have been paged about a real incident by `now`.
 
@@ -47,11 +49,12 @@ def compute_paging_plan(
         history: The incident's events.
         known: What was sent so far, with the time at which each page was delivered or failed.
         silences: The active silences.
+        last_turns: Who had the last turn in each step. It affects only the pages that have not been queued yet.
     """
     silences = [silence for silence in silences if silence.applies_to(incident)]
     stored = (known.paged if known else None) or IncidentEscalations()
     before = stored.only_routes()
-    plan = PagingPlan(before, incident.taken_by, in_trial_mode=in_trial_mode)
+    plan = PagingPlan(before, incident.taken_by, in_trial_mode=in_trial_mode, last_turns=last_turns or {})
     routes, quiet = (
         _group_alerts_by_route(incident, history, routing, silences, now, plan)
         if incident.ended_at is None
@@ -71,7 +74,7 @@ def compute_paging_plan(
         )
         plan.audience += _channels_of_holders(routes.values(), routing)
     elif not history.firing:
-        _without_alerts(plan, incident, history, routing, silences, now)
+        _without_alerts(plan, incident, history, known.channels if known else (), routing, silences, now)
     if incident.silenced_until is not None and history.firing:
         plan.reopens = incident.silenced_until <= now
         plan.wait_until(incident.silenced_until)
@@ -192,18 +195,24 @@ def _without_alerts(
     plan: PagingPlan,
     incident: Incident,
     history: PagingHistory,
+    told: Collection[str],
     routing: Routing,
     silences: Sequence[Silence],
     now: datetime,
 ) -> None:
-    """Choose the recipients of updates for an incident without firing alerts, using the alerts that fired last."""
+    """Choose the recipients of updates for an incident without firing alerts, using the alerts that fired last.
+
+    If a first step waits or takes turns, only those of its channels that were `told` of the incident are included.
+    """
     heard = [condition for condition in history.last_firing if not is_silenced(condition, silences, now)]
     heard = [condition for condition in heard if condition.is_requested or not plan.in_trial_mode]
     is_snoozed = incident.snoozed_until is not None and incident.snoozed_until > now
     plan.is_quiet = incident.ended_at is None and (is_snoozed or (bool(history.last_firing) and not heard))
     plan.wait_until(incident.snoozed_until if is_snoozed else None)
-    recipients: list[Recipient] = []
+    channels: list[str] = []
     for condition in heard:
         for route in routing.routes_for(condition.criteria, now):
-            recipients += routing.chain(route, now, condition.severity).steps[0]
-    plan.audience += dict.fromkeys(list_first_channels(recipients))
+            first, options = routing.chain(route, now, condition.severity).steps[0], route.step_options[0]
+            is_selective = options.can_hold or options.take_turns
+            channels += (name for name in list_first_channels(first) if name in told or not is_selective)
+    plan.audience += dict.fromkeys(channels)

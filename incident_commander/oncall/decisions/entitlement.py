@@ -98,9 +98,11 @@ class Entitlement:
         for condition in conditions:
             routes = self.routing.routes_for(condition.criteria, now)
             pages_others = any(
-                route.key not in chains and (route is NOBODY or not route.always_mutes) for route in routes
+                route.key not in chains and (route is NOBODY or not route.always_mutes)
+                for route in routes
+                if route.is_notified_at(condition.severity)
             )
-            if pages_others and condition.severity != "low" and not self.responder.has_role_for(condition):
+            if pages_others and not self.responder.has_role_for(condition):
                 yield condition
 
     def _is_muted_at(self, condition: Condition, severity: Severity) -> bool:

@@ -11,6 +11,8 @@ from incident_commander.core.oncall.notification import PageOutcome, QueuedPage
 
 from ..routes.directory import list_channels
 from ..routes.routing import Chain, Contact, Recipient, Step
+from ..routes.step_options import StepOptions
+from ..steps.holds import StepHold, find_step_hold
 
 CLOCK_TOLERANCE = timedelta(seconds=30)
 """The tolerance for detecting that the system clock was set back.
@@ -34,11 +36,15 @@ class ChannelToPage:
 
 @dataclass(slots=True)
 class ChainProgress:
-    """The pages that are due now, and when the next page is due. A completed delivery can change that time."""
+    """The pages that are due now, and when the next page is due. A completed delivery can change that time.
+
+    `hold` says why the next step waits longer than usual, if it does.
+    """
 
     now: datetime
     owed: list[ChannelToPage] = field(default_factory=list)
     next_at: datetime | None = None
+    hold: StepHold | None = None
 
     def has_come(self, due: datetime, wait: timedelta) -> bool:
         """Return whether a deadline has passed. If it has not, take it into account for `next_at`."""
@@ -69,11 +75,16 @@ def walk_escalation_chain(
     first = reached - reached % size
     due: datetime | None = now
     wait = chain.wait  # that of the last step that had recipients
+    ready_at: datetime | None = None  # from when the next step's own wait counts, or None if it must not wait
+    options: list[StepOptions] = []  # those of the steps since the last one that had recipients
     for number in itertools.count(first):
         if number > first and number % size == 0:
             due = _round_due_at(progress, chain, pages, wait, completed_rounds=number // size, urgent=urgent)
-        step = _step_at(chain, number)
-        if number > reached and not _can_advance(progress, step, due, wait):
+            ready_at = ready_at and due
+        step = _step_at(chain, number, first)
+        options += chain.options[number % size :][:1]
+        hold = _find_hold(chain, options, ready_at, wait, now)
+        if number > reached and not _can_advance(progress, step, due, wait, hold):
             break
         if not step:
             continue
@@ -81,12 +92,31 @@ def walk_escalation_chain(
         _page_step(progress, number, step, sent, urgent=urgent)
         wait = chain.waits[number % size]
         due = _next_step_at(step, sent, wait, now, urgent=urgent, asked_at=asked_at)
+        ready_at, options = _find_ready_time(step, sent, wait), []
     return progress
 
 
-def _step_at(chain: Chain, number: int) -> Step:
-    """Return a step by its number, which keeps increasing when the chain repeats."""
-    step = chain.steps[number % len(chain.steps)]
+def _find_ready_time(step: Step, sent: Mapping[str, QueuedPage], wait: timedelta) -> datetime | None:
+    """Return when the wait after a step ends, or None if it has reached nobody or somebody has asked to escalate."""
+    if "escalated" in _outcomes(list_channels(step), sent):
+        return None
+    arrived = {name: page for name, page in sent.items() if not page.has_failed}
+    delivered = _delivered_at(itertools.chain.from_iterable(_decisive(step)), arrived)
+    return delivered and delivered + wait
+
+
+def _find_hold(
+    chain: Chain, options: Sequence[StepOptions], ready_at: datetime | None, wait: timedelta, now: datetime
+) -> StepHold | None:
+    if ready_at is None or ready_at > now + wait + CLOCK_TOLERANCE:
+        return None
+    return find_step_hold(options, ready_at, chain.alert_times, now)
+
+
+def _step_at(chain: Chain, number: int, first: int) -> Step:
+    """Return a step by its number, which keeps increasing when the chain repeats. `first` begins the current round."""
+    steps = chain.next_steps if chain.next_steps and number >= first + len(chain.steps) else chain.steps
+    step = steps[number % len(steps)]
     return step if number < len(chain.steps) else _build_repeat_step(step)
 
 
@@ -110,9 +140,15 @@ def _round_due_at(
     return _next_round_at(progress, pages, wait)
 
 
-def _can_advance(progress: ChainProgress, step: Step, due: datetime | None, wait: timedelta) -> bool:
+def _can_advance(
+    progress: ChainProgress, step: Step, due: datetime | None, wait: timedelta, hold: StepHold | None
+) -> bool:
     """Return whether the escalation moves on to a new step now. It does not wait for a step without recipients."""
     if due is None:
+        return False
+    if step and hold is not None:
+        progress.hold = hold
+        progress.next_at = min(filter(None, (hold.until, progress.next_at)), default=None)
         return False
     return not step or progress.has_come(due, wait)
 

@@ -97,7 +97,10 @@ def list_on_call_recipients(routing: Routing, now: datetime) -> list[Recipient]:
 def _has_ended(chain: Chain, pages: Sequence[QueuedPage], now: datetime) -> bool:
     """Return whether a chain will send nothing more. The pages that are due must already be among `pages`."""
     is_sending = any(page.delivered_at is None and page.failed_at is None for page in pages)
-    return bool(pages) and not is_sending and walk_escalation_chain(chain, pages, now, urgent=True).next_at is None
+    if not pages or is_sending:
+        return False
+    progress = walk_escalation_chain(chain, pages, now, urgent=True)
+    return progress.next_at is None and progress.hold is None
 
 
 def _ended_unanswered_at(routing: Routing, chain: Chain, pages: Sequence[QueuedPage], now: datetime) -> datetime | None:

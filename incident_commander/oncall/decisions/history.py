@@ -2,6 +2,7 @@
 them.
 """
 
+from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import cast
@@ -20,6 +21,7 @@ from incident_commander.core.reason_codes import read_coded_reason
 from incident_commander.core.store.repositories.paging import PagingEvent
 from incident_commander.core.texts.fault_texts import format_cause_label
 
+from ..steps.receipts import AlertReceipts
 from .conditions import Condition as Condition
 from .conditions import ConditionFactory
 from .responsibility import Acknowledgement, Assignment, Responsibility, Scope
@@ -79,6 +81,7 @@ class PagingHistory:
         cause_key: Identifies the `cause`, or else the `place`, whatever its wording.
         plan: The plan of the newest approval request, or the model's proposal that this request joins.
         requests: The requests for responders, by ID. They end with the incident.
+        receipts: When each alert was received.
         was_announced: Whether any message about the incident is on the timeline.
     """
 
@@ -105,6 +108,7 @@ class PagingHistory:
     cause_key: str = ""
     plan: Digest | None = None
     requests: dict[str, ResponderRequest] = field(default_factory=dict)
+    receipts: dict[Fingerprint, AlertReceipts] = field(default_factory=dict)
     was_announced: bool = False
     _diagnosed_cause: Hypothesis | None = None
     _investigation: ModelInvestigation | None = None
@@ -129,6 +133,11 @@ class PagingHistory:
         """The conditions of all alerts that the incident has had, whether or not they are firing."""
         return {condition for _, condition in self._alerts.values()}
 
+    def select_receipts(self, is_wanted: Callable[[Condition], bool]) -> dict[Fingerprint, AlertReceipts]:
+        """Return the receipts of the alerts with certain conditions, whether or not they are firing."""
+        wanted = set(filter(is_wanted, self.all_conditions))
+        return {key: self.receipts[key] for key, (_, condition) in self._alerts.items() if condition in wanted}
+
     def model_opinion(self, *, may_be_firing: bool = True, voted_plan: Plan | None = None) -> ModelOpinion | None:
         """Return the model's current conclusion, as in `IncidentRecord.model_opinion`."""
         investigation = self._investigation
@@ -151,6 +160,7 @@ class PagingHistory:
                 self._reported(fact)
             case "alert.resolved" | "alert.expired" | "alert.moved":
                 self._stop(Fingerprint(str(payload["fingerprint"])), fact)
+                self._note_receipt(fact, is_firing=False)
             case "incident.status_changed":
                 self._status_changed(fact)
             case "incident.taken" if fact.actor != PAGER:
@@ -196,9 +206,16 @@ class PagingHistory:
             condition = condition._replace(silenced_until=None)
         if severity != own:
             condition = condition._replace(severity=severity, assumes_severity="assumes_severity" in payload)
-        if cast("JsonObject", payload.get("alert") or {}).get("status", "firing") == "firing":
+        is_firing = cast("JsonObject", payload.get("alert") or {}).get("status", "firing") == "firing"
+        if is_firing:
             self._fire(fingerprint, condition, fact)
+        self._note_receipt(fact, is_firing=is_firing)
         self._alerts[fingerprint] = severity, condition
+
+    def _note_receipt(self, fact: PagingEvent, *, is_firing: bool) -> None:
+        receipts = self.receipts.setdefault(Fingerprint(str(fact.payload["fingerprint"])), AlertReceipts(fact.at))
+        if fact.kind not in ("alert.expired", "alert.moved"):
+            receipts.add(fact.at, is_firing=is_firing)
 
     def _fire(self, fingerprint: Fingerprint, condition: Condition, fact: PagingEvent) -> None:
         before = self.firing.get(self._alerts[fingerprint][1]) if fingerprint in self._alerts else None
@@ -299,6 +316,8 @@ class PagingHistory:
             self.ended, self.ended_since_snooze = [], True
             self.responsibility.end()
             self.requests.clear()
+            for receipts in self.receipts.values():
+                receipts.first_at = None
             self.restarted, self.was_merged = fact.sequence, code == "merged"
             if self.closed_by_person:
                 self.responsibility.attended[None] = fact.sequence

@@ -7,6 +7,8 @@ from datetime import datetime
 from incident_commander.core.oncall.notification import Escalation, EscalationStep, IncidentEscalations, QueuedPage
 
 from ..routes.directory import list_channels
+from ..steps.holds import StepHold
+from ..steps.turns import LastTurns
 from .attention import RouteAlerts
 from .escalation import ChannelToPage
 from .history import Condition, FiringEpisode
@@ -63,6 +65,9 @@ class PagingPlan:
         starts_fallback: Whether that begins now.
         responders: The requests for responders, by the key of their escalation.
         unanswered_requests: The IDs of the requests whose last round of pages has just ended.
+        holds: The step that holds back the alerts of each route, by the route's key.
+        last_turns: Who had the last turn in each step that takes turns, before this plan.
+        taken_turns: The turns that the pages in `due` take.
         in_trial_mode: Whether real alerts are held back as if they were silenced.
         look_again_at: The next time at which this incident's paging state may change. It does not take routes' hours,
             shifts or silences into account, because these change for all incidents at once.
@@ -85,6 +90,9 @@ class PagingPlan:
     starts_fallback: bool = False
     responders: dict[str, AskedResponders] = field(default_factory=dict)
     unanswered_requests: list[str] = field(default_factory=list)
+    holds: dict[str, StepHold] = field(default_factory=dict)
+    last_turns: LastTurns = field(default_factory=dict)
+    taken_turns: dict[str, str] = field(default_factory=dict)
     in_trial_mode: bool = False
     look_again_at: datetime | None = None
 
@@ -101,6 +109,11 @@ class PagingPlan:
     def may_ask_approvers(self) -> bool:
         """Whether approvers may be paged. In trial mode, they are paged only for an alert that a person raised."""
         return not self.in_trial_mode or any(episode.condition.is_requested for episode in self.active)
+
+    @property
+    def counting_routes(self) -> list[str]:
+        """The keys of the routes on which a step waits for more alerts."""
+        return [key for key, hold in self.holds.items() if hold.until is None]
 
     def wait_until(self, deadline: datetime | None) -> None:
         """Record a time at which the paging state may change."""

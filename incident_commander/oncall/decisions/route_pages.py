@@ -1,15 +1,20 @@
 """Decides when the escalation of one route starts, continues and ends, and which of its pages are due."""
 
 from collections.abc import Collection, Mapping, Sequence
+from dataclasses import replace
 from datetime import datetime, timedelta
 
-from incident_commander.core.alert import URGENT, is_worse
+from incident_commander.core.alert import SEVERITIES, URGENT, Severity, is_worse
+from incident_commander.core.base import Fingerprint
 from incident_commander.core.incident import Incident
 from incident_commander.core.oncall.notification import Escalation, IncidentEscalations, NotifiedState, QueuedPage
 
 from ..routes.routing import Chain, Routing, list_first_channels
+from ..steps.holds import StepHold, find_step_hold
+from ..steps.receipts import AlertReceipts
+from ..steps.turns import TurnTaking
 from .attention import RouteAlerts, compute_episode_sort_key
-from .escalation import ChainProgress, ChannelToPage, walk_escalation_chain
+from .escalation import CLOCK_TOLERANCE, ChainProgress, ChannelToPage, walk_escalation_chain
 from .fallback import FALLBACK, build_fallback_chain, find_unreachable_time
 from .history import PagingHistory
 from .paging_plan import PagingPlan
@@ -37,15 +42,24 @@ def add_route_pages(
     Args:
         escalations: The escalations that were running before, by their keys.
     """
-    key, chain = routed.route.key, _chain_of(routed, routing, now)
-    plan.wait_until(chain.waits_until)
-    if routed.unseen and routed.lead.condition.severity != "low":
-        plan.is_unanswered |= bool(routed.route.notify or routed.route.then or routing.always)
+    key = routed.route.key
     running, fallback = escalations.get(key), escalations.get(FALLBACK + key)
+    severity: Severity = "medium" if routed.may_wait else "critical"
+    turns = TurnTaking(routing, routed.route, severity, {**plan.last_turns, **plan.taken_turns}, now)
+    chain = _chain_of(routed, history, routing, turns.build_chain(running), running, now)
+    plan.wait_until(chain.waits_until)
     if known is not None and known.paged is None and known.phase not in ENDED:
         running = _restore_legacy_escalation(known, chain, routing.always, history, now)
     escalation = _escalate(plan, incident, history, routed, chain, routing.always, running, now)
-    if escalation is not None or _later_start(incident, history, routed, chain, now) is None:
+    if escalation is not None and routed.handover is None:
+        escalation, taken = turns.record(escalation, running)
+        plan.taken_turns |= taken
+    # An alert that has paged nobody because there are too few of its kind may expire.
+    if routed.unseen and routed.is_notified and (escalation is not None or key not in plan.counting_routes):
+        plan.is_unanswered |= bool(routed.route.notify or routed.route.then or routing.always)
+    if escalation is not None or (
+        key not in plan.holds and _later_start(incident, history, routed, chain, now) is None
+    ):
         fallback = _fall_back(plan, history, routed, routing, chain, escalation, fallback, now)
     started = {key: escalation, FALLBACK + key: fallback}
     return {name: paged for name, paged in started.items() if paged is not None}
@@ -80,9 +94,63 @@ def _update_escalation(escalation: Escalation, routed: RouteAlerts | None, now: 
     return escalation.updated({"milder_since": escalation.milder_since or now, "remaining": severity})
 
 
-def _chain_of(routed: RouteAlerts, routing: Routing, now: datetime) -> Chain:
-    chain = routing.chain(routed.route, now, "medium" if routed.may_wait else "critical")
-    return routing.build_handover_chain(chain, routed.handover.to, routed.handover.by) if routed.handover else chain
+def select_route_receipts(
+    history: PagingHistory, routing: Routing, key: str, now: datetime
+) -> dict[Fingerprint, AlertReceipts]:
+    """Return the receipts of the alerts that take the route with this key."""
+    return history.select_receipts(
+        lambda condition: any(route.key == key for route in routing.routes_for(condition.criteria, now))
+    )
+
+
+def _chain_of(
+    routed: RouteAlerts,
+    history: PagingHistory,
+    routing: Routing,
+    chain: Chain,
+    running: Escalation | None,
+    now: datetime,
+) -> Chain:
+    """Return the chain for a handover, or else the route's chain with the waits that apply to these alerts."""
+    if routed.handover:
+        return routing.build_handover_chain(chain, routed.handover.to, routed.handover.by)
+    if not routed.route.can_hold or _has_worsened(routed, history, running):
+        return chain
+    times, began_at = [], routed.lead.began_at
+    for receipts in select_route_receipts(history, routing, routed.route.key, now).values():
+        times += receipts.times
+        began_at = min(began_at, receipts.first_at or began_at)
+    return replace(chain, options=routed.route.step_options, alert_times=tuple(sorted(times)), began_at=began_at)
+
+
+def _has_worsened(routed: RouteAlerts, history: PagingHistory, running: Escalation | None) -> bool:
+    """Return whether a milder alert came before one that needs attention: on this route, or with the same name."""
+    if running is not None and (running.skips_waits or is_worse(routed.lead.condition.severity, running.severity)):
+        return True
+    for episode in routed.unseen:
+        milder = SEVERITIES[SEVERITIES.index(episode.condition.severity) + 1 :]
+        firsts = (history.first_episodes.get((episode.identity, severity)) for severity in milder)
+        if any(first and first.began < episode.began for first in firsts):
+            return True
+    lead = routed.lead
+    return any(
+        episode.began < lead.began and is_worse(lead.condition.severity, episode.condition.severity)
+        for episode in routed.episodes
+    )
+
+
+def _find_first_hold(routed: RouteAlerts, chain: Chain, now: datetime) -> StepHold | None:
+    """Return what holds back the first step that has recipients. A clock that was set back holds nothing."""
+    if chain.began_at is None or chain.began_at > now + CLOCK_TOLERANCE:
+        return None
+    first = next((index for index, step in enumerate(chain.steps) if step), 0)
+    ready_at = chain.began_at + _compute_first_delay(routed, chain)
+    return find_step_hold(chain.options[: first + 1], ready_at, chain.alert_times, now)
+
+
+def _compute_first_delay(routed: RouteAlerts, chain: Chain) -> timedelta:
+    """Return how long a route waits because its first step names nobody."""
+    return chain.wait if routed.route.then and not routed.route.notify else timedelta()
 
 
 def _escalate(
@@ -97,16 +165,22 @@ def _escalate(
 ) -> Escalation | None:
     """Add a route's due pages to `plan`. Return the route's escalation, or None if it has not started."""
     severity = routed.lead.condition.severity
-    if severity == "low":
+    if not routed.is_notified:
         return running
     attended = _attended_until(history, routed)
     change = _reason_to_start(routed, running, attended)
     if running is not None and change is None:
         escalation = running
+    elif not routed.unseen and chain.options and chain.options[0].can_hold:
+        return None  # somebody has acknowledged the alerts while they were held back
     elif not routed.unseen and min(episode.began for episode in routed.active) <= plan.paged.sequence:
         # Somebody has these alerts, and only their route has changed.
         plan.audience += list_first_channels(chain.steps[0])
         return None
+    elif (hold := _find_first_hold(routed, chain, now)) is not None:
+        plan.holds[routed.route.key] = hold
+        plan.wait_until(hold.until)
+        return running
     elif (starts_at := _later_start(incident, history, routed, chain, now)) is not None:
         plan.wait_until(starts_at)
         return running
@@ -117,11 +191,19 @@ def _escalate(
             severity=severity,
             alerts=(*(running.alerts if running else ()), *_identify_causes(routed))[-ALERTS_REMEMBERED:],
             earlier_channels=running.channels if running else (),
+            skips_waits=routed.route.can_hold and not chain.options and routed.handover is None,
         )
-    owed, next_at = _channels_to_page(incident, history, routed, chain, always, escalation, now)
-    plan.wait_until(next_at)
+    progress = _channels_to_page(incident, history, routed, chain, always, escalation, now)
+    plan.wait_until(progress.next_at)
+    if progress.hold is not None:
+        plan.holds[routed.route.key] = progress.hold
     escalation = plan.queue(
-        routed.route.key, escalation, owed, routed.lead.condition, len(chain.steps), _why(change, routed, chain)
+        routed.route.key,
+        escalation,
+        progress.owed,
+        routed.lead.condition,
+        len(chain.steps),
+        _why(change, routed, chain),
     )
     paged = {page.channel for page in escalation.pages}
     plan.audience += list_first_channels(chain.steps[0])
@@ -157,7 +239,7 @@ def _fall_back(
     Once the fallback has started, it goes on until somebody acknowledges, even if the route's own channels recover.
     """
     severity, attended = routed.lead.condition.severity, _attended_until(history, routed)
-    if not routed.unseen or severity not in URGENT or routed.is_muted:
+    if not routed.unseen or not routed.is_urgent or routed.is_muted:
         return None
     if running is None or running.sequence <= attended:
         starts_at = find_unreachable_time(routing, routed.route, chain, escalation.pages if escalation else (), now)
@@ -185,18 +267,17 @@ def _channels_to_page(
     always: Sequence[str],
     escalation: Escalation,
     now: datetime,
-) -> tuple[list[ChannelToPage], datetime | None]:
+) -> ChainProgress:
     """Return the channels that an escalation should have paged by `now`, and the time of its next step."""
     if not routed.unseen:
         first = () if escalation.pages else (*list_first_channels(chain.steps[0]), *always)
-        return [ChannelToPage(0, 0, name) for name in first], None
+        return ChainProgress(now, [ChannelToPage(0, 0, name) for name in first])
     asks = determine_notified_phase(incident, is_acting=history.is_acting) in ASKS or routed.handover is not None
     asked_at = (history.asked_at or incident.opened_at) if asks else None
-    walked = walk_escalation_chain(
-        chain, escalation.pages, now, urgent=routed.lead.condition.severity in URGENT, asked_at=asked_at
-    )
+    walked = walk_escalation_chain(chain, escalation.pages, now, urgent=routed.is_urgent, asked_at=asked_at)
     is_first_round = all(page.step < len(chain.steps) for page in escalation.pages)
-    return [*walked.owed, *(ChannelToPage(0, 0, name) for name in always if is_first_round)], walked.next_at
+    walked.owed += (ChannelToPage(0, 0, name) for name in always if is_first_round)
+    return walked
 
 
 def _reason_to_start(routed: RouteAlerts, running: Escalation | None, attended: int) -> Change | None:
@@ -228,7 +309,7 @@ def _later_start(
     due = compute_message_due_time(
         began_at, lead.condition.severity, determine_notified_phase(incident, is_acting=history.is_acting), history
     )
-    delay = chain.wait if routed.route.then and not routed.route.notify else timedelta()
+    delay = _compute_first_delay(routed, chain)
     return None if waiting.has_come(due + delay, delay + SETTLES) else waiting.next_at
 
 

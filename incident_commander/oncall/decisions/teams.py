@@ -150,15 +150,15 @@ def find_own_chains(plan: PagingPlan, responder: Responder) -> set[str]:
 def find_foreign_alerts(plan: PagingPlan, responder: Responder) -> _Part:
     """Return the firing alerts that are neither in the responder's role nor on a chain that has paged them.
 
-    Silenced and snoozed alerts are included, because they will page again. Low-severity alerts never do,
+    Silenced and snoozed alerts are included, because they will page again. Low-severity alerts usually do not,
     and neither do those that are muted at all hours.
     """
     chains = find_own_chains(plan, responder)
     return {
         (key, episode)
         for key, episode in _firing(plan)
-        if key not in chains and episode.condition.severity != "low" and not responder.has_role_for(episode.condition)
-        if episode not in plan.muted
+        if key not in chains and not responder.has_role_for(episode.condition)
+        if episode not in plan.muted and plan.all_routes[key].route.is_notified_at(episode.condition.severity)
     }
 
 
@@ -198,4 +198,4 @@ def _first_names(routed: RouteAlerts) -> tuple[str, ...]:
 
 
 def _notifies(routed: RouteAlerts) -> bool:
-    return not routed.is_muted and routed.lead.condition.severity != "low"
+    return not routed.is_muted and routed.is_notified

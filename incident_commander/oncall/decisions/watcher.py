@@ -18,12 +18,15 @@ from incident_commander.core.store import Database, Unit, is_unavailable
 from incident_commander.core.store.repositories.trial_mode import load_active_trial_mode
 
 from ..routes.routing import Routing
+from ..steps.receipts import COUNT_REPEATS_EVERY, count_alert_repeats
+from ..steps.turns import LastTurns, load_last_turns
 from ..trial_mode.holding import add_rehearsal
 from ..trial_mode.rehearsal import rehearse_escalations
 from .acknowledging import queue_acknowledgement
 from .dispatch import Dispatch, prepare_dispatch, store_dispatches
 from .emergency import Emergency
 from .histories import Histories
+from .route_pages import select_route_receipts
 
 PAUSE_SECONDS = 0.1
 """The pause after each pass, so that a burst of commits is handled together."""
@@ -191,17 +194,18 @@ class Watcher:
 
     async def _prepare(self, unit: Unit, batch: list[IncidentId], now: datetime) -> list[Dispatch]:
         dispatches: list[Dispatch] = []
-        settled = set(batch)
+        settled, turns = set(batch), await load_last_turns(unit, self._routing)
         for incident, known in await unit.paging.states(batch):
             await asyncio.sleep(0)  # SQLite is read in the event loop
             settled.remove(incident.id)
             try:
-                dispatch = await self._dispatch(unit, incident, known, now)
+                dispatch = await self._dispatch_with_repeats(unit, incident, known, turns, now)
             except Exception as error:  # noqa: BLE001 - one incident must not hold up the others
                 self._failed(incident.id, error, now)
                 continue
             self.failing.discard(incident.id)
             dispatches.append(dispatch)
+            turns = turns | dispatch.paging.taken_turns
             self._emergency.observe(dispatch)
             active = (dispatch.rehearsal.plan if dispatch.rehearsal else dispatch.paging).active
             self._severities[incident.id] = active[0].condition.severity if active else "medium"
@@ -215,15 +219,32 @@ class Watcher:
             self._severities.pop(incident_id, None)
         return dispatches
 
-    async def _dispatch(self, unit: Unit, incident: Incident, known: NotifiedState | None, now: datetime) -> Dispatch:
+    async def _dispatch_with_repeats(
+        self, unit: Unit, incident: Incident, known: NotifiedState | None, turns: LastTurns, now: datetime
+    ) -> Dispatch:
+        """Prepare a dispatch. If a step waits for more alerts, count their repeats, now and again soon."""
+        dispatch = await self._dispatch(unit, incident, known, turns, now)
+        routes = (dispatch.rehearsal.plan if dispatch.rehearsal else dispatch.paging).counting_routes
+        for key in routes:
+            receipts = select_route_receipts(await self._histories.of(unit, incident.id), self._routing, key, now)
+            if await count_alert_repeats(unit, incident.id, receipts, now):
+                dispatch = await self._dispatch(unit, incident, known, turns, now)
+        if routes:
+            soon = now + COUNT_REPEATS_EVERY
+            dispatch.look_again_at = min(soon, dispatch.look_again_at or soon)
+        return dispatch
+
+    async def _dispatch(
+        self, unit: Unit, incident: Incident, known: NotifiedState | None, turns: LastTurns, now: datetime
+    ) -> Dispatch:
         history, trial = await self._histories.of(unit, incident.id), self._trial_mode
         inputs = incident, history, known, self._routing, self._histories.silences(now)
         may_quote = self._message_text.may_quote_model
         dispatch = await prepare_dispatch(
-            unit, *inputs, self._page, now, may_quote_model=may_quote, in_trial_mode=trial is not None
+            unit, *inputs, self._page, now, may_quote_model=may_quote, in_trial_mode=trial is not None, last_turns=turns
         )
         if trial is not None:
-            rehearsal = await rehearse_escalations(unit, trial, *inputs, now)
+            rehearsal = await rehearse_escalations(unit, trial, *inputs, now, turns)
             await add_rehearsal(unit, dispatch, rehearsal, history, self._routing, self._page, now)
         return dispatch
 

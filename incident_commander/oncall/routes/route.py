@@ -9,7 +9,7 @@ from typing import Annotated, Any, Self
 
 from pydantic import BeforeValidator, Field, model_validator
 
-from incident_commander.core.alert import SEVERITIES, Severity
+from incident_commander.core.alert import SEVERITIES, URGENT, Severity
 from incident_commander.core.oncall.matchers import Matchers
 from incident_commander.core.utilities.hours import HoursList
 
@@ -118,6 +118,29 @@ class Route(Importable):
         """The options of every step in order, including the steps that set none."""
         written = {options.number: options for options in self.steps}
         return tuple(written.get(number) or StepOptions(number=number) for number in range(1, len(self.then) + 2))
+
+    @property
+    def step_names(self) -> tuple[tuple[str, ...], ...]:
+        """The names in each step."""
+        return (self.notify, *((name,) for name in self.then))
+
+    @property
+    def takes_turns(self) -> bool:
+        """Whether any step takes turns."""
+        return any(options.take_turns for options in self.steps)
+
+    @property
+    def can_hold(self) -> bool:
+        """Whether any step can hold an alert back."""
+        return any(options.can_hold for options in self.steps)
+
+    def is_urgent_at(self, severity: Severity) -> bool:
+        """Return whether alerts of a severity page at once, escalate and repeat on this route."""
+        return severity in URGENT or self.page_any_severity
+
+    def is_notified_at(self, severity: Severity) -> bool:
+        """Return whether the route's recipients hear of alerts of a severity."""
+        return severity != "low" or self.page_any_severity
 
     @property
     def wait_minutes(self) -> tuple[float, ...]:

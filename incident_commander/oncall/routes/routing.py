@@ -6,7 +6,7 @@ from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from incident_commander.core.alert import URGENT, Severity
+from incident_commander.core.alert import Severity
 
 from ..channels.channel import Channel
 from ..duty.roster import WEEK, OnCall
@@ -18,6 +18,7 @@ from .directory import Recipient as Recipient
 from .directory import list_first_channels as list_first_channels
 from .route import Route
 from .routing_file import RoutingFile
+from .step_options import StepOptions
 from .unconnected import MAX_NAMED, summarise_people
 
 NOBODY = Route(notify=())
@@ -40,6 +41,10 @@ class Chain:
         rounds: The number of passes through the steps, or None to repeat them until somebody acknowledges.
         waits_until: The start of the next shift, if the alert waits for it.
         is_unstaffed: Whether the route is meant for people of whom none has a channel, so that others stand in.
+        next_steps: The steps of the next round, if they differ because people take turns.
+        options: The options of each step, or nothing if no step may hold the alerts back.
+        alert_times: When the alerts were received, in order, if a step may hold them back.
+        began_at: When the first of those alerts began, from which the first step's wait is counted.
     """
 
     steps: tuple[Step, ...]
@@ -47,6 +52,10 @@ class Chain:
     rounds: int | None
     waits_until: datetime | None = None
     is_unstaffed: bool = False
+    next_steps: tuple[Step, ...] = ()
+    options: tuple[StepOptions, ...] = ()
+    alert_times: tuple[datetime, ...] = ()
+    began_at: datetime | None = None
 
     @property
     def wait(self) -> timedelta:
@@ -166,20 +175,36 @@ class Routing:
         """Return the first route that an alert takes at the given time."""
         return self.routes_for(criteria, now)[0]
 
-    def chain(self, route: Route, now: datetime, severity: Severity = "critical") -> Chain:
+    def chain(
+        self,
+        route: Route,
+        now: datetime,
+        severity: Severity = "critical",
+        turns: Mapping[int, Sequence[str]] | None = None,
+    ) -> Chain:
         """Return a route's escalation steps for an alert of the given severity at the given time.
 
         If nobody is on call for a schedule in the first step, the next step is notified instead. If there is no such
         step, everybody is notified. However, if the gap is planned and the alert is not urgent, it waits for the next
         shift. A person without a channel is replaced by the next step, else by the default route, else by everybody.
+
+        Args:
+            turns: The names that replace those of the steps that take turns, by index. Without them, such a step has
+                everybody whose turn it could be.
         """
-        later = [self.recipients_of(name, now) for name in route.then]
-        names = [member for name in route.notify for member in self._first_members(name, now)]
-        shifts = {} if severity in URGENT else {name: at for name in names if (at := self._gap_end(name, now))}
+        turns = turns or {}
+        notify, *then = (turns.get(index, names) for index, names in enumerate(route.step_names))
+        later = [self._list_recipients(names, now) for names in then]
+        names = [member for name in notify for member in self._first_members(name, now)]
+        shifts = (
+            {} if route.is_urgent_at(severity) else {name: at for name in names if (at := self._gap_end(name, now))}
+        )
         first: list[Recipient] = []
         for name in (each for each in names if each not in shifts):
             found = self.recipients_of(name, now) or self._stand_ins(name, first, later, now)
             first += found or (each for each in self.by_name.values() if each.is_person and each.is_reachable)
+        if 0 in turns and not _has_person(first):
+            first += next(filter(_has_person, later), ())
         waits_until = None if _has_person(first) else min(shifts.values(), default=None)
         steps = (
             tuple(dict.fromkeys(first)),
@@ -191,6 +216,14 @@ class Routing:
     def members(self, *names: str) -> tuple[str, ...]:
         """Return the people, schedules and channels with these names, with each team replaced by its members."""
         return self.file.members(*names) if self.file else names
+
+    def is_away(self, name: str, now: datetime) -> bool:
+        """Return whether a person is absent, with or without cover."""
+        absences = self.on_call.away_of(name) if self.on_call else ()
+        return any(absence.starts_at <= now < absence.ends_at for absence in absences)
+
+    def _list_recipients(self, names: Sequence[str], now: datetime) -> Step:
+        return tuple(dict.fromkeys(recipient for name in names for recipient in self.recipients_of(name, now)))
 
     def _first_members(self, name: str, now: datetime) -> Sequence[str]:
         """Expand a name in a first step. If a team reaches a person, no member needs a stand-in."""

@@ -138,6 +138,11 @@ class RoutingFile(Value):
         return frozenset(each for route in self.routes for each in route.alert_matchers)
 
     @cached_property
+    def takes_turns(self) -> bool:
+        """Whether a step of any route takes turns."""
+        return any(route.takes_turns for route in self.routes)
+
+    @cached_property
     def warnings(self) -> tuple[str, ...]:
         """A sentence for each pattern or route that cannot match what its author meant, which says what to do."""
         routes = enumerate(self.routes, 1)

@@ -26,6 +26,7 @@ async def add_rehearsal(
     """
     found.rehearsal = rehearsal
     found.paging.holder = rehearsal.plan.holder  # an acknowledgement ends for the same reasons as always
+    found.paging.taken_turns |= rehearsal.plan.taken_turns
     deadlines = (found.look_again_at, rehearsal.plan.look_again_at)
     found.look_again_at = min((at for at in deadlines if at), default=None)
     has_holder = any(not each.unseen for each in rehearsal.plan.routes.values()) or bool(rehearsal.plan.holder)
@@ -43,7 +44,8 @@ def _settle_notified_state(found: Dispatch, rehearsal: Rehearsal, history: Pagin
     """Return a state in which an ended or acknowledged incident is no news, so that resuming pages nobody about it."""
     known = found.known
     current = build_notified_state(known, found.incident, history, rehearsal.plan.active)
-    if known is None and (current.phase == "over" or current.severity == "low"):
+    pages_low = any(routed.route.page_any_severity for routed in rehearsal.plan.routes.values())
+    if known is None and (current.phase == "over" or (current.severity == "low" and not pages_low)):
         return None
     facts = {name: getattr(current, name) for name in ("phase", "severity", "services", "cause", "cause_key")}
     of_responders = found.paging.paged.escalations if found.incident.ended_at is None else {}

@@ -22,6 +22,7 @@ from ..decisions.fallback import FALLBACK
 from ..decisions.history import PagingHistory
 from ..decisions.paging_plan import DuePage, PagingPlan
 from ..routes.routing import Routing
+from ..steps.turns import LastTurns
 
 MAX_RECORDED_ROUNDS = 3
 """How many passes through an escalation's steps are recorded. An incident may go unacknowledged for weeks."""
@@ -77,6 +78,7 @@ async def rehearse_escalations(
     routing: Routing,
     silences: Sequence[Silence],
     now: datetime,
+    last_turns: LastTurns,
 ) -> Rehearsal:
     """Compute the pages that would be due by `now`, without storing anything."""
     stored = await unit.values.get(_PROGRESS.of(incident.id))
@@ -86,12 +88,13 @@ async def rehearse_escalations(
 
     def plan_after(paged: IncidentEscalations) -> PagingPlan:
         state = NotifiedState(phase="investigating", severity=incident.severity, paged=paged)
-        return compute_paging_plan(incident, history, state, routing, silences, now)
+        return compute_paging_plan(incident, history, state, routing, silences, now, last_turns=last_turns)
 
     plan, withheld = plan_after(before), list[WithheldPage]()
     if plan.due:
         withheld += _withheld(plan, routing)
-        plan = plan_after(_mark_pages_delivered(plan.paged, now))
+        taken, plan = plan.taken_turns, plan_after(_mark_pages_delivered(plan.paged, now))
+        plan.taken_turns |= taken
     # A recurrence starts at the first step.
     paged = plan.paged if incident.ended_at is None else IncidentEscalations(sequence=plan.paged.sequence)
     return Rehearsal(plan, withheld, None if paged == before else _Progress(started_at=trial.started_at, paged=paged))
