@@ -9,12 +9,13 @@ from typing import Literal
 
 from pydantic import Field
 
-from incident_commander.core.alert import Severity
+from incident_commander.core.alert import Alert, Severity
 from incident_commander.core.base import UtcDatetime, Value
 
 from ..channels.addresses import Method
 
-FindingKind = Literal["person", "team", "schedule", "escalation", "rule", "heartbeat", "account"]
+FindingKind = Literal["person", "team", "schedule", "escalation", "rule", "heartbeat", "account", "missing"]
+"""What a finding is about. `missing` is a feature that the old tool uses, and that Incident Commander does not have."""
 
 
 class ImportFinding(Value):
@@ -223,6 +224,7 @@ class ImportedRule(Value):
     """A routing rule. The first rule that matches an alert applies. Alternatives are written as consecutive rules.
 
     Attributes:
+        id: The rule's ID in the old tool, if it has one. Alternatives share it.
         scope: The conditions that identify the rule's owner in the old tool, such as a team, service or integration.
         conditions: The rule's own conditions that were understood. All of them must hold.
         unknown_conditions: Further conditions that were not understood, as the old tool shows them.
@@ -235,6 +237,7 @@ class ImportedRule(Value):
     """
 
     name: str
+    id: str = ""
     scope: tuple[ImportedCondition, ...] = ()
     conditions: tuple[ImportedCondition, ...] = ()
     unknown_conditions: tuple[str, ...] = ()
@@ -257,6 +260,34 @@ class HeartbeatToImport(Value):
     labels: dict[str, str] = {}
 
 
+class RecentAlert(Value):
+    """An alert that the old tool has routed.
+
+    Attributes:
+        alerts: What Incident Commander reads from the same request. It is empty if the request cannot be rebuilt.
+        sender, rule_id: The IDs of the integration and the rule, if the tool reveals them.
+        escalation: The ID of the escalation that it took, or None if it took none.
+        escalates: Whether it could go beyond the first step of that escalation.
+        notified: The IDs of the users who were notified, for a tool that reveals them instead of the escalation.
+    """
+
+    title: str
+    at: UtcDatetime
+    alerts: tuple[Alert, ...]
+    sender: str = ""
+    rule_id: str = ""
+    escalation: str | None = None
+    escalates: bool = True
+    notified: tuple[str, ...] | None = None
+
+
+class AlertHistory(Value):
+    """The old tool's recent alerts. `failure` says why they could not be read, and is otherwise empty."""
+
+    alerts: tuple[RecentAlert, ...] = ()
+    failure: str = ""
+
+
 class Organisation(Value):
     """Everything that was read from the old tool.
 
@@ -275,4 +306,5 @@ class Organisation(Value):
     escalations: tuple[ImportedEscalation, ...] = ()
     rules: tuple[ImportedRule, ...] = ()
     heartbeats: tuple[HeartbeatToImport, ...] = ()
+    history: AlertHistory = AlertHistory()
     findings: tuple[ImportFinding, ...] = ()

@@ -7,14 +7,24 @@ from itertools import groupby
 from zoneinfo import ZoneInfo
 
 from incident_commander.core.base import Value
+from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.texts.wording import format_count
+from incident_commander.core.utilities.shortening import shorten_text
 
 from ..schedules.wording import format_people, format_schedule_period
 from .comparison import OnCallDifference, ScheduleComparison
+from .conversion.questions import MatcherQuestion
 from .model import ImportFinding
+from .route_proof import RouteProof
 from .sources.source import COMPARED_PERIOD
 
+MAX_SUMMARY_CHARACTERS = 156
+"""The length of an entry of the summary, which is two lines of a terminal."""
+MAX_SUMMARY_DIFFERENCES = 3
+"""How many differences in paging the summary shows, so that it fits on a screen with 24 lines."""
+
 _KINDS = {
+    "missing": "Features",
     "account": "Account",
     "rule": "Routing rules",
     "escalation": "Escalations",
@@ -64,6 +74,9 @@ class ImportReport(Value):
     Attributes:
         counts: The number of imported objects, by a heading such as `People`.
         changes: What would be added, changed and removed. It is empty if nothing would change.
+        proof, routes: The comparison of shifts, and that of who is paged for recent alerts.
+        questions: The conditions that need a matcher, including those that already have one.
+        missing: The features that the old tool uses, and that Incident Commander does not have.
         urgent, other: The findings that affect paging, and the rest.
         to_confirm: Everything that would be overwritten, and the other effects that need a confirmation.
         warnings: Probable mistakes in the resulting routes.
@@ -74,15 +87,65 @@ class ImportReport(Value):
     counts: dict[str, int]
     changes: tuple[str, ...]
     proof: ImportProof
+    routes: RouteProof
+    questions: tuple[MatcherQuestion, ...]
+    missing: tuple[FindingGroup, ...]
     urgent: tuple[FindingGroup, ...]
     other: tuple[FindingGroup, ...]
     to_confirm: tuple[str, ...]
     warnings: tuple[str, ...]
 
+    def list_open_points(self) -> list[str]:
+        """Return a sentence about the open questions, the missing features and the findings, if there are any."""
+        points = []
+        if unanswered := sum(not question.answer for question in self.questions):
+            points.append(f"The import needs a matcher for {format_count(unanswered, 'condition')}.")
+        subjects: list[str] = []
+        for group in self.missing:
+            for problem in group.problems:
+                subjects += problem.subjects
+        if subjects:
+            names = format_shortened_list(list(dict.fromkeys(subjects)), MAX_SUMMARY_DIFFERENCES)
+            points.append(f"Incident Commander lacks features that you use for {names}.")
+        if problems := sum(len(group.problems) for group in self.urgent):
+            points.append(f"The details list {format_count(problems, 'finding')} that can affect paging.")
+        return points
+
+    def summarise(self) -> str:
+        """Return the beginning of the report, which fits on one screen. Lost pages come first."""
+        entries = [
+            self.routes.verdict,
+            *_bullets(self.routes.describe(self.tool, "lost", "extra")[:MAX_SUMMARY_DIFFERENCES]),
+            self.proof.verdict,
+            *self.list_open_points(),
+            ", ".join(f"{heading}: {number:,}" for heading, number in self.counts.items()),
+        ]
+        title = f"Import from {self.tool}, read on {self.read_at:%d %b %Y at %H:%M} UTC"
+        return format_report_lines([title, "", *(shorten_text(entry, MAX_SUMMARY_CHARACTERS) for entry in entries)])
+
+    def describe_questions(self) -> list[str]:
+        """Return two lines for each question: the question with its ID, and its answer or a suggestion."""
+        lines = []
+        for question in self.questions:
+            lines.append(f"- {question.id}: {question.describe(self.tool)}")
+            if question.answer:
+                lines.append(f"  Your answer: {question.answer}")
+            else:
+                lines.append(f"  Suggestion: {question.suggestion or 'none'}")
+        return lines
+
     def text(self) -> str:
-        """Return the whole report as plain text, without the control characters that names can contain."""
+        """Return the whole report as plain text: the summary, and then the details."""
         sections = {
-            "Summary": _bullets(f"{heading}: {number:,}" for heading, number in self.counts.items()),
+            "Lost pages": _bullets(self.routes.describe(self.tool, "lost")),
+            "Additional pages": _bullets(self.routes.describe(self.tool, "extra")),
+            "Conditions that need a matcher": self.describe_questions(),
+            "Not available in Incident Commander": list(_group_lines(self.missing))[1:],
+            "Comparison of routes": [
+                self.routes.verdict,
+                *_bullets(self.routes.describe(self.tool, "same")),
+                *_bullets(f"No recent alert takes route {label}." for label in self.routes.unproven_routes),
+            ],
             "Changes": _bullets(self.changes or ["Nothing would change."]),
             "Comparison of shifts": [
                 self.proof.verdict,
@@ -96,10 +159,19 @@ class ImportReport(Value):
             "Warnings": _bullets(self.warnings),
             "Changes that need your confirmation": _bullets(self.to_confirm),
         }
-        lines = [f"Import from {self.tool}, read on {self.read_at:%d %b %Y at %H:%M} UTC"]
+        lines: list[str] = []
         for title, content in sections.items():
             lines += ["", title, "-" * len(title), *content] if content else []
-        return "".join("".join(each if each.isprintable() else " " for each in line) + "\n" for line in lines)
+        return self.summarise() + format_report_lines(lines)
+
+
+def format_report_lines(lines: Iterable[str]) -> str:
+    """Join lines of a report, without the control characters that names can contain."""
+    return "".join(f"{_replace_control_characters(line)}\n" for line in lines)
+
+
+def _replace_control_characters(line: str) -> str:
+    return "".join(character if character.isprintable() else " " for character in line)
 
 
 def describe_schedule_comparisons(
@@ -137,6 +209,16 @@ def describe_schedule_comparisons(
         all_differences=tuple(summary(schedule, [one]) for schedule, one in pairs),
         not_compared=skipped,
         time_zones=frozenset(each.key for each in zones.values()),
+    )
+
+
+def split_import_findings(findings: Sequence[ImportFinding]) -> tuple[tuple[FindingGroup, ...], ...]:
+    """Return the groups of missing features, those of findings that affect paging, and those of the other findings."""
+    converted = [finding for finding in findings if finding.kind != "missing"]
+    return (
+        group_import_findings(finding for finding in findings if finding.kind == "missing"),
+        group_import_findings(finding for finding in converted if finding.affects_paging),
+        group_import_findings(finding for finding in converted if not finding.affects_paging),
     )
 
 

@@ -3,9 +3,10 @@
 An import has three steps: `read_organisation`, which alone sees the API key, `Importer.preview` and `Importer.save`.
 """
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
+from functools import partial
 from zoneinfo import ZoneInfo
 
 from pydantic import Field
@@ -30,9 +31,11 @@ from .conversion.merging import ORIGIN
 from .conversion.overrides import plan_overrides
 from .conversion.people import INVITE_THEM
 from .conversion.plan import ImportPlan, plan_import
+from .conversion.questions import apply_matcher_answers
 from .conversion.schedules import is_imported
 from .model import Organisation
-from .report import ImportProof, ImportReport, describe_schedule_comparisons, group_import_findings
+from .report import ImportProof, ImportReport, describe_schedule_comparisons, split_import_findings
+from .route_proof import compare_recent_alerts
 from .sources.source import ImportSource, ProgressWithWaits, ReportProgress
 from .stored import Imported, LastImport, read_imported, read_last_import
 
@@ -91,16 +94,22 @@ class Importer:
     editor: RoutesEditor
 
     async def preview(
-        self, organisation: Organisation, *, invite: bool = False, same_people: Sequence[str] = ()
+        self,
+        organisation: Organisation,
+        *,
+        invite: bool = False,
+        same_people: Sequence[str] = (),
+        matchers: Mapping[str, str] | None = None,
     ) -> tuple[ImportProposal, RoutesReview]:
-        """Merge an organisation into the routes and compare its shifts, without saving, fetching or sending anything.
+        """Merge an organisation into the routes, and compare its shifts and recent alerts. Nothing is saved or sent.
 
         Args:
             invite: Whether to link each imported person who has no account to a new one.
             same_people: The pairs `USER=PERSON` of which the admin has confirmed that each is one person.
+            matchers: The answers to the report's questions, by their IDs. Saving remembers them for later imports.
 
         Raises:
-            RoutingError: The organisation cannot be turned into valid routes, or a pair is not valid.
+            RoutingError: The organisation cannot be turned into valid routes, or a pair or an answer is not valid.
         """
         database, tool = self.editor.database, organisation.tool
         current, now = await self.editor.current(), database.now()
@@ -108,6 +117,10 @@ class Importer:
             accounts = [each.name for each in await unit.accounts.all()]
             before, stored = await read_imported(unit, now), await load_stored_overrides(unit)
         memory = before.memories.get(tool, ImportMemory())
+        organisation, questions = await compute_in_thread(
+            partial(apply_matcher_answers, organisation, memory.answers, matchers or {})
+        )
+        answers = {question.id: question.answer for question in questions if question.answer}
         own = (each for each in stored if not is_imported(each) and each.ends_at > now)
         in_overrides = {name for each in own for name in (each.person, each.schedule)}
         plan = await compute_in_thread(
@@ -117,11 +130,12 @@ class Importer:
         overrides = plan_overrides(tool, plan, stored, memory.overrides, now)
         heartbeats = plan_heartbeats(organisation, before.heartbeats, before.active)
         override_ids = frozenset(each.id for each in (*overrides.overrides, *overrides.removed_here))
-        memories = before.memories | {tool: plan.memory.updated({"overrides": override_ids})}
+        memories = before.memories | {tool: plan.memory.updated({"overrides": override_ids, "answers": answers})}
         after = Imported(overrides=overrides.overrides, heartbeats=heartbeats.heartbeats, memories=memories)
         effect = await self.editor.review(plan.routes, imported=after)
         converted = (each for each in plan.findings if not (invite and each.advice == INVITE_THEM))
         findings = (*converted, *overrides.findings, *heartbeats.findings)
+        missing, urgent, other = split_import_findings(findings)
         overwrites = plan.overwrites if effect.changes else ()
         read_only = [format_as_sentence(HAS_ROUTES_FILE)] if current.source == "file" else []
         report = ImportReport(
@@ -132,8 +146,13 @@ class Importer:
             proof=await compute_in_thread(
                 lambda: _proof(organisation, plan, after.among(stored, now), overrides.removed_here)
             ),
-            urgent=group_import_findings(each for each in findings if each.affects_paging),
-            other=group_import_findings(each for each in findings if not each.affects_paging),
+            routes=await compute_in_thread(
+                lambda: compare_recent_alerts(organisation, effect.draft, plan.people, plan.schedules)
+            ),
+            questions=questions,
+            missing=missing,
+            urgent=urgent,
+            other=other,
             to_confirm=(*overwrites, *effect.risks, *effect.side_effects),
             warnings=(*read_only, *effect.warnings),
         )
@@ -162,9 +181,8 @@ class Importer:
         database, report = self.editor.database, proposal.report
         async with database.read() as unit:
             encrypted = EncryptedValues(database, unit).encrypt(report.text().encode())
-        last = LastImport(
-            tool=report.tool, by=by, at=database.now(), proof=report.proof.verdict, encrypted_report=encrypted
-        )
+        verdicts = f"{report.proof.verdict} {report.routes.verdict}"
+        last = LastImport(tool=report.tool, by=by, at=database.now(), proof=verdicts, encrypted_report=encrypted)
         after = proposal.after.updated({"last": last})
         try:
             await self.editor.save_import(by, proposal.revision, proposal.routes, proposal.before, after, confirmed)

@@ -4,6 +4,8 @@ import hashlib
 import json
 from typing import Literal
 
+from pydantic import Field
+
 from incident_commander.core.base import Value
 
 Changed = Literal["nowhere", "here", "there", "both"]
@@ -11,17 +13,19 @@ Changed = Literal["nowhere", "here", "there", "both"]
 
 
 class ImportMemory(Value):
-    """What the last import from one tool produced. It holds only digests, because entries contain addresses.
+    """What the last import from one tool produced. It holds digests of entries, because they contain addresses.
 
     Attributes:
         entries: The digest of each entry, or of one part of an entry, by the digest of its key.
         routes: The digests of the routes' keys, in the old tool's order.
         overrides: The IDs of the overrides.
+        answers: The matcher that an admin gave for each condition that could not be converted, by the question's ID.
     """
 
     entries: dict[str, str] = {}
     routes: tuple[str, ...] = ()
     overrides: frozenset[str] = frozenset()
+    answers: dict[str, str] = Field(default={}, exclude_if=lambda answers: not answers)
 
 
 class ImportVersions:

@@ -20,6 +20,7 @@ from .leftovers import settle_leftovers
 from .memory import ImportMemory
 from .merging import ORIGIN, Merge
 from .people import merge_people
+from .route_findings import report_saved_routes
 from .route_order import merge_routes
 from .rules import RuleConverter
 from .targets import Targets
@@ -92,6 +93,7 @@ def plan_import(
         lambda: build_route_steps(stand_in, targets, "last", _LAST_ROUTE) | {"name": _LAST_ROUTE, "repeat": True},
     )
     settle_leftovers(merge, in_overrides)
+    report_saved_routes(merge, organisation.rules, rules.without_people)
     read = (
         each
         for each in _relevant_findings(organisation)

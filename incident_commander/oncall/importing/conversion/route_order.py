@@ -183,7 +183,7 @@ def _last_route(merge: Merge, routes: Sequence[Route]) -> ImportFinding:
         paged += teams[name]["members"] if teams.get(name, {}).get(ORIGIN, "").startswith(of_step) else [name]
     return ImportFinding(
         kind="account",
-        subject="All other alerts",
+        subject=routes[-1].name or "The last route",
         problem=(
             "Alerts that match no other route page "
             f"{format_shortened_list(paged, MAX_ESCALATIONS_AT_ONCE) or 'nobody'}."

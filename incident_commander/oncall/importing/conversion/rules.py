@@ -3,7 +3,6 @@
 from collections import Counter
 from collections.abc import Iterator, Mapping
 
-from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.utilities.shortening import flatten_text
 from incident_commander.oncall.routes.documents import Document
 from incident_commander.oncall.routes.route import MAX_ACKNOWLEDGED_MINUTES, MAX_ROUTE_NAME_CHARACTERS, MIN_WAIT_MINUTES
@@ -17,12 +16,9 @@ from .escalations import (
     build_route_steps,
 )
 from .memory import compute_entry_digest
-from .merging import MAX_NAMED, Merge
+from .merging import Merge
 from .targets import Targets
 from .widening import Routed, widen_rules
-
-_CHECK_ROUTE = "Check its route on the Escalation tab of the On call page."
-_ADD_CONDITIONS = "On the Escalation tab of the On call page, add matchers for the labels that your alerts have."
 
 
 class RuleConverter:
@@ -30,11 +26,13 @@ class RuleConverter:
 
     Attributes:
         fallback: Who is paged if it is not known who should be, or None if no escalation pages anybody.
+        without_people: The rules whose escalation is missing or has nobody to page. `routes` finds them.
     """
 
     def __init__(self, merge: Merge, organisation: Organisation, targets: Targets) -> None:
         self._merge = merge
         self._targets = targets
+        self.without_people: list[ImportedRule] = []
         self._rules = [make_rule_expressible(each) for each in organisation.rules]
         used = Counter(each.escalation for each in self._rules)
         self._timelines: Mapping[str | None, EscalationTimeline | None] = {None: EscalationTimeline()} | {
@@ -65,12 +63,10 @@ class RuleConverter:
                 steps = build_route_steps(routed.timeline, self._targets, f"{key}-{seen[key]}", name)
                 routes.append({"name": name} | conditions | steps | _convert_timeout(routed))
             else:
-                problem = (
-                    "The rule mutes all remaining alerts. Here, those alerts take the last route and page somebody."
-                )
+                problem = "A rule mutes all remaining alerts. Here, those alerts take the last route and page somebody."
                 self._merge.report(
                     "rule",
-                    routed.rule.name,
+                    "Routing rules",
                     problem,
                     "Add a route that notifies nobody for the alerts that may be muted.",
                 )
@@ -83,36 +79,9 @@ class RuleConverter:
             timeline = self._timelines.get(rule.escalation)
             if timeline is None:
                 timeline = stand_in
-                names = format_shortened_list(
-                    [name for each in stand_in.steps[0] for name in self._targets.names(each)], MAX_NAMED
-                )
-                problem = f"The rule's escalation is missing or has nobody to page, so its route pages {names}."
-                self._merge.report(
-                    "rule", rule.name, problem, "Choose its steps on the Escalation tab of the On call page."
-                )
-            self._report_differences(rule, mutes=not timeline.steps)
-            if timeline.steps and not timeline.pages_any_severity and "low" in (rule.severities or ()):
-                problem = "The rule pages for low-severity alerts. Here, those alerts notify nobody."
-                self._merge.report("rule", rule.name, problem, "Let its route page at any severity.")
+                self.without_people.append(rule)
             if timeline.steps or not rule.unknown_conditions:
                 yield Routed(rule, timeline)
-
-    def _report_differences(self, rule: ImportedRule, *, mutes: bool) -> None:
-        if unknown := ", ".join(f"“{each}”" for each in rule.unknown_conditions):
-            effect = (
-                "The rule mutes alerts, so it was left out. Those alerts now take the later routes and can page people."
-                if mutes
-                else "The rule now matches more alerts. They also page the people in any later rule that could match."
-            )
-            self._merge.report(
-                "rule", rule.name, f"These conditions could not be converted: {unknown}. {effect}", _ADD_CONDITIONS
-            )
-        elif mutes and rule.windows:
-            problem = "The rule mutes alerts at certain hours. Here, alerts that still fire afterwards page somebody."
-            self._merge.report("rule", rule.name, problem, _CHECK_ROUTE, affects_paging=False)
-        elif mutes and rule.conditions:
-            problem = "These alerts notify nobody, as in the old tool."
-            self._merge.report("rule", rule.name, problem, _CHECK_ROUTE, affects_paging=False)
 
 
 def _convert_timeout(routed: Routed) -> Document:

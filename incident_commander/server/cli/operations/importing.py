@@ -1,6 +1,7 @@
 """`incident-commander notify import` and `notify undo`: import from another on-call tool, and undo a saved change."""
 
 import os
+import shlex
 import sys
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Annotated, Literal, TypeVar
@@ -14,6 +15,7 @@ from incident_commander.core.terminal.exits import exit_on_error, exit_with_mess
 from incident_commander.oncall.duty.overrides import load_overrides
 from incident_commander.oncall.importing.client import ImportFailed
 from incident_commander.oncall.importing.model import Organisation
+from incident_commander.oncall.importing.report import ImportReport, format_report_lines
 from incident_commander.oncall.importing.service import Importer, ImportProposal, read_organisation, resolve_api_address
 from incident_commander.oncall.importing.sources.catalogue import SOURCES
 from incident_commander.oncall.importing.sources.source import ImportProgress, ImportSource
@@ -40,6 +42,15 @@ SamePeople = Annotated[
         help="Match an imported user to an existing person, as in alex@example.com=alex. Can be repeated.",
     ),
 ]
+Matchers = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--matcher",
+        metavar="ID=MATCHER",
+        help="Answer a question of the report, as in 1a2b3c4d=team=payments. Can be repeated.",
+    ),
+]
+Details = Annotated[bool, typer.Option("--details", help="Print the whole report in a terminal, not only its summary.")]
 
 
 def import_organisation(
@@ -47,6 +58,8 @@ def import_organisation(
     region: Annotated[str, typer.Option("--region", help="The tool's region, US or EU. [default: US]")] = "",
     url: Annotated[str, typer.Option("--url", help="The address of the tool's API, in place of a region.")] = "",
     same_people: SamePeople = None,
+    matchers: Matchers = None,
+    details: Details = False,
     save: Annotated[bool, typer.Option("--save", help="Save the import. Without this, nothing is changed.")] = False,
     yes: Yes = False,
     by: By = "",
@@ -59,16 +72,18 @@ def import_organisation(
     source = SOURCES[tool]
     with exit_on_error(ImportFailed, what="Nothing was imported"):
         address = resolve_api_address(source, region, url)
+    answers = dict(map(_split_answer, matchers or ()))
     key = _key(source)
 
     async def preview(editor: RoutesEditor) -> ImportProposal:
-        proposal, _ = await Importer(editor).preview(await _read(source, key, address), same_people=same_people or ())
+        organisation = await _read(source, key, address)
+        proposal, _ = await Importer(editor).preview(organisation, same_people=same_people or (), matchers=answers)
         return proposal
 
     with exit_on_error(ImportFailed, what="Nothing was imported", code=1):
         proposal = _with_editor("Nothing was imported", preview)
     report = proposal.report
-    typer.echo(report.text())
+    _print_report(report, is_whole=details or not sys.stdout.isatty(), is_saving=save)
     if not report.changes:
         typer.echo("Nothing would change, so there is nothing to save.")
     elif not save:
@@ -96,6 +111,28 @@ def undo_routes_change(yes: Yes = False, by: By = "") -> None:
     _confirm(listed, yes)
     _with_editor("Nothing was undone", lambda editor: editor.undo(resolve_person_name(by), revision, confirmed=effects))
     typer.echo("The last change was undone.")
+
+
+def _split_answer(answer: str) -> tuple[str, str]:
+    question, separator, matcher = answer.partition("=")
+    if not separator:
+        exit_with_message("Write --matcher as ID=MATCHER, with the ID of a question in the report.")
+    return question.strip(), matcher
+
+
+def _print_report(report: ImportReport, *, is_whole: bool, is_saving: bool) -> None:
+    """Print the report. In a terminal, the details are left out, because they would push the summary off the screen."""
+    if is_whole:
+        typer.echo(report.text())
+    else:
+        typer.echo(report.summarise())
+        typer.echo("To see the whole report, add --details.")
+    if question := next((question for question in report.questions if not question.answer), None):
+        example = shlex.quote(f"{question.id}={question.suggestion or 'LABEL=VALUE'}")
+        lines = [question.describe(report.tool), f"To answer, check this matcher and add it: --matcher {example}"]
+        typer.echo(format_report_lines(lines), nl=False)
+    if is_saving and not is_whole:
+        typer.echo(format_report_lines(f"- {effect}" for effect in (*report.warnings, *report.to_confirm)), nl=False)
 
 
 def _key(source: ImportSource) -> str:

@@ -3,12 +3,17 @@
 from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import partial
+from typing import Literal
 
 from fastapi import APIRouter, Request, Response
-from pydantic import Field
+from pydantic import Field, SecretStr
 
 from incident_commander.core.base import JsonObject, Value
 from incident_commander.oncall.duty.threads import compute_in_thread
+from incident_commander.oncall.importing.client import ImportFailed
+from incident_commander.oncall.importing.report import ImportReport
+from incident_commander.oncall.importing.service import Importer, read_organisation
+from incident_commander.oncall.importing.sources.catalogue import SOURCES
 from incident_commander.oncall.routes.documents import redact_urls
 from incident_commander.oncall.routes.editor import (
     Outdated,
@@ -55,6 +60,27 @@ class PreviewAsked(Value):
     routes: JsonObject | None = Field(default=None, repr=False)
     toml: str | None = Field(default=None, repr=False)
     labels: dict[str, str] | None = None
+
+
+class OrganisationAsked(Value):
+    """An import from another on-call tool. The key is used only to read, and is never stored.
+
+    Attributes:
+        url: The address of the tool's API, in place of a region.
+        same_people: Pairs `USER=PERSON` that match an imported user to an existing person.
+        matchers: The answers to the report's `questions`, by their IDs. Saving remembers them for later imports.
+        save: Whether to save the import. Without it, nothing is changed.
+        confirm: Whether to accept the changes in the report's `to_confirm`.
+    """
+
+    tool: Literal["opsgenie", "pagerduty", "grafana-oncall"]
+    key: SecretStr
+    region: str = ""
+    url: str = ""
+    same_people: tuple[str, ...] = ()
+    matchers: dict[str, str] = {}
+    save: bool = False
+    confirm: bool = False
 
 
 def build_editing_router(editor: RoutesEditor) -> APIRouter:
@@ -117,6 +143,17 @@ def build_editing_router(editor: RoutesEditor) -> APIRouter:
                 await editor.replace(operator.name, asked.revision, document, confirm=asked.confirm)
             )
 
+    @router.post(
+        f"{PATH}/import-organisation",
+        summary="Preview or save an import from another on-call tool",
+        response_model=ImportReport,
+        openapi_extra=build_model_body_schema(OrganisationAsked),
+    )
+    async def import_organisation(request: Request, operator: Acting) -> Response:
+        asked = await _read(OrganisationAsked, request)
+        with _refusals():
+            return await build_json_response(await _import_organisation(editor, operator.name, asked))
+
     @router.get(f"{PATH}/export", summary="Export a routes file, with placeholders for URLs", response_class=Response)
     async def export(_: Acting) -> Response:
         headers = {"Cache-Control": "no-store", "Content-Disposition": 'attachment; filename="routes.toml"'}
@@ -124,6 +161,19 @@ def build_editing_router(editor: RoutesEditor) -> APIRouter:
             return Response(await editor.export(), headers=headers, media_type="application/toml")
 
     return router
+
+
+async def _import_organisation(editor: RoutesEditor, by: str, asked: OrganisationAsked) -> ImportReport:
+    source, key, now = SOURCES[asked.tool], asked.key.get_secret_value(), editor.database.now()
+    try:
+        organisation = await read_organisation(source, key, now, lambda _: None, region=asked.region, address=asked.url)
+    except ImportFailed as error:
+        raise Refused(422, "tool", asked.tool, str(error), "nothing was imported") from None
+    importer = Importer(editor)
+    proposal, _ = await importer.preview(organisation, same_people=asked.same_people, matchers=asked.matchers)
+    if asked.save:
+        await importer.save(by, proposal, proposal.report.to_confirm if asked.confirm else ())
+    return proposal.report
 
 
 async def _read(model: type[M], request: Request) -> M:

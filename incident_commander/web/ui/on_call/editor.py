@@ -27,7 +27,7 @@ from ..components.panels import (
     render_warning,
 )
 from .editor_state import EDIT, SAVE, UNDO, EditorState
-from .import_report import render_import_report
+from .import_report import render_import_report, render_import_summary
 from .import_state import ImportState
 from .route_rows import RouteRow
 from .rows import TurnRow
@@ -64,6 +64,7 @@ def render_editor_dialog(import_form: rx.Component) -> rx.Component:
         ),
         rx.cond(editing.inputs, _form(editing.inputs, editing.kind, editing.subject, editing.revision, removal)),
         import_form,
+        rx.cond(EditorState.review.report.tool != "", render_import_summary(EditorState.review.report)),
         rx.cond((EditorState.review.kind != "") & (editing.kind != ""), _review(rx.Var.create(editing.inputs).bool())),
         render_control_error(EDIT),
         render_control_error(SAVE),

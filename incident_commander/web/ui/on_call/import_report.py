@@ -1,9 +1,10 @@
-"""The part of the editor's preview that describes an import: its size, the comparison of shifts, and the findings."""
+"""The part of the editor's preview that describes an import: a summary, its questions, and the folded details."""
 
 import reflex as rx
 
-from incident_commander.web.views.on_call.imports import FindingGroupRow, ImportReportView
+from incident_commander.web.views.on_call.imports import FindingGroupRow, ImportReportView, QuestionRow
 
+from ..components.operator import render_control_form, render_submit_button
 from ..components.panels import (
     render_expandable,
     render_fact,
@@ -11,39 +12,76 @@ from ..components.panels import (
     render_muted_text,
     render_rows,
 )
+from .editor_state import EDIT
+from .import_state import ImportState
 
 _DIFFERENCES_SHOWN = 5
 
 
-def render_import_report(report: ImportReportView) -> rx.Component:
-    """Render the report, with what affects paging first."""
-    proof = rx.el.div(
+def render_import_summary(report: ImportReportView) -> rx.Component:
+    """Render what fits on one screen, with lost pages first. It has its own form, so it cannot be inside another."""
+    routes = rx.el.div(
+        rx.el.p(rx.el.strong(report.routes_verdict)),
+        rx.foreach(report.first_pages, lambda text: rx.el.p(text)),
+        class_name="on-call-problems",
+        data_proven=rx.cond(report.are_routes_proven, "yes", "no"),
+    )
+    shifts = rx.el.div(
         rx.el.p(rx.el.strong(report.verdict)),
-        render_first_rows(report.differences, rx.el.li, _DIFFERENCES_SHOWN),
-        render_first_rows(report.not_compared, rx.el.li, _DIFFERENCES_SHOWN),
         class_name="on-call-problems",
         data_proven=rx.cond(report.is_proven, "yes", "no"),
     )
-    return rx.fragment(
+    answers = render_control_form(
+        rx.foreach(report.questions, _question),
+        render_submit_button("Use these matchers", EDIT),
+        on_submit=ImportState.answer,
+        reset=False,
+        aria_label="Matchers",
+    )
+    return rx.el.div(
+        routes,
+        shifts,
         rx.el.dl(
             rx.foreach(report.counts, lambda each: render_fact(each.heading, each.number)),
             class_name="import-counts",
         ),
-        proof,
-        render_rows(
-            report.urgent, _group, heading=rx.el.h3("Findings that affect paging"), class_name="import-findings"
-        ),
-        rx.cond(
-            report.other,
-            render_expandable(report.other_title, render_rows(report.other, _group, class_name="import-findings")),
-        ),
+        render_rows(report.open_points, rx.el.li, class_name=None),
+        rx.cond(report.questions, render_expandable(report.questions_title, answers)),
+        class_name="review",
+    )
+
+
+def render_import_report(report: ImportReportView) -> rx.Component:
+    """Render the details of the report, folded, with what affects paging first."""
+    shifts = render_expandable(
+        "Differences in shifts",
+        render_first_rows(report.differences, rx.el.li, _DIFFERENCES_SHOWN),
+        render_first_rows(report.not_compared, rx.el.li, _DIFFERENCES_SHOWN),
+    )
+    return rx.fragment(
+        rx.cond(report.pages, render_expandable("Who is paged for recent alerts", render_rows(report.pages, rx.el.li))),
+        _findings("Findings that affect paging", report.urgent),
+        _findings("Not available in Incident Commander", report.missing),
+        rx.cond(rx.Var.create(report.differences).bool() | rx.Var.create(report.not_compared).bool(), shifts),
+        _findings(report.other_title, report.other),
         rx.cond(report.unlisted != "", render_muted_text(report.unlisted)),
     )
 
 
+def _question(question: QuestionRow) -> rx.Component:
+    field = rx.el.input(name=question.id, default_value=question.matcher, auto_complete="off", spell_check=False)
+    return rx.el.label(
+        rx.el.span(question.text), field, rx.el.small(question.status), class_name="wide", key=question.id
+    )
+
+
+def _findings(title: str, groups: list[FindingGroupRow]) -> rx.Component:
+    return rx.cond(groups, render_expandable(title, render_rows(groups, _group, class_name="import-findings")))
+
+
 def _group(group: FindingGroupRow) -> rx.Component:
     return rx.el.li(
-        rx.cond(group.title != "", rx.el.h4(group.title)),
+        rx.cond(group.title != "", rx.el.h3(group.title)),
         rx.foreach(group.problems, lambda each: rx.el.p(rx.el.strong(each.subjects), ": ", each.text)),
         rx.cond(group.more != "", render_muted_text(group.more)),
         render_muted_text("What to do: ", group.advice),

@@ -9,7 +9,7 @@ import reflex as rx
 from reflex.event import EventSpec
 
 from incident_commander.alerts.opsgenie.imported_heartbeats import resume_heartbeat
-from incident_commander.core.base import Fingerprint
+from incident_commander.core.base import Fingerprint, Value
 from incident_commander.core.texts.reader_zone import use_reader_zone
 from incident_commander.core.texts.wording import format_count
 from incident_commander.oncall.importing.client import ImportFailed
@@ -47,6 +47,15 @@ class _Cancelled(Exception):
     """The admin has stopped the import, or closed its dialog."""
 
 
+class _ImportInput(Value):
+    """What a preview is computed from. It is kept so that a question can be answered without reading the tool again."""
+
+    organisation: Organisation
+    invite: bool
+    same_people: tuple[str, ...]
+    matchers: dict[str, str] = {}
+
+
 class ImportState(EditorState):
     """The import that an admin has started. Reflex stores this state, so it must never hold the API key.
 
@@ -57,12 +66,14 @@ class ImportState(EditorState):
     tool: str = next(iter(SOURCES))
     step: str = ""
     percent: int = 0
+    _input: str = ""  # encrypted, because it contains addresses and alerts
 
     @rx.event()
     def open_form(self) -> None:
         """Show the form for an import in the editor's dialog."""
         self.editing = Editing(kind=ORGANISATION, title="Import from another tool")
         self.review, self._proposed, self.step = PendingReview(), "", ""
+        self._input = ""
 
     @rx.event()
     def choose_tool(self, tool: str) -> None:
@@ -88,6 +99,22 @@ class ImportState(EditorState):
         finally:
             async with self:
                 self.step = ""
+        return ""
+
+    @handle_form(EDIT)
+    async def answer(self, operations: Operations, by: str, form: Form) -> str:
+        """Show the preview again, with the form's matchers in place of the conditions that could not be converted."""
+        async with self:
+            sealed_input = self._input if self.review.kind == ORGANISATION else ""
+            asked = [question.id for question in self.review.report.questions]
+        if not sealed_input:
+            raise ValueError("there is no import to change; preview it first")
+        earlier = _ImportInput.model_validate_json(operations.database.cipher.decrypt(sealed_input))
+        given = earlier.updated({"matchers": earlier.matchers | {question: form[question] for question in asked}})
+        review, sealed = await _compute_preview(self, operations, given)
+        async with self:
+            if self.review.kind == ORGANISATION and self._input == sealed_input:  # the dialog is still open
+                self.review, self._proposed, self._input = review, sealed, _seal(operations, given)
         return ""
 
     @rx.event()
@@ -129,17 +156,29 @@ async def _preview(state: ImportState, operations: Operations, form: Form) -> No
     )
     organisation = await _wait_for_organisation(state, reading, progress)
     async with state:
-        _show(state, ImportProgress("Comparing the shifts", 1))
+        _show(state, ImportProgress("Comparing the shifts and the routes", 1))
     pairs = [pair for pair in form["same_people"].split(",") if pair.strip()]
-    importer = Importer(create_routes_editor(operations))
-    proposal, effect = await importer.preview(organisation, invite=bool(form["invite"]), same_people=pairs)
-    with use_reader_zone(get_viewer_zone(state)):
-        review = _review(proposal, effect, operations)
-    sealed = operations.database.cipher.encrypt(proposal.model_dump_json(by_alias=True).encode()).decode("ascii")
+    given = _ImportInput(organisation=organisation, invite=bool(form["invite"]), same_people=tuple(pairs))
+    review, sealed = await _compute_preview(state, operations, given)
     async with state:
         _show(state, ImportProgress("Done", 1))
         state.editing = state.editing.updated({"title": f"Import from {source.title}"})
-        state.review, state._proposed = review, sealed
+        state.review, state._proposed, state._input = review, sealed, _seal(operations, given)
+
+
+async def _compute_preview(
+    state: ImportState, operations: Operations, given: _ImportInput
+) -> tuple[PendingReview, str]:
+    """Return the preview, and the encrypted proposal that saving needs."""
+    proposal, effect = await Importer(create_routes_editor(operations)).preview(
+        given.organisation, invite=given.invite, same_people=given.same_people, matchers=given.matchers
+    )
+    with use_reader_zone(get_viewer_zone(state)):
+        return _review(proposal, effect, operations), _seal(operations, proposal)
+
+
+def _seal(operations: Operations, value: Value) -> str:
+    return operations.database.cipher.encrypt(value.model_dump_json(by_alias=True).encode()).decode("ascii")
 
 
 async def _wait_for_organisation(

@@ -13,7 +13,13 @@ from incident_commander.core.texts.reader_zone import format_local_time
 from incident_commander.core.texts.wording import format_count
 from incident_commander.core.utilities.shortening import shorten_text
 from incident_commander.oncall.importing.conversion.heartbeats import build_heartbeat_ping_path
-from incident_commander.oncall.importing.report import FindingGroup, ImportReport
+from incident_commander.oncall.importing.conversion.questions import MatcherQuestion
+from incident_commander.oncall.importing.report import (
+    MAX_SUMMARY_CHARACTERS,
+    MAX_SUMMARY_DIFFERENCES,
+    FindingGroup,
+    ImportReport,
+)
 from incident_commander.oncall.importing.stored import read_last_import
 
 MAX_LISTED = 100
@@ -48,8 +54,22 @@ class FindingGroupRow(Value):
     advice: str
 
 
+class QuestionRow(Value):
+    """A condition that needs a matcher. `matcher` is the answer, or else the suggestion."""
+
+    id: str
+    text: str
+    matcher: str
+    status: str
+
+
 class ImportReportView(Value):
-    """The part of a report that the page shows. `tool` is empty if the change is not an import."""
+    """The part of a report that the page shows.
+
+    Attributes:
+        tool: The old tool. It is empty if the change is not an import.
+        first_pages: The most important differences in who is paged, with lost pages first. `pages` has all results.
+    """
 
     tool: str = ""
     counts: list[CountRow] = []
@@ -58,6 +78,14 @@ class ImportReportView(Value):
     is_proven: bool = False
     differences: list[str] = []
     not_compared: list[str] = []
+    routes_verdict: str = ""
+    are_routes_proven: bool = False
+    first_pages: list[str] = []
+    pages: list[str] = []
+    open_points: list[str] = []
+    questions: list[QuestionRow] = []
+    questions_title: str = ""
+    missing: list[FindingGroupRow] = []
     urgent: list[FindingGroupRow] = []
     other: list[FindingGroupRow] = []
     other_title: str = ""
@@ -86,6 +114,9 @@ class LastImportView(Value):
 def build_import_report_view(report: ImportReport) -> ImportReportView:
     """Return a report with at most a few hundred lines, however large the organisation is."""
     unlisted = sum(max(0, len(groups) - MAX_GROUPS) for groups in (report.urgent, report.other))
+    differences = report.routes.describe(report.tool, "lost", "extra")
+    unproven = [f"No recent alert takes route {label}." for label in report.routes.unproven_routes]
+    questions = sorted(report.questions, key=lambda question: bool(question.answer))[:MAX_LISTED]
     return ImportReportView(
         tool=report.tool,
         counts=[CountRow(heading=heading, number=f"{number:,}") for heading, number in report.counts.items()],
@@ -94,6 +125,14 @@ def build_import_report_view(report: ImportReport) -> ImportReportView:
         is_proven=report.proof.is_complete,
         differences=truncate_sentence_list(report.proof.differences),
         not_compared=truncate_sentence_list(report.proof.not_compared),
+        routes_verdict=report.routes.verdict,
+        are_routes_proven=report.routes.is_complete,
+        first_pages=[shorten_text(text, MAX_SUMMARY_CHARACTERS) for text in differences[:MAX_SUMMARY_DIFFERENCES]],
+        pages=truncate_sentence_list([*differences, *report.routes.describe(report.tool, "same"), *unproven]),
+        open_points=report.list_open_points(),
+        questions=[_question_row(question, report.tool) for question in questions],
+        questions_title=f"Conditions that need a matcher ({len(report.questions):,})",
+        missing=[row.updated({"title": ""}) for row in _group_rows(report.missing)],
         urgent=_group_rows(report.urgent),
         other=_group_rows(report.other),
         other_title=f"Other findings ({len(report.other):,})",
@@ -140,6 +179,17 @@ def _heartbeat_rows(imported: Definition, pinged: Sequence[Heartbeat]) -> Iterat
         minutes = str(own.period // timedelta(minutes=1)) if own.period else ""
         fingerprint = heartbeat.alert.fingerprint
         yield ImportedHeartbeatRow(name=name, status=f"Paused.{ping} {key}", fingerprint=fingerprint, minutes=minutes)
+
+
+def _question_row(question: MatcherQuestion, tool: str) -> QuestionRow:
+    if question.answer:
+        status = "This matcher is used. To remove it, clear the field."
+    elif question.suggestion:
+        status = "This is only a suggestion. Check it before you use it, or clear the field."
+    else:
+        status = 'Enter a matcher such as team="payments", or leave the field empty.'
+    text, matcher = _cut(question.describe(tool)), question.answer or question.suggestion
+    return QuestionRow(id=question.id, text=text, matcher=matcher, status=status)
 
 
 def _group_rows(groups: Sequence[FindingGroup]) -> list[FindingGroupRow]:

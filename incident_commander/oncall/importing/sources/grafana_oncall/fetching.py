@@ -11,14 +11,17 @@ from pydantic import JsonValue, RootModel
 from incident_commander.oncall.importing import model
 from incident_commander.oncall.importing.client import Client, ImportFailed, ImportRefused, Parameters
 
-from ..pagination import MAX_PAGES, build_endless_list_error, quote_path_segment
+from ..pagination import MAX_PAGES, build_endless_list_error, quote_path_segment, read_optional_list
 from ..parsing import ShapeT, identify_entry, parse_response_entries
+from ..recent_alerts import READING_ALERTS, read_alert_history
 from ..source import COMPARED_PERIOD, ImportProgress, ReportProgress
 from . import shapes
 from .escalations import convert_escalation_chains
 from .people import convert_grafana_teams, convert_grafana_users, select_pageable_users
+from .recent_alerts import read_grafana_alerts
 from .rules import convert_grafana_heartbeats, convert_grafana_routes
 from .schedules import convert_grafana_schedule
+from .unconverted import list_grafana_omissions
 
 TITLE = "Grafana OnCall"
 PAGE_SIZE = 100
@@ -33,6 +36,8 @@ _STEPS = {
     "personal_notification_rules": "Reading notification rules",
     "integrations": "Reading integrations",
     "routes": "Reading routes",
+    "webhooks": "Reading webhooks",
+    "alert_groups": READING_ALERTS,
     "schedules": "Reading schedules",
     "on_call_shifts": "Reading rotations",
     "shift_swaps": "Reading shift swaps",
@@ -53,6 +58,9 @@ async def read(client: Client, start: datetime, report: ReportProgress) -> model
     notification_rules = await api.notification_rules()
     integrations = await api.all(shapes.GrafanaIntegration, "integrations")
     routes = await api.all(shapes.GrafanaRoute, "routes")
+    webhooks = await read_optional_list(api.all(shapes.GrafanaWebhook, "webhooks"), "Outgoing webhooks", findings)
+    findings += list_grafana_omissions(integrations, webhooks)
+    history = await api.history(integrations, routes, start)
     schedules = await api.all(shapes.GrafanaSchedule, "schedules")
     shifts = await api.shifts(schedules)
     swaps = await api.all(shapes.Swap, "shift_swaps", {"starting_after": f"{start - _SWAP_HISTORY:%FT%TZ}"})
@@ -74,6 +82,7 @@ async def read(client: Client, start: datetime, report: ReportProgress) -> model
             escalations=convert_escalation_chains(chains, policies, users, findings),
             rules=convert_grafana_routes(integrations, routes, findings),
             heartbeats=convert_grafana_heartbeats(integrations, findings),
+            history=history,
             findings=tuple(dict.fromkeys(findings)),
         )
 
@@ -121,6 +130,12 @@ class _Api:
             advice = "Import again with an OnCall API token instead of a service account token, or edit each person."
             self.findings.append(model.ImportFinding(kind="account", subject=TITLE, problem=problem, advice=advice))
             return []
+
+    async def history(
+        self, integrations: Sequence[shapes.GrafanaIntegration], routes: Sequence[shapes.GrafanaRoute], now: datetime
+    ) -> model.AlertHistory:
+        self._progress("alert_groups", 0)
+        return await read_alert_history(read_grafana_alerts(self.client, integrations, routes, now))
 
     async def shifts(self, schedules: Sequence[shapes.GrafanaSchedule]) -> list[shapes.GrafanaShift]:
         shifts = await self.all(shapes.GrafanaShift, "on_call_shifts")

@@ -23,7 +23,7 @@ def convert_grafana_routes(
     findings: list[model.ImportFinding],
 ) -> tuple[model.ImportedRule, ...]:
     """Return the routes of all integrations as one list of rules."""
-    senders = [integration for integration in integrations if integration.type not in _BY_HAND]
+    senders = [integration for integration in integrations if is_sender(integration)]
     in_order = sorted(routes, key=lambda each: (each.is_the_last_route, each.position))
     rules: list[model.ImportedRule] = []
     for integration in integrations:
@@ -35,6 +35,11 @@ def convert_grafana_routes(
             advice = "To page somebody manually, select “Declare an incident” or “Add a responder”."
             findings.append(_finding(integration, problem, advice).updated({"affects_paging": False}))
     return tuple(rules)
+
+
+def is_sender(integration: shapes.GrafanaIntegration) -> bool:
+    """Return whether an integration receives alerts from another system, and not from people."""
+    return integration.type not in _BY_HAND
 
 
 def convert_grafana_heartbeats(
@@ -92,6 +97,7 @@ def _rules(
         for each in _alternatives(integration, route):
             yield model.ImportedRule(
                 name=name,
+                id=route.id,
                 scope=scope,
                 conditions=each.conditions,
                 unknown_conditions=each.unknown,

@@ -136,6 +136,11 @@ class GrafanaHeartbeat(Shape):
     """An integration's heartbeat. The API returns only its secret URL, which is not read."""
 
 
+class GrafanaWebhook(GrafanaNamedItem):
+    is_webhook_enabled: bool = True
+
+
 class GrafanaIntegration(GrafanaNamedItem):
     type: str = ""
+    templates: dict[str, JsonValue] = {}
     heartbeat: GrafanaHeartbeat | None = None

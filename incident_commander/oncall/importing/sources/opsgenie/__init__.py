@@ -5,11 +5,14 @@ from datetime import datetime
 from incident_commander.oncall.importing.client import Client
 from incident_commander.oncall.importing.model import ImportedTeam, ImportFinding, Organisation
 
+from ..pagination import ImportStage
+from ..recent_alerts import READING_ALERTS, read_alert_history
 from ..source import COMPARED_PERIOD, ImportProgress, ImportSource, ReportProgress
 from .escalations import convert_opsgenie_escalations
 from .fetching import OpsgenieFetcher
 from .heartbeats import convert_opsgenie_heartbeats
 from .people import convert_opsgenie_users
+from .recent_alerts import read_opsgenie_alerts
 from .rules import convert_opsgenie_rules
 from .schedules import convert_opsgenie_schedules
 from .unconverted import list_opsgenie_omissions
@@ -18,6 +21,8 @@ from .unconverted import list_opsgenie_omissions
 async def _read(client: Client, now: datetime, report: ReportProgress) -> Organisation:
     findings: list[ImportFinding] = []
     account = await OpsgenieFetcher(client, now, findings).fetch(report)
+    stage = ImportStage(report, READING_ALERTS, 1.0, 1.0)
+    history = await read_alert_history(read_opsgenie_alerts(client, now, stage))
     organisation = Organisation(
         tool=SOURCE.title,
         compared_from=now,
@@ -30,6 +35,7 @@ async def _read(client: Client, now: datetime, report: ReportProgress) -> Organi
         escalations=convert_opsgenie_escalations(account, findings),
         rules=convert_opsgenie_rules(account, findings),
         heartbeats=convert_opsgenie_heartbeats(account, findings),
+        history=history,
         findings=tuple(dict.fromkeys((*findings, *list_opsgenie_omissions(account)))),
     )
     report(ImportProgress("Finished reading", 1.0))

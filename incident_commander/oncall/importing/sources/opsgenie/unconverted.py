@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 from incident_commander.oncall.importing.model import ImportFinding
 
+from ..missing import build_email_finding, build_webhook_finding
 from . import shapes
 from .fetching import OpsgenieAccount
 
@@ -37,6 +38,10 @@ def list_opsgenie_omissions(account: OpsgenieAccount) -> Iterator[ImportFinding]
 
 
 def _integration(integration: shapes.OpsgenieIntegration, account: OpsgenieAccount) -> ImportFinding:
+    if integration.type == "Email":
+        return build_email_finding(integration.name)
+    if integration.type == "Webhook":
+        return build_webhook_finding(integration.name)
     team = account.teams.get(integration.team_id)
     return ImportFinding(
         kind="rule",

@@ -5,10 +5,13 @@ from datetime import datetime
 from incident_commander.oncall.importing.client import Client
 from incident_commander.oncall.importing.model import ImportFinding, Organisation
 
+from ..pagination import ImportStage
+from ..recent_alerts import READING_ALERTS, read_alert_history
 from ..source import COMPARED_PERIOD, ImportProgress, ImportSource, ReportProgress
 from .escalations import convert_escalation_policies
 from .fetching import PagerDutyFetcher
 from .people import convert_pagerduty_teams, convert_pagerduty_users
+from .recent_alerts import read_pagerduty_alerts
 from .rules import convert_pagerduty_rules
 from .schedules import convert_pagerduty_schedules
 from .unconverted import list_pagerduty_omissions
@@ -18,6 +21,8 @@ async def _read(client: Client, now: datetime, report: ReportProgress) -> Organi
     findings: list[ImportFinding] = []
     account = await PagerDutyFetcher(client, now, findings).fetch(report)
     rules = convert_pagerduty_rules(account, findings)
+    stage = ImportStage(report, READING_ALERTS, 1.0, 1.0)
+    history = await read_alert_history(read_pagerduty_alerts(client, account, now, stage))
     organisation = Organisation(
         tool=SOURCE.title,
         compared_from=now,
@@ -27,6 +32,7 @@ async def _read(client: Client, now: datetime, report: ReportProgress) -> Organi
         schedules=convert_pagerduty_schedules(account, now, findings),
         escalations=convert_escalation_policies(account, rules, findings),
         rules=rules,
+        history=history,
         findings=tuple(dict.fromkeys((*findings, *list_pagerduty_omissions(account)))),
     )
     report(ImportProgress("Finished reading", 1.0))

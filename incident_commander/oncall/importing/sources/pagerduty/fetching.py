@@ -48,6 +48,7 @@ class PagerDutyAccount:
     routers: list[tuple[shapes.Orchestration, shapes.Path]] = field(default_factory=list)
     rulesets: list[tuple[shapes.Ruleset, list[shapes.RulesetRule]]] = field(default_factory=list)
     event_rules: dict[str, shapes.Path] = field(default_factory=dict)
+    webhooks: list[shapes.WebhookSubscription] = field(default_factory=list)
     maintenance: list[shapes.MaintenanceWindow] = field(default_factory=list)
 
 
@@ -82,6 +83,9 @@ class PagerDutyFetcher:
         account.policies = policies or await self._list(shapes.EscalationPolicy, "escalation_policies")
         account.services = await self._list(shapes.PagerDutyService, "services", {"include[]": "integrations"})
         await services.read_each(account.services, self._service_rules)
+        account.webhooks = (
+            await read_if_available(self._list(shapes.WebhookSubscription, "webhook_subscriptions")) or []
+        )
         await self._event_rules(ImportStage(report, "Reading event rules", 0.9, 1.0))
         return account
 

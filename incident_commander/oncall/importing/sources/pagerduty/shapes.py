@@ -24,6 +24,9 @@ _LISTS = (
     "rulesets",
     "rules",
     "maintenance_windows",
+    "incidents",
+    "alerts",
+    "webhook_subscriptions",
 )
 
 KeyHash = Annotated[str, AfterValidator(lambda key: hash_routing_key(key)[:KEY_DIGITS] if key else "")]
@@ -284,9 +287,16 @@ class SupportHours(Shape):
 class PagerDutyIntegration(Shape):
     """A sender of events to a service or an orchestration."""
 
+    id: str = ""
+    type: str = ""
     key_hash: KeyHash = Field(
         default="", validation_alias=AliasChoices("integration_key", AliasPath("parameters", "routing_key"))
     )
+
+
+class WebhookSubscription(PagerDutyReference):
+    description: str = ""
+    active: bool = True
 
 
 class PagerDutyService(PagerDutyReference):

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 from incident_commander.oncall.importing.model import ImportFinding
 
+from ..missing import build_email_finding, build_webhook_finding
 from . import shapes
 from .fetching import OVERRIDES_PERIOD, PagerDutyAccount
 
@@ -33,7 +34,10 @@ def list_pagerduty_omissions(account: PagerDutyAccount) -> Iterator[ImportFindin
             problem=f"This maintenance window was not imported, so alerts of {services} page people during it.",
             advice="Add a silence for the same period.",
         )
+    yield from (build_webhook_finding(hook.description or hook.title) for hook in account.webhooks if hook.active)
     for service in account.services:
+        if any(sender.type.startswith("generic_email") for sender in service.integrations):
+            yield build_email_finding(service.title)
         for problem, advice in _differences(service):
             yield ImportFinding(kind="rule", subject=service.title, problem=problem, advice=advice)
 

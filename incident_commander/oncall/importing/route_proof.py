@@ -1,0 +1,220 @@
+"""Passes the old tool's recent alerts through the routes as they would be saved, and compares who is paged.
+
+It compares the people of all steps, as if nobody acknowledged. It does not compare when or how they are paged.
+"""
+
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Literal, NamedTuple
+
+from incident_commander.core.alert import URGENT
+from incident_commander.core.base import Value
+from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.core.texts.wording import format_count
+from incident_commander.core.utilities.shortening import flatten_text, shorten_text
+
+from ..matching import RouteCriteria
+from ..routes.routing import Routing
+from .model import ImportedTarget, Organisation, RecentAlert
+from .sources.recent_alerts import RECENT_PERIOD
+
+MAX_TITLE_CHARACTERS = 50
+MAX_NAMED_PEOPLE = 10
+"""How many people one sentence lists. The API returns all of them."""
+
+Outcome = Literal["lost", "extra", "same"]
+_OUTCOMES: tuple[Outcome, ...] = ("lost", "extra", "same")
+
+
+class AlertComparison(Value):
+    """Who is paged for some recent alerts that have the same result.
+
+    Attributes:
+        outcome: `lost` if somebody would no longer be paged, or else `extra` if somebody else would be paged too.
+        title: The title of one of the alerts.
+        there, here: The people who are paged in the old tool and in Incident Commander. A schedule stands for its
+            people if it is not known who was on call.
+        routes: The saved routes that the alerts take.
+    """
+
+    outcome: Outcome
+    title: str
+    alerts: int
+    there: tuple[str, ...]
+    here: tuple[str, ...]
+    routes: tuple[str, ...]
+
+    def describe(self, tool: str) -> str:
+        """Return the result in words, beginning with the difference."""
+        subject = f"“{self.title}”" + (f" and {self.alerts - 1:,} more" if self.alerts > 1 else "")
+        difference = {
+            "lost": f"would not page {_format_people([name for name in self.there if name not in self.here])}",
+            "extra": f"would also page {_format_people([name for name in self.here if name not in self.there])}",
+            "same": f"would page {_format_people(self.here)}, as in {tool}",
+        }[self.outcome]
+        sides = f" Paged in {tool}: {_format_people(self.there)}. Paged here: {_format_people(self.here)}."
+        return f"{subject} {difference}.{'' if self.outcome == 'same' else sides} Route: {'; '.join(self.routes)}."
+
+
+class RouteProof(Value):
+    """The comparison of who is paged for the old tool's recent alerts.
+
+    Attributes:
+        is_complete: Whether there were recent alerts, and all of them would page the same people.
+        comparisons: The results, with lost pages first.
+        unproven_routes: The saved routes that none of the alerts takes.
+    """
+
+    verdict: str
+    is_complete: bool = False
+    comparisons: tuple[AlertComparison, ...] = ()
+    unproven_routes: tuple[str, ...] = ()
+
+    def describe(self, tool: str, *outcomes: Outcome) -> list[str]:
+        """Return a text for each comparison with one of these outcomes."""
+        return [comparison.describe(tool) for comparison in self.comparisons if comparison.outcome in outcomes]
+
+
+class _Result(NamedTuple):
+    outcome: Outcome
+    there: tuple[str, ...]
+    here: tuple[str, ...]
+    routes: tuple[str, ...]
+
+
+def compare_recent_alerts(
+    organisation: Organisation, routing: Routing, people: Mapping[str, str], schedules: Mapping[str, str]
+) -> RouteProof:
+    """Compare who was paged for each recent alert with who would be paged. Call it in a thread.
+
+    Args:
+        routing: The routes as they would be saved.
+        people, schedules: The names in those routes, by the old tool's IDs.
+    """
+    routes = routing.file.routes if routing.file else ()
+    labels = {id(route): route.format_label(number) for number, route in enumerate(routes, 1)}
+    replay = _Replay(organisation, routing, people, schedules, labels)
+    titles: defaultdict[_Result, list[str]] = defaultdict(list)
+    for recent in organisation.history.alerts:
+        if result := replay.compare(recent):
+            titles[result].append(shorten_text(flatten_text(recent.title), MAX_TITLE_CHARACTERS))
+    if not titles:
+        return RouteProof(verdict=f"The routes are unproven, because {_explain_missing_alerts(organisation)}.")
+    comparisons = [AlertComparison(title=same[0], alerts=len(same), **key._asdict()) for key, same in titles.items()]
+    comparisons.sort(key=lambda one: (_OUTCOMES.index(one.outcome), bool(one.here), -one.alerts))
+    taken = {label for result in titles for label in result.routes}
+    unproven = tuple(label for label in labels.values() if label not in taken)
+    unchecked = len(organisation.history.alerts) - sum(comparison.alerts for comparison in comparisons)
+    sentences = [_describe_outcomes(comparisons)]
+    if unchecked:
+        sentences.append(f"{format_count(unchecked, 'more alert')} could not be checked.")
+    if unproven:
+        sentences.append(f"No recent alert takes {len(unproven):,} of the {len(labels):,} routes.")
+    return RouteProof(
+        verdict=" ".join(sentences),
+        is_complete=not unchecked and comparisons[0].outcome == "same",
+        comparisons=tuple(comparisons),
+        unproven_routes=unproven,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class _Replay:
+    organisation: Organisation
+    routing: Routing
+    people: Mapping[str, str]
+    schedules: Mapping[str, str]
+    labels: Mapping[int, str]
+
+    def compare(self, recent: RecentAlert) -> _Result | None:
+        """Return the result for an alert, or None if its content or its old escalation is not known."""
+        if not recent.alerts or (there := self._find_people_there(recent)) is None:
+            return None
+        first: set[str] = set()
+        here: set[str] = set()
+        routes: dict[str, None] = {}
+        for criteria in map(RouteCriteria.of, recent.alerts):
+            for route in self.routing.routes_for(criteria, recent.at):
+                routes[self.labels[id(route)]] = None
+                escalates = route.page_any_severity or criteria.severity in URGENT
+                if escalates or criteria.severity != "low":
+                    first |= self._expand(route.notify, recent.at)
+                if escalates:
+                    here |= self._expand(route.then, recent.at)
+        here = set(filter(self._can_be_paged, here | first))
+        # An acknowledgement may have ended the old escalation, so its later steps are missing from a record of it.
+        expected = here if recent.notified is None else here & first
+        outcome: Outcome = "same"
+        if there - here:
+            outcome = "lost"
+        elif expected - there:
+            outcome = "extra"
+        return _Result(outcome, tuple(sorted(there)), tuple(sorted(expected | (here & there))), tuple(routes))
+
+    def _find_people_there(self, recent: RecentAlert) -> set[str] | None:
+        if recent.notified is not None:
+            return {self.people[user] for user in recent.notified if user in self.people}
+        if recent.escalation is None:
+            return set()
+        escalation = next((one for one in self.organisation.escalations if one.id == recent.escalation), None)
+        if escalation is None:
+            return None
+        people: set[str] = set()
+        for step in escalation.steps if recent.escalates else escalation.steps[:1]:
+            for target in step.targets:
+                people |= self._expand(self._list_names(target), recent.at)
+        return people
+
+    def _list_names(self, target: ImportedTarget) -> list[str]:
+        """Return a target's names from the old tool's own data, because a team may have been edited here."""
+        if target.kind == "person":
+            return [self.people[target.id]] if target.id in self.people else []
+        if target.kind == "team":
+            members = next((team.members for team in self.organisation.teams if team.id == target.id), ())
+            return [self.people[member] for member in members if member in self.people]
+        if target.id not in self.schedules:
+            return []
+        name = self.schedules[target.id]
+        if target.kind == "schedule" or self.routing.file is None:
+            return [name]
+        return [backup for backup, schedule in self.routing.file.schedules.items() if schedule.backup_of == name][:1]
+
+    def _expand(self, names: Iterable[str], at: datetime) -> set[str]:
+        """Replace teams by their members, and schedules by whoever was on call, if that is known."""
+        people: set[str] = set()
+        on_call = self.routing.on_call
+        for name in self.routing.members(*names):
+            is_known = on_call is not None and name in on_call.schedules and on_call.is_known(name)
+            people.update((self.routing.names_of(name, at) if is_known else ()) or [name])
+        return people
+
+    def _can_be_paged(self, name: str) -> bool:
+        """Count an address whose service is not connected yet, because the preview warns of that separately."""
+        recipient = self.routing.by_name.get(name)
+        return recipient is None or recipient.is_reachable or bool(recipient.unconnected)
+
+
+def _explain_missing_alerts(organisation: Organisation) -> str:
+    history = organisation.history
+    if history.failure:
+        return f"the recent alerts could not be read: {history.failure}"
+    if history.alerts:
+        return "none of the recent alerts could be checked"
+    return f"{organisation.tool} has no alerts from the last {RECENT_PERIOD.days} days"
+
+
+def _describe_outcomes(comparisons: Sequence[AlertComparison]) -> str:
+    lost, extra, same = (sum(one.alerts for one in comparisons if one.outcome == outcome) for outcome in _OUTCOMES)
+    if lost or extra:
+        return (
+            f"Of {format_count(lost + extra + same, 'recent alert')}, {lost:,} would lose a page, "
+            f"{extra:,} would page more people, and {same:,} would page the same people."
+        )
+    subject = "The only recent alert" if same == 1 else f"All {same:,} recent alerts"
+    return f"{subject} would page the same people."
+
+
+def _format_people(names: Sequence[str]) -> str:
+    return format_shortened_list(names, MAX_NAMED_PEOPLE) or "nobody"
