@@ -69,7 +69,7 @@ def _ask(
         id=question_id,
         rule=rule.name,
         condition=condition,
-        suggestion=_suggest_from_alerts(rule, history),
+        suggestion=rule.suggested_matchers.get(condition) or _suggest_from_alerts(rule, history),
         answer=answers.get(question_id, "").strip(),
     )
 
