@@ -152,10 +152,10 @@ async def test_the_api_compares_pagerdutys_incidents_and_saves_on_request(page):
     with serving(api):
         asked = {"tool": "pagerduty", "key": KEY, "url": api.address}
         path = "/api/on-call/routes/import-organisation"
-        routes = (await page.team.admin.post(path, json=asked)).json()["routes"]
+        routes = (await page.team.operator.post(path, json=asked)).json()["routes"]
         assert routes["verdict"].startswith("The only recent alert would page the same people. 1 more alert could not")
         assert "by routing key" in routes["comparisons"][0]["routes"][0]
-        assert (await page.team.admin.post(path, json=asked | {"matchers": {"other": "a=b"}})).status_code == 422
+        assert (await page.team.operator.post(path, json=asked | {"matchers": {"other": "a=b"}})).status_code == 422
         assert not (await page.editor.current()).routes
-        (await page.team.admin.post(path, json=asked | {"save": True, "confirm": True})).raise_for_status()
+        (await page.team.operator.post(path, json=asked | {"save": True, "confirm": True})).raise_for_status()
         assert (await page.editor.current()).routes

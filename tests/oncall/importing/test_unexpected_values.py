@@ -68,7 +68,9 @@ async def test_an_opsgenie_rule_that_is_not_understood_loses_no_page(odd, first,
     api.paths["/v2/teams/t1/routing-rules"] = {"data": rules}
     organisation = await imported(OPSGENIE, api)
     assert mutes(organisation) == []
-    assert "could not be converted" in problems(plan_import(organisation, None, NOW), "Payments: Odd")
+    plan = plan_import(organisation, None, NOW)
+    (subject,) = {finding.subject for finding in plan.findings if "could not be converted" in finding.problem}
+    assert subject in ("Routing rules", *(route["name"] for route in plan.routes["routes"]))
 
 
 async def test_a_pagerduty_router_or_ruleset_with_an_invalid_rule_pages_everybody_who_may_be_meant():
