@@ -9,6 +9,7 @@ from incident_commander.core.oncall.trial_mode import TrialMode
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.messages import format_as_sentence
 
+from .delivery.storm import MAX_STORM_WAIT
 from .phone_health import NO_FAILURES, PhoneFailures, describe_failures
 from .reachability import find_lost_routes, has_fallback
 from .routes.doubtful_numbers import describe_doubtful_numbers
@@ -53,7 +54,8 @@ def build_notification_health_rows(
     if since is not None:
         details = [*details, f"the oldest undelivered page is {text.format_duration(max(0, age.total_seconds()))} old"]
     detail = format_as_sentence("; ".join(details))
-    row = HealthRow(name=NAME, state="degraded" if problems or age > LATE else "ok", detail=detail)
+    is_late = _is_late(routing, waiting.values(), undecided_since, now)
+    row = HealthRow(name=NAME, state="degraded" if problems or is_late else "ok", detail=detail)
     if lost := find_lost_routes(routing, _failing_channels(waiting.values(), phones), now):
         detail = f"{lost.description} {detail}" if problems else lost.description
         row = HealthRow(name=NAME, state="down", detail=detail, link=ON_CALL_PATH)
@@ -86,8 +88,8 @@ def find_delivery_problem(
     if row.state == "ok":
         return ""
     untried = (each for each in waiting.values() if not all(delivery.failure for delivery in each.deliveries))
-    since, failing = find_oldest_page_time(untried, undecided_since), _failing_channels(waiting.values(), phones)
-    is_stuck = bool(stalled) or (since is not None and now - since > LATE)
+    failing = _failing_channels(waiting.values(), phones)
+    is_stuck = bool(stalled) or _is_late(routing, untried, undecided_since, now)
     return "" if not is_stuck and has_fallback(routing, failing, now) else row.detail
 
 
@@ -97,6 +99,21 @@ def find_oldest_page_time(waiting: Iterable[Notification], undecided_since: date
     """
     times = [each.created_at for each in waiting if each.urgent and not each.acknowledging]
     return min((at for at in (*times, undecided_since) if at), default=None)
+
+
+def _is_late(
+    routing: Routing, waiting: Iterable[Notification], undecided_since: datetime | None, now: datetime
+) -> bool:
+    """Return whether a page has waited too long. One for phones may first wait to be combined with others."""
+    phones = {name for name, channel in routing.channels.items() if channel.twilio}
+    overdue = (
+        message
+        for message in waiting
+        if now - message.created_at > MAX_STORM_WAIT + LATE
+        or any(delivery.channel not in phones for delivery in message.deliveries)
+    )
+    since = find_oldest_page_time(overdue, undecided_since)
+    return since is not None and now - since > LATE
 
 
 def _address_rows(routing: Routing) -> list[HealthRow]:

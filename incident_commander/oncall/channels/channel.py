@@ -142,6 +142,8 @@ class Channel:
 
     def fits(self, message: Message) -> bool:
         """Return whether a list of incidents is within the service's size limit."""
+        if self.twilio and message.listing:
+            return self.twilio.has_room(message.listing, message.note)
         return fits_one_message(self._escaped(message), self._plugin)
 
     async def probe(self) -> ConnectionCheck:
@@ -162,6 +164,9 @@ class Channel:
         if self.twilio and message.prompt:
             # The fields replace Apprise's text. It gets a short one, which it does not split into several requests.
             fields, message = self.twilio.fields(message, message.prompt), Message("", "Page", message.severity)
+        elif self.twilio and message.listing:
+            fields = self.twilio.build_list_fields(message, message.listing)
+            message = Message("", "Page", message.severity)
         elif self.twilio and message.report_url:
             fields["StatusCallback"] = message.report_url
         send = partial(observe_delivery, partial(self._send, message), fields)

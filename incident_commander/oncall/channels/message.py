@@ -45,7 +45,7 @@ class ReplyPrompt:
 
     Attributes:
         code: The code that a reply must contain. It is empty for a call.
-        subjects: The subjects of the incidents to which an answer applies.
+        subjects: The subjects of the incidents to which an answer applies, and then those of other urgent messages.
         unnamed: The number of further incidents for which the page has no room.
     """
 
@@ -53,6 +53,19 @@ class ReplyPrompt:
     subjects: tuple[str, ...]
     unnamed: int
     keys_url: str
+
+
+@dataclass(frozen=True, slots=True)
+class ListSummary:
+    """What a text message or a call says about a list that has urgent messages.
+
+    Attributes:
+        subjects: The newest subject of each incident or notice with a page or an urgent message, most severe first.
+        updates: The number of further entries, which are only counted.
+    """
+
+    subjects: tuple[str, ...]
+    updates: int
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,6 +83,7 @@ class Message:
         note: What a person wrote to the recipient, or the names of other alerts, for channels that leave out the body.
         prompt: Set if the message is a page that can be answered through Twilio.
         report_url: Where Twilio sends its delivery report, if it can reach this server.
+        listing: Set if the message is a list that has urgent messages.
     """
 
     subject: str
@@ -84,6 +98,7 @@ class Message:
     prompt: ReplyPrompt | None = None
     report_url: str = ""
     note: str = ""
+    listing: ListSummary | None = None
 
 
 def fit_message_to_service(message: Message, service: NotifyBase) -> tuple[str, str]:

@@ -14,15 +14,15 @@ from apprise.plugins.twilio import NotifyTwilio, TwilioMessageMode
 from incident_commander.core.oncall.phone_numbers import build_phone_number_key
 from incident_commander.core.texts.wording import format_as_one_line, format_count
 
-from .message import Message, ReplyPrompt, shorten_message_text
+from .message import MAX_NOTE_CHARACTERS, ListSummary, Message, ReplyPrompt, shorten_message_text
 
 API_HOST = "api.twilio.com"
 ACKNOWLEDGE_KEY, ESCALATE_KEY = "1", "3"
 """The keys are not next to each other, so that a sleepy thumb does not press the wrong one."""
 MAX_SUBJECT_CHARACTERS = 120
 MAX_NAMED_INCIDENTS = 10
-MAX_TEXT_CHARACTERS = 160
-"""The room for subjects in a text message. With the link and the instruction, it usually takes two SMS segments."""
+MAX_TEXT_CHARACTERS = 900
+"""The room for subjects in a text message. Twilio accepts 1,600 characters, with the note, link and instruction."""
 MAX_SPOKEN_CHARACTERS = 2200
 """The room for subjects in a call. Twilio accepts 4,000 characters of TwiML, and an escaped note can take 1,000."""
 RING_SECONDS = 40
@@ -90,11 +90,27 @@ class TwilioLine:
         lengths = accumulate(len(escape(each) if self.is_call else each) for each in short)
         return tuple(each for each, length in zip(short, lengths, strict=True) if length <= room)
 
+    def has_room(self, listing: ListSummary, note: str) -> bool:
+        """Return whether a list can be sent as one message. A text must name everything, but a call counts the rest."""
+        names_all = len(self.shorten_subjects(listing.subjects)) == len(listing.subjects)
+        return self.is_call or (names_all and len(note) < MAX_NOTE_CHARACTERS)
+
+    def build_list_fields(self, message: Message, listing: ListSummary) -> dict[str, str]:
+        """Return the form fields of the request that sends a list which cannot be answered."""
+        named = self.shorten_subjects(listing.subjects)
+        lines = list(filter(None, (message.subject, *named, message.note)))
+        fields = {"StatusCallback": message.report_url} if message.report_url else {}
+        if not self.is_call:
+            return fields | {"Body": "\n".join(filter(None, (*lines, message.link)))}
+        sentences = ("This is Incident Commander", *lines, "Use the link in your messages to acknowledge")
+        return fields | {"Twiml": build_voice_twiml(" ".join(f"{sentence.rstrip('.')}." for sentence in sentences))}
+
     def fields(self, message: Message, prompt: ReplyPrompt) -> dict[str, str]:
         """Return the form fields of the request that sends a page which can be answered."""
         lines = [*prompt.subjects, message.note] if message.note else list(prompt.subjects)
         if prompt.unnamed:
             lines.append(f"Your response will not apply to {format_count(prompt.unnamed, 'other incident')}.")
+        lines += _count_updates(message.listing, len(prompt.subjects) + prompt.unnamed)
         if self.is_call:
             twiml = ask_for_key(prompt.keys_url, "This is Incident Commander", *lines)
             return {"Twiml": twiml, "Timeout": str(RING_SECONDS), "StatusCallback": message.report_url}
@@ -140,6 +156,12 @@ def build_voice_twiml(words: str) -> str:
 def build_sms_twiml(words: str) -> str:
     """Return the TwiML that answers a text message, or that sends nothing if `words` is empty."""
     return f"<Response><Message>{_as_text(words)}</Message></Response>" if words else "<Response/>"
+
+
+def _count_updates(listing: ListSummary | None, mentioned: int) -> list[str]:
+    """Return the line that counts the entries of a list which a page has not mentioned, if there are any."""
+    others = len(listing.subjects) + listing.updates - mentioned if listing else 0
+    return [f"You also have {format_count(others, 'update')} online."] if others > 0 else []
 
 
 def _as_text(words: str) -> str:

@@ -11,6 +11,7 @@ from incident_commander.core.store import Unit
 from ..channels import Channel
 from ..channels.answers import MessageRefusal
 from .publishing import record_published_update
+from .storm import compute_delivery_time
 
 FIRST_RETRY = timedelta(seconds=5)
 MAX_URGENT_RETRY_INTERVAL = timedelta(seconds=15)
@@ -55,7 +56,8 @@ async def record_attempt(
         if delivery is None:
             continue
         if delivery.pages and (not failure or not delivery.attempts):
-            await note_pages(unit, notification.incident_id, delivery, now, delivered=not failure)
+            at = _time_of_result(channel, notification, delivery, failure, now)
+            await note_pages(unit, notification.incident_id, delivery, at, delivered=not failure)
             paged.add(notification.incident_id)
         left = _after_attempt(notification, delivery, failure, began_at)
         failures = tuple(f"{each.channel}: {each.failure}" for each in left.deliveries if each.failure)
@@ -111,6 +113,13 @@ def apply_delivery_result(known: NotifiedState, delivery: Delivery, now: datetim
             )
             escalations[of.route] = escalation.updated({"pages": pages})
     return known.updated({"paged": known.paged.updated({"escalations": escalations})})
+
+
+def _time_of_result(
+    channel: Channel, notification: Notification, delivery: Delivery, failure: str, now: datetime
+) -> datetime:
+    may_have_waited = channel.twilio and not failure and not delivery.attempts
+    return compute_delivery_time(notification, now) if may_have_waited else now
 
 
 def _after_attempt(

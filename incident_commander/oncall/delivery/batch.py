@@ -10,7 +10,7 @@ from incident_commander.core.oncall.notification import Delivery, Notification
 from incident_commander.core.texts.wording import format_count
 
 from ..channels import Message
-from ..channels.message import MAX_NOTE_CHARACTERS, shorten_message_text
+from ..channels.message import MAX_NOTE_CHARACTERS, ListSummary, shorten_message_text
 
 Waiting = Mapping[int, tuple[Notification, Delivery]]
 """The messages that are waiting for one channel, keyed by number, oldest first."""
@@ -37,6 +37,11 @@ def list_batch(waiting: Waiting, due: Collection[int]) -> dict[int, Notification
     """Return the non-urgent messages to send next as one list. The result is empty if none should be sent yet."""
     chosen = _by_severity(waiting, [number for number in due if not waiting[number][0].urgent])
     return _batch(waiting, chosen, MAX_MESSAGES_PER_BATCH)
+
+
+def select_storm_batch(waiting: Waiting, due: Collection[int]) -> dict[int, Notification]:
+    """Return the pages and the updates that a phone gets as one message during an alert storm."""
+    return _batch(waiting, _by_severity(waiting, due), MAX_MESSAGES_PER_BATCH)
 
 
 def select_pager_batches(waiting: Waiting, due: Collection[int]) -> list[dict[int, Notification]]:
@@ -117,11 +122,12 @@ def combine_notifications(
         message = first.subject, first.body, first.severity, first.urgent, first.ending, key, first.acknowledging
         return Message(*message, footer=footer, link=links[0] or first.link, note=note)
     subject = _subject_of_list(listed)
+    listing = _summarise_list(notifications, listed)
 
     def written(*, in_detail: bool) -> Message:
         body = "\n\n".join(_entry(each, link, in_detail=in_detail) for each, link in zip(listed, links, strict=True))
         urgent = any(each.urgent for each in listed)
-        return Message(subject, body, first.severity, urgent, first.ending, link=ops, note=note)
+        return Message(subject, body, first.severity, urgent, first.ending, link=ops, note=note, listing=listing)
 
     detailed = written(in_detail=len(listed) <= MAX_DETAILED_ENTRIES)
     return detailed if fits(detailed) else written(in_detail=False)
@@ -140,6 +146,19 @@ def _subject_of_list(listed: Sequence[Notification]) -> str:
     notices = f" and {format_count(len(listed) - len(incidents), 'notice')}" if len(incidents) < len(listed) else ""
     subject = f"{listed[0].severity.upper()}: {format_count(len(incidents), 'incident')} ({told}){notices}"
     return f"{trial.subject}. {subject}" if trial else subject
+
+
+def _summarise_list(notifications: Sequence[Notification], listed: Sequence[Notification]) -> ListSummary | None:
+    """Return what a text or a call says about the entries in `listed`, or None if none of them is urgent."""
+    if not any(entry.urgent for entry in listed):
+        return None
+    pressing = {_topic(message) for message in notifications if message.urgent or _is_page(message)}
+    subjects = tuple(entry.subject for entry in listed if _topic(entry) in pressing)
+    return ListSummary(subjects, len(listed) - len(subjects))
+
+
+def _is_page(notification: Notification) -> bool:
+    return any(delivery.pages for delivery in notification.deliveries)
 
 
 def _topic(notification: Notification) -> IncidentId | str:

@@ -37,6 +37,7 @@ from .batch import (
     list_batch,
     select_fitting_messages,
     select_pager_batches,
+    select_storm_batch,
     select_urgent_batch,
     split_batch_by_incident,
 )
@@ -171,7 +172,7 @@ class Courier:
                 continue
             for batch in self._batches(channel, waiting, in_flight, now)[: 1 if pace.failure else None]:
                 self._start(channel, batch, partial(self._send, channel, batch, waiting))
-            times += (self._list_at[name], pace.pages_at, pace.updates_at, pace.refused_at)
+            times += (self._list_at[name], pace.pages_at, pace.updates_at, pace.refused_at, *pace.storm.deadlines)
             times += (delivery.next_at for _, delivery in waiting.values())
         return min(at for at in times if at > now) - now
 
@@ -205,6 +206,16 @@ class Courier:
             due = _apart_from(each.batch, due, waiting)
         if channel.keeps_incidents:
             return select_pager_batches(waiting, due)[: MAX_CONCURRENT_PAGER_REQUESTS - len(sending)]
+        storm = self._paces[channel].storm
+        if channel.twilio and (in_storm := storm.select_messages(waiting, due, now)):
+            if not any(request.is_urgent for request in sending) and not storm.should_wait(waiting, in_storm, now):
+                return [select_storm_batch(waiting, in_storm)]
+            due -= in_storm
+        return self._select_ordinary_batches(channel, waiting, due, sending, now)
+
+    def _select_ordinary_batches(
+        self, channel: Channel, waiting: Waiting, due: set[int], sending: Sequence[_Sending], now: datetime
+    ) -> list[dict[int, Notification]]:
         urgent = {} if any(each.is_urgent for each in sending) else select_urgent_batch(waiting, due)
         may_list = self._list_at[channel.name] <= now and all(each.is_urgent for each in sending)
         listed = list_batch(waiting, _apart_from(urgent, due, waiting)) if may_list else {}
@@ -232,6 +243,8 @@ class Courier:
         pace.note(failure, incidents, began_at, now, was_refused=was_refused)
         if failure:
             log.warning("channel=<%s>, reason=<%s> | a notification was not delivered", channel.name, failure)
+        elif channel.twilio:
+            pace.storm.note_sent(batch, waiting.keys() - batch.keys(), began_at)
         if isinstance(failure, MessageRefusal) and incidents > 1:
             if not pace.failure:
                 return  # the messages are sent again at once, in smaller lists

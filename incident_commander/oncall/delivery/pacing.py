@@ -9,6 +9,7 @@ from incident_commander.core.oncall.notification import Notification
 from ..channels.answers import InternalError, MessageRefusal, RateLimit
 from .attempts import GIVEN_UP_AFTER, is_due
 from .batch import MAX_MESSAGES_PER_BATCH, Waiting
+from .storm import PhoneStorm
 
 PAUSE = timedelta(seconds=5)
 """The minimum interval between requests to a failing channel, and between retries of refused messages."""
@@ -31,6 +32,7 @@ class ChannelPace:
             isolates the message that is to blame.
         pages_at, updates_at: When the pause ends for urgent and for other messages.
         refused_at: When a refused message may next be retried.
+        storm: What the channel has recently accepted, if it is a phone.
     """
 
     failure: str = ""
@@ -39,6 +41,7 @@ class ChannelPace:
     pages_at: datetime = _NEVER
     updates_at: datetime = _NEVER
     refused_at: datetime = _NEVER
+    storm: PhoneStorm = field(default_factory=PhoneStorm)
     _failed_at: datetime = _NEVER
     _refusals: int = 0
     _tries_one: bool = False

@@ -109,7 +109,10 @@ class SentPages:
         pages = _pages_in(batch, channel.name) if channel.twilio else []
         if not pages:
             return self.request_report(channel, message)
-        return await self._with_prompt(channel, message, [each for each, _ in pages], [each for _, each in pages])
+        subjects = [subject for _, subject in pages]
+        if message.listing:  # such as a request for approval, or a page whose incident has ended while it waited
+            subjects += [subject for subject in message.listing.subjects if subject not in subjects]
+        return await self._with_prompt(channel, message, [incident for incident, _ in pages], subjects)
 
     async def make_test_answerable(self, channel: Channel, message: Message) -> Message:
         """Return a test page with a prompt, so that its recipient can try answering."""

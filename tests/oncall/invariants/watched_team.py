@@ -2,7 +2,7 @@
 
 import json
 from dataclasses import dataclass, field, replace
-from datetime import datetime
+from datetime import datetime, timedelta
 
 import httpx
 from fastapi import FastAPI
@@ -161,8 +161,12 @@ class WatchedTeam(AwayTeam):
         own = [(each, to) for each in self._batch for to in each.deliveries if to.channel == channel.name]
         pages = [self._queued[_identity(each, to, step)] for each, to in own for step in _escalating(to.pages)]
         for page in pages:
-            page.delivered_at, page.has_failed = self.now, False
-        subjects = message.prompt.subjects if message.prompt else (message.subject,)
+            # A page that has waited to be combined counts as sent when it was due.
+            has_waited = channel.twilio and not page.has_failed and self.now - page.queued_at <= timedelta(minutes=1)
+            is_urgent = page.severity in ("critical", "high")
+            page.delivered_at, page.has_failed = page.queued_at if has_waited and is_urgent else self.now, False
+        listed = message.listing.subjects if message.listing else ()
+        subjects = message.prompt.subjects if message.prompt else (message.subject, *listed)
         text = "\n".join((*subjects, message.note if channel.twilio else message.body))
         self.received.append(received := Received(self.now, contact, text))
         if message.prompt:

@@ -1,0 +1,130 @@
+"""The calls and texts of an alert storm are combined, without delaying an escalation or losing a page."""
+
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+from incident_commander.oncall.health import build_notification_health_rows
+from incident_commander.oncall.service import Notifications
+from tests.mock_twilio import twilio_url
+
+from .conftest import ANA
+
+TEXT, CALL = twilio_url(ANA), twilio_url(ANA, "?method=call")
+BEN = 'people.ben.notify = "json://ben.example"\n'
+CALLED = f'people.ana.notify = "{CALL}"\n{BEN}'
+CALLED_AND_TEXTED = f'people.ana.notify = ["{TEXT}", "{CALL}"]\n{BEN}'
+ROUTES = '[[routes]]\nnotify = "ana"\nthen = "ben"\ntake_within_minutes = 5\n'
+KEYS = [f"Alert{letter}" for letter in "ABCDEFGHIJKLMNO"]
+
+
+async def fire(shop, key):
+    await shop.fire(key, "critical", f"service-{key.lower()}")
+
+
+def named(words):
+    return [key for key in KEYS if key in words]
+
+
+def paged_to_ben(shop):
+    return named(" ".join(sent.message.subject + sent.message.body for sent in shop.attempts if sent.to == "ben"))
+
+
+async def start_storm(phoned, people=CALLED):
+    """Return a team whose first two incidents have rung, and whose next two have waited for 10 seconds."""
+    shop = await phoned(ROUTES, people)
+    for key in KEYS[:2]:
+        await fire(shop, key)
+    await shop.wait(5)
+    for key in KEYS[2:4]:
+        await fire(shop, key)
+    await shop.wait(10)
+    assert {tuple(named(sent.words)) for sent in shop.twilio.sent} == {("AlertA",), ("AlertB",)}
+    return shop
+
+
+async def test_fifteen_incidents_in_97_seconds_cause_five_calls_and_five_texts(phoned):
+    shop = await phoned(ROUTES, CALLED_AND_TEXTED)
+    starts = {round(number * 97 / 14): key for number, key in enumerate(KEYS)}
+    delays = {}
+    for second in range(160):
+        if second in starts:
+            await fire(shop, starts[second])
+        rung = named(" ".join(sent.words for sent in shop.twilio.sent if sent.is_call))
+        delays = {key: second - start for start, key in starts.items() if key in rung} | delays
+        await shop.wait(1)
+    calls = [sent for sent in shop.twilio.sent if sent.is_call]
+    texts = [sent for sent in shop.twilio.sent if not sent.is_call]
+    assert (len(calls), len(texts)) == (5, 5)
+    assert named(" ".join(text.words for text in texts)) == sorted(delays) == KEYS
+    assert (delays["AlertA"], max(delays.values())) == (0, 45)
+
+
+async def test_an_answer_covers_only_what_its_message_named_and_the_rest_escalates_on_time(phoned):
+    shop = await start_storm(phoned, CALLED_AND_TEXTED)
+    await shop.wait(30)
+    text, call = sorted(shop.twilio.sent[4:], key=lambda sent: sent.is_call)
+    assert named(text.words) == named(call.words) == ["AlertC", "AlertD"]
+    await fire(shop, "AlertE")
+    assert await shop.texts(ANA, text.code) == "You have acknowledged 2 of 2 incidents."
+    assert [key for key in KEYS[:5] if (await shop.incident(key)).taken_by] == ["AlertC", "AlertD"]
+    await shop.wait(45)
+    await shop.wait(254)
+    assert paged_to_ben(shop) == ["AlertA", "AlertB"]
+    await shop.wait(1)  # five minutes after the last incident began, although its page waited for 45 seconds
+    assert paged_to_ben(shop) == ["AlertA", "AlertB", "AlertE"]
+
+
+@pytest.mark.parametrize("is_accepted", [True, False])
+async def test_a_combined_call_that_is_missed_or_fails_escalates_each_of_its_pages(phoned, is_accepted):
+    shop = await start_storm(phoned)
+    shop.twilio.before_answer = lambda _: None if is_accepted else 503
+    await shop.wait(30)
+    if is_accepted:
+        await shop.hears(shop.last(ANA).report("no-answer"))
+        await shop.settle()
+    assert paged_to_ben(shop) == ["AlertC", "AlertD"]
+
+
+async def test_a_new_leader_sends_the_waiting_pages_at_once_and_escalates_on_time(phoned):
+    shop = await start_storm(phoned)
+    shop.start()
+    await shop.settle()
+    assert named(" ".join(sent.words for sent in shop.twilio.sent[2:])) == ["AlertC", "AlertD"]
+    await shop.wait(290)
+    assert paged_to_ben(shop) == KEYS[:4]
+
+
+async def test_an_incident_that_ends_while_its_page_waits_is_still_named(phoned):
+    shop = await start_storm(phoned)
+    await shop.resolve("AlertA")
+    await shop.resolve("AlertC")
+    await shop.wait(30)
+    (call,) = shop.twilio.sent[2:]
+    assert named(call.words) == ["AlertC", "AlertD"]
+    assert "You also have 1 update online." in call.words
+    assert "You have acknowledged the incident" in await shop.hears(call.press("1"))
+
+
+async def test_without_a_public_url_combined_messages_name_their_incidents_and_long_texts_are_split(phoned):
+    shop = await phoned(ROUTES, CALLED_AND_TEXTED)
+    shop.notifications = Notifications(shop.database, shop.notifications.routing, "http://127.0.0.1:8000/ops")
+    for key in KEYS[:12]:
+        await shop.post(key, "critical", f"service-{key.lower()}")
+    await shop.settle()
+    first, second, call = sorted(shop.twilio.sent, key=lambda sent: sent.is_call)
+    assert named(first.words + second.words) == KEYS[:12]
+    assert (len(named(call.words)), "12 incidents" in call.words) == (10, True)
+
+
+async def test_a_page_that_waits_to_be_combined_is_not_reported_as_late(phoned):
+    shop = await start_storm(phoned)
+    async with shop.database.read() as unit:
+        waiting = await unit.outbox.waiting()
+
+    def state_after(seconds):
+        since = {"created_at": datetime.now(UTC) - timedelta(seconds=seconds)}
+        aged = {number: message.updated(since) for number, message in waiting.items()}
+        return build_notification_health_rows(shop.notifications.routing, aged)[0].state
+
+    assert (state_after(45), state_after(76)) == ("ok", "degraded")
