@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Literal
 from urllib.parse import unquote_plus
 
-from incident_commander.core.alert import Alert
+from incident_commander.core.alert import INTEGRATION_ANNOTATION, Alert
 from incident_commander.core.base import Value
 from incident_commander.core.files.toml import load_toml
 from incident_commander.core.store import Heartbeat, Unit
@@ -67,6 +67,8 @@ def classify_control_alert(alert: Alert) -> Literal["heartbeat", "silent"] | Non
     """
     if alert.is_declared or (alert.source == OPSGENIE and "alertname" not in alert.labels):
         return None  # its name is a free text, such as "Dead man's switch has expired"
+    if INTEGRATION_ANNOTATION in alert.annotations:
+        return None  # Grafana OnCall routes every alert, and receives heartbeats at another URL
     reading = heartbeat_reading()
     said = " ".join(alert.annotations.values()) if len(alert.annotations) < 10 else ""
     if _any(reading.names, alert.name, whole=True) or _any(reading.texts, said) or _is_constant(alert.generator_url):

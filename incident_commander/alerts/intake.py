@@ -13,7 +13,7 @@ from datetime import datetime, timedelta
 from cachetools import TTLCache
 from prometheus_client import Counter, Histogram
 
-from incident_commander.core.alert import FORMER_SERVICE, Alert, AlertSource
+from incident_commander.core.alert import FORMER_SERVICE, INTEGRATION_ANNOTATION, Alert, AlertSource
 from incident_commander.core.base import Fingerprint, IncidentId, RunId, ServiceName, Value
 from incident_commander.core.change import ReportedChange
 from incident_commander.core.ports import (
@@ -240,7 +240,7 @@ class Intake:
             self._waiting -= alerts
 
     async def _accept(self, sent: Sequence[Alert]) -> IntakeResult:
-        alerts = [add_expiry(self._rename_service(alert), self.expiry) for alert in sent]
+        alerts = [add_expiry(self._rename_service(_remove_claimed_integration(alert)), self.expiry) for alert in sent]
         contexts = {run: await self._context(run) for run in {alert.practice_run for alert in alerts}}
         acceptance = IntakeResult(outcomes=await self._commits.take(alerts, contexts))
         for incident_id in acceptance.opened:
@@ -277,6 +277,14 @@ class Intake:
         return GroupingContext(
             run, environment.traits, environment.clock, await environment.clock.now(), topology, note
         )
+
+
+def _remove_claimed_integration(alert: Alert) -> Alert:
+    """Return an alert without the name of an imported integration, unless its sender has that integration's token."""
+    if alert.has_integration_token or INTEGRATION_ANNOTATION not in alert.annotations:
+        return alert
+    annotations = {name: text for name, text in alert.annotations.items() if name != INTEGRATION_ANNOTATION}
+    return alert.updated({"annotations": annotations})
 
 
 def _is_past_end(stored: StoredAlert, now: datetime) -> bool:

@@ -31,6 +31,13 @@ DECLARED_BY = "declared_by"
 DECLARED_ONLY_FOR = "declared_only_for"
 """The annotation with the service of a declaration, if the role of the person who made it is limited."""
 
+INTEGRATION_ANNOTATION = "oncall_integration"
+"""The annotation with the imported integration at whose URL an alert arrived. No payload can set it."""
+INTEGRATION_GROUP = "oncall_group"
+"""The annotation that identifies an integration's alert group. It counts only next to `INTEGRATION_ANNOTATION`."""
+INTEGRATION_LABEL = "integration"
+"""The label with the integration's name, which the routes that version 0.5 imported match. Any sender can set it."""
+
 FORMER_SERVICE = "former_service"
 """The label with the name that an earlier version gave the alert's service. It is empty if that version gave none."""
 DISCOVERED_SERVICE = "discovered_service"
@@ -86,6 +93,7 @@ class Alert(Value):
         earlier_fingerprints: The fingerprints that earlier versions computed for this alert. They are not stored.
         earlier_labels: The labels that earlier versions read, if they named another service. They are not stored.
         assumes_severity: Set if the format has a field for the severity that is missing or unknown. It is not stored.
+        has_integration_token: Set if the alert arrived at the URL of an imported integration. It is not stored.
         expires_at: When the alert expires if nobody resolves it. Unlike the expiry at `ends_at`, this expiry is
             postponed until somebody has acknowledged the incident.
         originals: The value of each placeholder in the alert's masked text. They are stored separately, encrypted.
@@ -111,6 +119,7 @@ class Alert(Value):
     earlier_fingerprints: tuple[Fingerprint, ...] = Field(default=(), exclude=True)
     earlier_labels: dict[str, str] | None = Field(default=None, exclude=True)
     assumes_severity: bool = Field(default=False, exclude=True)
+    has_integration_token: bool = Field(default=False, exclude=True)
     expires_at: UtcDatetime | None = Field(default=None, exclude_if=lambda time: time is None)
     recognition: Recognition | None = Field(default=None, exclude_if=lambda known: known is None)
     originals: dict[str, str] = Field(default_factory=dict, exclude=True, repr=False)

@@ -20,6 +20,8 @@ from incident_commander.core.alert import (
     DISCOVERED_SERVICE,
     FORMER_PLACES,
     FORMER_SERVICE,
+    INTEGRATION_ANNOTATION,
+    INTEGRATION_LABEL,
     NAMING_LABELS,
     REPLACED_SERVICE,
     SEVERITIES,
@@ -30,7 +32,7 @@ from incident_commander.core.oncall.matchers import LabelMatcher, compile_full_m
 from incident_commander.core.privacy.redaction import restore_fields, restore_redacted_values
 from incident_commander.core.telemetry import PRODUCTION
 
-from .sent_fields import PREFIXES, read_sent_field, split_annotations_by_team
+from .sent_fields import INTEGRATION, PREFIXES, read_sent_field, split_annotations_by_team
 
 # The names of the conditions that are not about a single label. A label's name never contains a space.
 SERVICES, ENVIRONMENTS, SERVICE_OR_MACHINE = "any service", "any environment", "service or machine"
@@ -101,6 +103,11 @@ class RouteCriteria:
         return tuple(replace(self, annotations=each) for each in split_annotations_by_team(self.annotations))
 
     @property
+    def integration(self) -> str:
+        """The imported integration whose token the alert's sender has, or an empty string."""
+        return self.annotations.get(INTEGRATION_ANNOTATION, "")
+
+    @property
     def environment_labels(self) -> tuple[str, ...]:
         """The alert's environment as the sender spelled it."""
         return tuple(value for name, value in self.labels.items() if _usual_name(name) == "environment")
@@ -149,6 +156,8 @@ class RouteCriteria:
         return (not is_service and self._sent(label)) or self.values(label)
 
     def _sent(self, label: str) -> tuple[str, ...]:
+        if label == INTEGRATION:
+            return (self.integration,) if self.integration else self._sent(INTEGRATION_LABEL)
         name = _usual_name(label)
         if label in self.labels:
             sent = [self.labels[label]]
@@ -196,6 +205,8 @@ class Matcher:
 
     def matches(self, alert: RouteCriteria) -> bool:
         """Return whether the condition holds for an alert."""
+        if self.mutes and self.label == INTEGRATION:  # a label could be forged, so only the token counts
+            return self.holds_for((alert.integration,), alert.is_from_production)
         if self.mutes and (stated := alert.get_stated_values(self.label)) is not None:
             return not self.negated and bool(stated) and self.holds_exactly_for(stated)
         if self.syntax == "strict wildcard":

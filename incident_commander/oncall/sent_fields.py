@@ -10,9 +10,12 @@ from collections.abc import Mapping
 from contextlib import suppress
 
 from incident_commander.alerts.opsgenie.alerts import ALIAS, DETAIL_PREFIX, KEY_TEAM, extract_opsgenie_details
+from incident_commander.core.alert import INTEGRATION_ANNOTATION, INTEGRATION_LABEL, Alert
 
 PREFIXES = ("opsgenie:", "pagerduty:")
 TEAM = "opsgenie:team"
+INTEGRATION = "oncall:integration"
+"""The integration at whose URL an alert arrived. Except in a mute, another alert can name one in a label."""
 KEY_DIGITS = 12
 """The number of hex digits of a routing key's hash that are stored with an alert."""
 _PAGERDUTY_PLACE = re.compile(r"(?:^|, )(source|component|group|class) = ")
@@ -25,6 +28,14 @@ def read_sent_field(
     tool, _, field = label.partition(":")
     read = _opsgenie if tool == "opsgenie" else _pagerduty
     return tuple(filter(None, read(field, name, labels, annotations)))
+
+
+def apply_example_integration(alert: Alert) -> Alert:
+    """Return an example alert as if it had arrived at the URL of the integration in its label `oncall:integration`."""
+    if not (name := alert.labels.get(INTEGRATION)):
+        return alert
+    labels, annotations = {INTEGRATION_LABEL: name}, {INTEGRATION_ANNOTATION: name}
+    return alert.updated({"labels": alert.labels | labels, "annotations": alert.annotations | annotations})
 
 
 def split_annotations_by_team(annotations: Mapping[str, str]) -> list[Mapping[str, str]]:

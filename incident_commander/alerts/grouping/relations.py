@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from functools import cached_property, lru_cache
 from typing import Literal, get_args
 
-from incident_commander.core.alert import Alert
+from incident_commander.core.alert import INTEGRATION_ANNOTATION, INTEGRATION_GROUP, Alert
 from incident_commander.core.aws.alarm_rule import find_child_alarms
 from incident_commander.core.store import Relation
 
@@ -121,6 +121,10 @@ def compute_grouping_keys(alert: Alert, about: AlertIdentity, neighbours: Iterab
         return Keys(
             (build_grouping_key("rule", alert.fingerprint, alert.name),), ()
         )  # a test is related to no other alert
+    if INTEGRATION_ANNOTATION in alert.annotations:
+        # Each of Grafana OnCall's alert groups pages by itself, so each is an incident of its own.
+        group = alert.as_sent.annotations.get(INTEGRATION_GROUP, alert.fingerprint)
+        return Keys((build_grouping_key("rule", group, alert.annotations[INTEGRATION_ANNOTATION]),), ())
     if alert.name == "DatasourceError" and "datasource_uid" in alert.labels:
         # Grafana sends one for each rule that queries an unavailable data source.
         rule = build_grouping_key("rule", alert.name, "", alert.labels["datasource_uid"])

@@ -7,7 +7,7 @@ from datetime import datetime
 
 from pydantic import JsonValue
 
-from incident_commander.core.alert import SEVERITIES, Alert, Severity
+from incident_commander.core.alert import INTEGRATION_ANNOTATION, SEVERITIES, Alert, Severity
 from incident_commander.core.base import Digest, Fingerprint, JsonObject
 
 from ..naming.identity import (
@@ -181,7 +181,7 @@ def _alias(text: str) -> str:
 
 
 def _is_reserved(name: str) -> bool:
-    return name in _TEXTS.values() or name.startswith(("opsgenie_", DETAIL_PREFIX))
+    return name in (*_TEXTS.values(), INTEGRATION_ANNOTATION) or name.startswith(("opsgenie_", DETAIL_PREFIX))
 
 
 def _texts(value: JsonValue) -> list[str]:

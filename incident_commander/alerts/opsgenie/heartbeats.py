@@ -62,11 +62,7 @@ class OwnHeartbeats:
         async with self.intake.transaction() as (unit, context):
             known = await self._find_or_adopt(unit, name, context)
             known = known or await self._new(unit, _read({"name": name}), context)
-            # An outage must not count as the usual pause, or the next one would be noticed late.
-            is_usual = known.received > 0 and not (known.missing and is_regular(known))
-            pause = max(known.longest_pause, context.now - known.last_at) if is_usual else known.longest_pause
-            pinged = replace(known, received=known.received + 1, last_at=context.now, longest_pause=pause)
-            return await _expect(unit, pinged, context)
+            return await record_ping(unit, known, context)
 
     async def define(self, name: str, fields: JsonObject, *, add: bool) -> Heartbeat | None:
         """Update the fields of a heartbeat.
@@ -113,6 +109,15 @@ class OwnHeartbeats:
         return Heartbeat(
             build_stored_heartbeat_alert(definition, self.key, now), 0, now, now, timedelta(), missing=False
         )
+
+
+async def record_ping(unit: Unit, known: Heartbeat, context: GroupingContext) -> Heartbeat:
+    """Store a heartbeat with one more ping, and resolve its alert."""
+    # An outage must not count as the usual pause, or the next one would be noticed late.
+    is_usual = known.received > 0 and not (known.missing and is_regular(known))
+    pause = max(known.longest_pause, context.now - known.last_at) if is_usual else known.longest_pause
+    pinged = replace(known, received=known.received + 1, last_at=context.now, longest_pause=pause)
+    return await _expect(unit, pinged, context)
 
 
 async def _expect(unit: Unit, heartbeat: Heartbeat, context: GroupingContext) -> Heartbeat:

@@ -130,7 +130,7 @@ class ConditionFactory:
         )
         services = alert.established_services, alert.original.services
         teams = tuple(map(self._matched, alert.for_each_team)) if TEAM in self._by_label else ()
-        return *services, alert.established_environments, alert.environment_labels, teams, *holding
+        return *services, alert.established_environments, alert.environment_labels, alert.integration, teams, *holding
 
     def _evaluate(
         self, label: str, values: tuple[str, ...], exact_values: tuple[str, ...], is_from_production: bool

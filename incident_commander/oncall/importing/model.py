@@ -9,6 +9,7 @@ from typing import Literal
 
 from pydantic import Field
 
+from incident_commander.alerts.grafana_oncall.integrations import Integration
 from incident_commander.core.alert import Alert, Severity
 from incident_commander.core.base import UtcDatetime, Value
 
@@ -294,6 +295,7 @@ class Organisation(Value):
     Attributes:
         tool: The tool's name as people write it, such as `Grafana OnCall`.
         compared_from: The start of the period that each schedule's `final_shifts` cover.
+        integrations: The URLs at which senders post alerts, by ID. It is None if the tool has no such URLs.
         findings: What the importer could not express in this model.
     """
 
@@ -307,4 +309,5 @@ class Organisation(Value):
     rules: tuple[ImportedRule, ...] = ()
     heartbeats: tuple[HeartbeatToImport, ...] = ()
     history: AlertHistory = AlertHistory()
+    integrations: dict[str, Integration] | None = None
     findings: tuple[ImportFinding, ...] = ()

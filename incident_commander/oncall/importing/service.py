@@ -26,6 +26,7 @@ from ..schedules.model import Schedule
 from .client import ImportFailed, open_import_client
 from .comparison import LocalChanges, compare_schedule
 from .conversion.heartbeats import plan_heartbeats
+from .conversion.integrations import plan_integrations
 from .conversion.memory import ImportMemory
 from .conversion.merging import ORIGIN
 from .conversion.overrides import plan_overrides
@@ -131,7 +132,12 @@ class Importer:
         heartbeats = plan_heartbeats(organisation, before.heartbeats, before.active)
         override_ids = frozenset(each.id for each in (*overrides.overrides, *overrides.removed_here))
         memories = before.memories | {tool: plan.memory.updated({"overrides": override_ids, "answers": answers})}
-        after = Imported(overrides=overrides.overrides, heartbeats=heartbeats.heartbeats, memories=memories)
+        after = Imported(
+            overrides=overrides.overrides,
+            heartbeats=heartbeats.heartbeats,
+            integrations=plan_integrations(organisation, before.integrations),
+            memories=memories,
+        )
         effect = await self.editor.review(plan.routes, imported=after)
         converted = (each for each in plan.findings if not (invite and each.advice == INVITE_THEM))
         findings = (*converted, *overrides.findings, *heartbeats.findings)

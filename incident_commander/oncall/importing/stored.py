@@ -1,4 +1,4 @@
-"""Stores the overrides, the heartbeats and the report of an import, in the transaction that saves its routes."""
+"""Stores the overrides, heartbeats, integrations and report of an import, in the transaction that saves its routes."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
@@ -7,6 +7,7 @@ from pydantic import (
     Field,
 )
 
+from incident_commander.alerts.grafana_oncall.integrations import Integration, load_integrations, store_integrations
 from incident_commander.alerts.opsgenie.definitions import read_heartbeat_definition
 from incident_commander.alerts.opsgenie.imported_heartbeats import (
     ImportedHeartbeat,
@@ -55,6 +56,7 @@ class Imported(Value):
 
     overrides: tuple[Override, ...] = ()
     heartbeats: dict[str, ImportedHeartbeat] = {}
+    integrations: dict[str, Integration] = Field(default={}, exclude_if=lambda integrations: not integrations)
     last: LastImport | None = None
     memories: dict[str, ImportMemory] = Field(default={}, exclude_if=lambda memories: not memories)
     active: frozenset[str] = Field(default=frozenset(), exclude=True)
@@ -74,7 +76,8 @@ class Imported(Value):
         kept = before.active & (before.heartbeats.keys() - self.heartbeats.keys())
         paused = {name: each for name, each in before.heartbeats.items() if name not in kept}
         resumed = [("kept", format_count(len(kept), "resumed heartbeat"))] if kept else []
-        return [*overrides, *_changes("imported heartbeat", paused, self.heartbeats), *resumed]
+        urls = _changes("integration URL", before.integrations, self.integrations)
+        return [*overrides, *_changes("imported heartbeat", paused, self.heartbeats), *resumed, *urls]
 
 
 class Undo(Value):
@@ -100,6 +103,7 @@ async def read_imported(unit: Unit, now: datetime) -> Imported:
     return Imported(
         overrides=overrides,
         heartbeats=await load_imported_heartbeats(unit),
+        integrations=await load_integrations(unit),
         last=await read_last_import(unit),
         memories=await unit.values.get(_MEMORIES) or {},
         active=frozenset(each.name for each in pinged if each and each.enabled),
@@ -115,6 +119,7 @@ async def write_imported(unit: Unit, imported: Imported, now: datetime) -> None:
     """Replace what imports have stored. Overrides that people added and heartbeats that they resumed are kept."""
     await store_overrides(unit, imported.among(await load_stored_overrides(unit), now), now)
     await store_imported_heartbeats(unit, imported.heartbeats)
+    await store_integrations(unit, imported.integrations)
     await unit.values.put(_MEMORIES, imported.memories)
     if imported.last is None:
         await unit.values.delete(_LAST_IMPORT)

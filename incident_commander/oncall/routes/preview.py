@@ -15,6 +15,7 @@ from incident_commander.core.texts.wording import format_duration
 from incident_commander.core.utilities.shortening import shorten_text
 
 from ..matching import RouteCriteria
+from ..sent_fields import apply_example_integration
 from .route import Route
 from .routing import Routing
 from .routing_file import RoutingError
@@ -72,7 +73,7 @@ def preview_alert_routes(routing: Routing, labels: Mapping[str, str], now: datet
     parsed = parse_alertmanager({"alerts": [sent]}, now)
     if not parsed.alerts:
         raise RoutingError("; ".join(map(str, parsed.bad)))
-    criteria = RouteCriteria.of(parsed.alerts[0])
+    criteria = RouteCriteria.of(apply_example_integration(parsed.alerts[0]))
     if routing.file is None or criteria.severity == "low":
         return ()
     numbers = {id(route): number for number, route in enumerate(routing.file.routes, 1)}

@@ -30,7 +30,11 @@ _SECRET_TEXTS = (
     *("mcp.servers.*.url", "mcp.servers.*.headers", "mcp.servers.*.env", "mcp.servers.*.args"),
 )
 """The places whose type is a plain text, but which often contain a secret."""
-_PUBLIC_TEXTS = ("hosts.hosts.*.host_key", "clusters.clusters.*.certificate_authority_data")
+_PUBLIC_TEXTS = (
+    "hosts.hosts.*.host_key",
+    "clusters.clusters.*.certificate_authority_data",
+    "integrations.*.token_sha256",
+)
 _WITHOUT_SECRET = re.compile(r"((Bearer|Basic|Token) )?\$\{\w+\}|-[A-Za-z]|--[a-z-]+")
 """Matches a variable in the settings of an MCP server, and the name of an option."""
 _PLAIN_REFERENCE = re.compile(r"env:\w+|file:(?!//)\S+|secretsmanager:\S+")

@@ -24,7 +24,7 @@ from incident_commander.core.texts.wording import format_count, join_with_and
 
 from .documents import format_toml_tables, format_toml_value
 from .parts.access import AccountsPart, TrustPart
-from .parts.paging import ChannelsPart, HeartbeatsPart, RoutesPart, TemplatesPart, TrialModePart
+from .parts.paging import ChannelsPart, HeartbeatsPart, IntegrationsPart, RoutesPart, TemplatesPart, TrialModePart
 from .parts.part import ConfigurationDraft, ConfiguredInstallation, TableInEffect, TablePart
 from .parts.sections import build_section_parts
 from .parts.services import CorrectionsPart, RiskScansPart
@@ -36,7 +36,7 @@ from .tables import TABLES
 from .written_file import WrittenFile
 
 _PARTS = (
-    *(SettingsPart, ChannelsPart, TemplatesPart, RoutesPart, TrialModePart, HeartbeatsPart),
+    *(SettingsPart, ChannelsPart, TemplatesPart, RoutesPart, TrialModePart, HeartbeatsPart, IntegrationsPart),
     *(AccountsPart, TrustPart, CorrectionsPart, RiskScansPart),
 )
 _HEADING = (

@@ -81,6 +81,11 @@ TABLES = {
     "heartbeats": FileTable(
         "The imported heartbeats, by name.", "alerts.opsgenie.imported_heartbeats:ImportedHeartbeat", is_named=True
     ),
+    "integrations": FileTable(
+        "The URLs that were imported from Grafana OnCall, by the integration's ID.",
+        "alerts.grafana_oncall.integrations:Integration",
+        is_named=True,
+    ),
     "senders": FileTable("The sender files, by name.", "alerts.webhooks.sender_file:Sender", "sender", is_named=True),
     "policy": FileTable("Which fixes may run.", "fixes.policy.policy_file:FilePolicy"),
     "trust": FileTable("The trust level of each action in real incidents.", dict[ActionName, TrustLevel]),

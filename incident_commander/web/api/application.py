@@ -10,6 +10,7 @@ from incident_commander.oncall.routes.editor import RoutesEditor
 from incident_commander.oncall.trial_mode.switch import TrialModeSwitch
 
 from .acknowledge import build_acknowledge_router
+from .alerts.grafana_oncall import IntegrationPaths, build_grafana_oncall_router
 from .alerts.pagerduty import build_pagerduty_router
 from .alerts.routes import build_alerts_router
 from .alerts.shortcut import AlertShortcut
@@ -85,6 +86,7 @@ def build_api(services: ApiServices) -> FastAPI:
     opsgenie = (opsgenie_alerts_router(services), opsgenie_heartbeats_router(services))
     app.add_middleware(NearMisses, services=services, gate=gate)
     app.add_middleware(OpsgeniePaths, routers=opsgenie)
+    app.add_middleware(IntegrationPaths)
     app.add_middleware(SecurityHeaders)
     shortcut = app.state.alert_shortcut = AlertShortcut(app, services, gate)
     app.add_middleware(shortcut.before)
@@ -92,6 +94,7 @@ def build_api(services: ApiServices) -> FastAPI:
         build_alerts_router(services),
         build_pagerduty_router(services),
         *opsgenie,
+        build_grafana_oncall_router(services),
         build_pagerduty_webhook_router(services),
         build_sns_router(services),
         build_demo_router(services, permission),

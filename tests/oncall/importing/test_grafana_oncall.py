@@ -248,15 +248,12 @@ async def test_only_routes_that_are_understood_become_conditions(kind, term, exp
     assert all(compile_full_match(each.value) for rule in rules for each in rule.conditions)
 
 
-async def test_several_integrations_are_told_apart_by_a_label_and_their_secrets_are_not_kept():
-    heartbeat = {"link": "https://oncall.example.com/integrations/v1/s3cret/heartbeat/"}
+async def test_integrations_without_a_url_are_told_apart_by_a_label():
     api = GrafanaOnCall(
-        integrations=[{"id": name, "name": name, "type": "webhook", "heartbeat": heartbeat} for name in ("EU", "US")],
+        integrations=[{"id": name, "name": name, "type": "webhook"} for name in ("EU", "US")],
         routes=[{"id": name, "integration_id": name, "is_the_last_route": True} for name in ("EU", "US")],
     )
     organisation = await api.read(NOW)
 
     assert [rule.scope[0].value for rule in organisation.rules] == ["EU", "US"]
-    assert organisation.heartbeats[0].labels == {"integration": "EU"}
-    assert [each.kind for each in organisation.findings] == ["rule", "rule", "heartbeat", "heartbeat"]
-    assert "s3cret" not in organisation.model_dump_json()
+    assert [each.kind for each in organisation.findings] == ["rule", "rule"]

@@ -6,9 +6,11 @@ Run with `-s` to print the figures that docs/development/benchmarks.md publishes
 from datetime import timedelta
 from itertools import pairwise
 from pathlib import Path
+from urllib.parse import urlsplit
 
 import pytest
 
+from incident_commander.alerts.grafana_oncall.integrations import store_integrations
 from incident_commander.core.alert import Alert
 from incident_commander.oncall.duty.roster import OnCall
 from incident_commander.oncall.importing.client import open_import_client
@@ -116,7 +118,7 @@ def test_importing_again_changes_nothing_and_keeps_an_own_route_at_any_place(mov
 async def test_example_alerts_page_everybody_whom_the_old_tool_pages_first(moved, tmp_path):
     missed, exact = [], 0
     for number, page in enumerate(moved.mock.expected_pages):
-        alert = await received(page, tmp_path / str(number))
+        alert = await received(moved, page, tmp_path / str(number))
         routes = choose_routes(moved.routes.routes, RouteCriteria.of(alert), page.at)
         here = moved.members(name for route in routes for name in paged_first(route))
         there = moved.members(moved.name_of.get(each.lower(), each) for each in page.targets)
@@ -135,21 +137,23 @@ def paged_first(route):
     return (*route.notify, *route.then[:1]) if follows_at_once else route.notify
 
 
-async def received(page, folder):
+async def received(moved, page, folder):
     """Post an example as the report tells its sender to, and return the alert that was stored."""
     key, body, sender = page.key or "k" * 32, page.payload, "sender"
     if page.format == "opsgenie" and "responders" not in body:
         sender = f"{page.team}/{page.integration}"
-    elif page.format == "alertmanager":
-        labelled = [each | {"labels": each["labels"] | {"integration": page.integration}} for each in body["alerts"]]
-        body = body | {"alerts": labelled}
-    elif page.format == "webhook":
-        body = {"name": "Failed", **body, "labels": {"integration": page.integration}}
-    path = {"opsgenie": "/v2/alerts", "pagerduty": "/v2/enqueue", "alertmanager": "/api/alerts/alertmanager"}
+    path = {"opsgenie": "/v2/alerts", "pagerduty": "/v2/enqueue"}.get(page.format)
     folder.mkdir()
     async with team_in(folder, alert_secrets={sender: key}) as team:
+        if path is None:
+            link = next(
+                row["link"] for row in moved.mock.api.collections["integrations"] if row["name"] == page.integration
+            )
+            path = urlsplit(link).path
+            async with team.commander.database.write() as unit:
+                await store_integrations(unit, moved.organisation.integrations)
         headers = {"Authorization": f"{'GenieKey' if page.format == 'opsgenie' else 'Bearer'} {key}"}
-        answer = await team.operator.post(path.get(page.format, "/api/alerts/generic"), json=body, headers=headers)
+        answer = await team.operator.post(path, json=body, headers=headers)
         assert answer.is_success, answer.text
         (incident,) = (await team.operator.get("/api/incidents")).json()["incidents"]
         (stored,) = (await team.operator.get(f"/api/incidents/{incident['id']}")).json()["alerts"]

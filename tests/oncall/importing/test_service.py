@@ -19,7 +19,6 @@ from incident_commander.oncall.routes.routing import RouteCriteria
 from incident_commander.web.views.on_call.imports import build_import_report_view, build_last_import_view
 from tests.oncall.duty.rotations import page_with, routes
 
-from .grafana_oncall_api import GrafanaOnCall
 from .mock_api import KEY, MockApi, serving
 from .mock_opsgenie import opsgenie
 
@@ -261,17 +260,3 @@ async def test_a_calendar_is_fetched_only_after_saving_and_its_address_is_not_re
         await move.save()
         assert calendar.requests
         assert (await move.preview()).report.changes == ()
-
-
-async def test_a_heartbeat_from_grafana_oncall_is_pinged_at_the_reported_path(move):
-    integrations = [{"id": name, "name": name, "type": "webhook", "heartbeat": {}} for name in ("EU / shop", "US")]
-    api = GrafanaOnCall(
-        users=[{"id": "A", "username": "ana", "email": "ana@example.com", "role": "editor"}], integrations=integrations
-    )
-    move.organisation = await api.read(get_utc_now())
-    path = "/v2/heartbeats/EU%20%2F%20shop/ping"
-    assert path in (await move.save()).text()
-    (await move.job.get(path)).raise_for_status()
-    async with move.database.read() as unit:
-        (heartbeat,) = (await load_heartbeats_by_name(unit))["EU / shop"]
-    assert heartbeat.alert.labels["integration"] == "EU / shop"

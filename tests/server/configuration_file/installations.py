@@ -127,6 +127,11 @@ not_services = ["node"]
 [heartbeats.backup]
 tool = "Opsgenie"
 definition = { name = "backup", interval = 2, intervalUnit = "hours", enabled = false }
+[integrations.CQ1]
+name = "Helpdesk"
+type = "webhook"
+token_sha256 = "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"
+group_by = ["ticket.id"]
 """
 """What has no file or variable."""
 

@@ -40,7 +40,9 @@ def plan_heartbeats(
 ) -> HeartbeatPlan:
     """Replace the definitions from the same tool. `active` has the names of the heartbeats that are monitored here."""
     tool, own = organisation.tool, dict[str, ImportedHeartbeat]()
-    plan = HeartbeatPlan({name: each for name, each in earlier.items() if each.tool != tool})
+    # Version 0.5 imported a heartbeat for each of Grafana OnCall's integrations, and jobs may still ping it by name.
+    integrations = {integration.name for integration in (organisation.integrations or {}).values()}
+    plan = HeartbeatPlan({name: each for name, each in earlier.items() if each.tool != tool or name in integrations})
     for heartbeat in organisation.heartbeats:
         definition = _definition(heartbeat)
         if definition is None or definition.name in own:

@@ -23,6 +23,7 @@ from incident_commander.oncall.replies.sent_pages import SentPages
 from incident_commander.oncall.routes.doubtful_numbers import describe_doubtful_numbers
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.oncall.routes.unconnected import check_unconnected_addresses
+from incident_commander.oncall.sent_fields import apply_example_integration
 from incident_commander.oncall.tested_addresses import record_tests
 from incident_commander.server.connections import create_routing, load_service_names
 from incident_commander.server.operating.saved_settings import open_existing_database, read_saved_settings
@@ -154,7 +155,7 @@ def _alert(written: list[str], settings: Settings, now: datetime) -> Alert:
         raise typer.BadParameter("; ".join(map(str, parsed.bad)), param_hint="LABEL=VALUE")
     for note in parsed.notes:
         typer.echo(f"Note: {note}")
-    (alert,) = parsed.alerts
+    alert = apply_example_integration(parsed.alerts[0])
     return alert.updated({"service": load_service_names(settings).get(alert.service or "", alert.service)})
 
 

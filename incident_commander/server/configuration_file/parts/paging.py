@@ -1,9 +1,10 @@
-"""The tables that say who is paged and how: channels, channel templates, routes, trial mode and heartbeats."""
+"""The tables that say who is paged and how: channels, templates, routes, trial mode, heartbeats and integrations."""
 
 import asyncio
 from collections import Counter
 from itertools import count
 
+from incident_commander.alerts.grafana_oncall.integrations import load_integrations, store_integrations
 from incident_commander.alerts.opsgenie.imported_heartbeats import load_imported_heartbeats, store_imported_heartbeats
 from incident_commander.core.entries import NotSaved
 from incident_commander.core.oncall.trial_mode import TrialMode
@@ -229,6 +230,30 @@ class HeartbeatsPart(TablePart):
 
     def _dump(self, heartbeats: Content) -> Content:
         return load_table_adapter(self.name).dump_python(heartbeats, mode="json", by_alias=True, exclude_defaults=True)
+
+
+class IntegrationsPart(TablePart):
+    """The URLs that were imported from Grafana OnCall, with the hashes of their tokens."""
+
+    name = "integrations"
+
+    async def read(self, unit: Unit) -> TableInEffect:
+        return TableInEffect(self._dump(await load_integrations(unit)))
+
+    def normalise(self, before: TableInEffect, content: Content, draft: ConfigurationDraft) -> Content:
+        return self._dump(self.validate(content))
+
+    def prepare(self, before: TableInEffect, content: Content, draft: ConfigurationDraft) -> TableChange:
+        integrations = self.validate(content)
+        hashes = Counter(integration.token_sha256 for integration in integrations.values())
+        for key, integration in integrations.items():
+            if hashes[integration.token_sha256] > 1:
+                raise BadContent((self.name, key, "token_sha256"), "each integration needs a token of its own")
+        earlier = {entry["token_sha256"] for entry in before.content.values()}
+        return TableChange(lambda unit: store_integrations(unit, integrations), widens=not hashes.keys() <= earlier)
+
+    def _dump(self, integrations: Content) -> Content:
+        return load_table_adapter(self.name).dump_python(integrations, mode="json", exclude_defaults=True)
 
 
 def _name_service(url: str) -> str:

@@ -18,6 +18,7 @@ from incident_commander.alerts import MAX_BODY_BYTES, Overloaded
 from incident_commander.core.utilities.json_schema import inline_references
 
 from ..problems import BodyTooLarge, Refused
+from .forms import parse_form
 from .json_size import SLICE_BYTES, TooManyValues, ValueCounter
 from .json_steps import parse_json_in_steps
 
@@ -44,6 +45,9 @@ _TURN_SECONDS = 0.001
 
 _FORM_FIELD = b"payload="
 """The prefix of a form body that has the JSON in one field. GitHub's webhooks use this format by default."""
+
+ACCEPTS_FORMS = "incident_commander.accepts_forms"
+"""The ASGI scope key with which a route accepts a form, or an empty body, as an object."""
 
 _READ = "incident_commander.body"
 """The ASGI scope key that holds the body if the request gate has already read it."""
@@ -219,6 +223,11 @@ def _decode(raw: bytes | bytearray, request: Request) -> JsonValue:
     if compressed := _compression(request):
         remedy = "send the same JSON uncompressed, without this header"
         raise Refused(415, "Content-Encoding", compressed, "compressed bodies are not supported", remedy)
+    if (
+        request.scope.get(ACCEPTS_FORMS)
+        and (form := parse_form(raw, request.headers.get("content-type", ""))) is not None
+    ):
+        return form
     if raw.startswith(_FORM_FIELD):
         raw = unquote_to_bytes(bytes(raw[len(_FORM_FIELD) :]).partition(b"&")[0].replace(b"+", b" "))
     text = _text(raw, request)

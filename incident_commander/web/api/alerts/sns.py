@@ -3,12 +3,14 @@
 The endpoint is an HTTPS subscription to a topic that CloudWatch or an Alertmanager publishes to.
 """
 
+from collections.abc import Callable
 from datetime import UTC, datetime
 
 from fastapi import APIRouter, Request, Response
 from pydantic import JsonValue
 
 from incident_commander.alerts import BadAlert, Parsed, read_envelope, read_notification
+from incident_commander.alerts.sources.sns import SnsEnvelope
 
 from ..problems import Problem, convert_bad_alert
 from ..services import ApiServices
@@ -56,21 +58,28 @@ def build_sns_router(services: ApiServices) -> APIRouter:
         openapi_extra=build_alert_body_schema(_ABOUT, _ENVELOPE, "text/plain"),
     )
     async def sns(request: Request) -> Response:
-        envelope = await read_alerts(request, services, read_envelope)
-        now = datetime.now(UTC)
-        await services.sns.verify(envelope, now)
-        if envelope.type == "Notification":
-            try:
-                parsed = read_notification(envelope, now)
-            except BadAlert as error:
-                report_refusal(request, services, convert_bad_alert(error))
-                raise
-        elif envelope.type == "UnsubscribeConfirmation":
-            # Do not open its SubscribeURL: that would renew the subscription that was just ended.
-            parsed = Parsed((), notes=(f"{envelope.topic_arn} sends nothing here any more",))
-        else:
-            await services.sns.confirm(envelope)
-            parsed = Parsed((), notes=(f"the subscription to {envelope.topic_arn} is confirmed",))
-        return build_intake_response(await take_in(request, services, parsed))
+        return await receive_sns_message(request, services, read_notification)
 
     return router
+
+
+async def receive_sns_message(
+    request: Request, services: ApiServices, read: Callable[[SnsEnvelope, datetime], Parsed]
+) -> Response:
+    """Verify a message from SNS. Then store the alerts that `read` finds in it, or confirm its subscription."""
+    envelope = await read_alerts(request, services, read_envelope)
+    now = datetime.now(UTC)
+    await services.sns.verify(envelope, now)
+    if envelope.type == "Notification":
+        try:
+            parsed = read(envelope, now)
+        except BadAlert as error:
+            report_refusal(request, services, convert_bad_alert(error))
+            raise
+    elif envelope.type == "UnsubscribeConfirmation":
+        # Do not open its SubscribeURL: that would renew the subscription that was just ended.
+        parsed = Parsed((), notes=(f"{envelope.topic_arn} sends nothing here any more",))
+    else:
+        await services.sns.confirm(envelope)
+        parsed = Parsed((), notes=(f"the subscription to {envelope.topic_arn} is confirmed",))
+    return build_intake_response(await take_in(request, services, parsed))

@@ -17,9 +17,10 @@ from ..recent_alerts import READING_ALERTS, read_alert_history
 from ..source import COMPARED_PERIOD, ImportProgress, ReportProgress
 from . import shapes
 from .escalations import convert_escalation_chains
+from .integrations import convert_grafana_integrations
 from .people import convert_grafana_teams, convert_grafana_users, select_pageable_users
 from .recent_alerts import read_grafana_alerts
-from .rules import convert_grafana_heartbeats, convert_grafana_routes
+from .rules import convert_grafana_routes
 from .schedules import convert_grafana_schedule
 from .unconverted import list_grafana_omissions
 
@@ -57,9 +58,10 @@ async def read(client: Client, start: datetime, report: ReportProgress) -> model
     policies = await api.all(shapes.GrafanaEscalationStep, "escalation_policies")
     notification_rules = await api.notification_rules()
     integrations = await api.all(shapes.GrafanaIntegration, "integrations")
+    with_urls = convert_grafana_integrations(integrations)
     routes = await api.all(shapes.GrafanaRoute, "routes")
     webhooks = await read_optional_list(api.all(shapes.GrafanaWebhook, "webhooks"), "Outgoing webhooks", findings)
-    findings += list_grafana_omissions(integrations, webhooks)
+    findings += list_grafana_omissions(integrations, with_urls, webhooks)
     history = await api.history(integrations, routes, start)
     schedules = await api.all(shapes.GrafanaSchedule, "schedules")
     shifts = await api.shifts(schedules)
@@ -80,8 +82,8 @@ async def read(client: Client, start: datetime, report: ReportProgress) -> model
                 for each in schedules
             ),
             escalations=convert_escalation_chains(chains, policies, users, findings),
-            rules=convert_grafana_routes(integrations, routes, findings),
-            heartbeats=convert_grafana_heartbeats(integrations, findings),
+            rules=convert_grafana_routes(integrations, with_urls, routes, findings),
+            integrations=with_urls,
             history=history,
             findings=tuple(dict.fromkeys(findings)),
         )

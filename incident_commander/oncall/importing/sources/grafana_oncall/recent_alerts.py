@@ -1,21 +1,23 @@
 """Reads Grafana OnCall's recent alert groups. Each one names its route, and holds the body of its last request."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from datetime import datetime
 
 from pydantic import AwareDatetime, JsonValue
 
+from incident_commander.alerts.grafana_oncall.integrations import Integration
+from incident_commander.alerts.grafana_oncall.payloads import parse_integration_payload
 from incident_commander.alerts.parsing.bad_alert import BadAlert
 from incident_commander.alerts.sources.alertmanager import parse_alertmanager
 from incident_commander.alerts.sources.generic import parse_generic
-from incident_commander.core.alert import Alert
+from incident_commander.core.alert import INTEGRATION_LABEL, Alert
 from incident_commander.oncall.importing.client import Client, Parameters
 from incident_commander.oncall.importing.model import RecentAlert
 
 from ..parsing import Shape, parse_response_entries
 from ..recent_alerts import RECENT_PERIOD
 from . import shapes
-from .rules import INTEGRATION_LABEL, is_sender
+from .rules import is_sender
 
 MAX_LATEST_GROUPS = 100
 """The largest page that the API returns."""
@@ -39,6 +41,7 @@ class _AlertGroup(shapes.Item):
 async def read_grafana_alerts(
     client: Client,
     integrations: Sequence[shapes.GrafanaIntegration],
+    imported: Mapping[str, Integration],
     routes: Sequence[shapes.GrafanaRoute],
     now: datetime,
 ) -> list[RecentAlert]:
@@ -54,7 +57,7 @@ async def read_grafana_alerts(
         RecentAlert(
             title=group.title or group.id,
             at=group.created_at,
-            alerts=_parse_group(group, senders[group.integration_id]),
+            alerts=_parse_group(group, senders[group.integration_id], imported.get(group.integration_id)),
             sender=group.integration_id,
             rule_id=group.route_id,
             escalation=chains[group.route_id],
@@ -69,9 +72,14 @@ async def _read_groups(client: Client, parameters: Parameters) -> list[_AlertGro
     return parse_response_entries(_AlertGroup, page.results[:MAX_LATEST_GROUPS], "alert_groups", [])
 
 
-def _parse_group(group: _AlertGroup, integration: shapes.GrafanaIntegration) -> tuple[Alert, ...]:
+def _parse_group(
+    group: _AlertGroup, integration: shapes.GrafanaIntegration, imported: Integration | None
+) -> tuple[Alert, ...]:
+    """Read a group as its URL would. Without a URL, read it as if its sender had added the label."""
     parse = parse_alertmanager if integration.type in ("alertmanager", "grafana_alerting") else parse_generic
     try:
+        if imported is not None and group.last_alert.payload is not None:
+            return parse_integration_payload(imported, group.last_alert.payload, group.created_at).alerts
         alerts = parse(group.last_alert.payload, group.created_at).alerts
     except BadAlert:  # the report counts the alerts that could not be checked
         return ()

@@ -1,9 +1,12 @@
 """Describes the parts of Grafana OnCall's responses that are read. They follow its `public_api` serializers."""
 
+import re
 from datetime import time
 from typing import Annotated, TypeVar
 
 from pydantic import AwareDatetime, BeforeValidator, Field, JsonValue, NaiveDatetime
+
+from incident_commander.alerts.grafana_oncall.integrations import TYPE_PATTERN, IntegrationPath, parse_integration_path
 
 from ..parsing import Shape
 
@@ -132,8 +135,10 @@ class GrafanaRoute(Item):
     slack: GrafanaSlackSettings | None = None
 
 
-class GrafanaHeartbeat(Shape):
-    """An integration's heartbeat. The API returns only its secret URL, which is not read."""
+def _hash_link(sent: object) -> IntegrationPath | None:
+    """Replace a URL before it is validated, so that no error or finding can quote its token."""
+    path = parse_integration_path(sent) if isinstance(sent, str) else None
+    return path if path and re.fullmatch(TYPE_PATTERN, path.type) else None
 
 
 class GrafanaWebhook(GrafanaNamedItem):
@@ -142,5 +147,5 @@ class GrafanaWebhook(GrafanaNamedItem):
 
 class GrafanaIntegration(GrafanaNamedItem):
     type: str = ""
+    link: Annotated[IntegrationPath | None, BeforeValidator(_hash_link)] = None
     templates: dict[str, JsonValue] = {}
-    heartbeat: GrafanaHeartbeat | None = None

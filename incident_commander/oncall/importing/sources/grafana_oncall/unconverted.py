@@ -1,7 +1,8 @@
 """Reports the features of Grafana OnCall that an organisation uses, and that Incident Commander does not have."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
+from incident_commander.alerts.grafana_oncall.integrations import Integration
 from incident_commander.oncall.importing.model import ImportFinding
 
 from ..missing import build_email_finding, build_webhook_finding
@@ -9,12 +10,12 @@ from . import shapes
 
 _TEMPLATES = {
     "grouping_key": (
-        "Custom grouping templates are not available. Incident Commander groups related alerts by itself.",
+        "This custom grouping template was not imported, so alerts are grouped by the default rule of their type.",
         "In trial mode, check that separate problems become separate incidents.",
     ),
     "resolve_signal": (
-        "Custom resolve templates are not available, so an alert that relies on one may keep firing.",
-        "In trial mode, check that these alerts resolve. If they do not, make the sender send the status resolved.",
+        "This custom resolve template was not imported, so an alert that relies on it may keep firing.",
+        "In trial mode, check that these alerts resolve. If they do not, make the sender follow the default rule.",
     ),
     "acknowledge_signal": (
         "Custom acknowledge templates are not available, so these alerts escalate until a person acknowledges them.",
@@ -24,13 +25,23 @@ _TEMPLATES = {
 
 
 def list_grafana_omissions(
-    integrations: Sequence[shapes.GrafanaIntegration], webhooks: Sequence[shapes.GrafanaWebhook]
+    integrations: Sequence[shapes.GrafanaIntegration],
+    imported: Mapping[str, Integration],
+    webhooks: Sequence[shapes.GrafanaWebhook],
 ) -> Iterator[ImportFinding]:
-    """Yield a finding for each email integration, custom template and enabled outgoing webhook."""
+    """Yield a finding for each email integration, unconverted template and enabled outgoing webhook."""
     for integration in integrations:
         if integration.type == "inbound_email":
             yield build_email_finding(integration.title)
+        converted = _list_converted_templates(imported.get(integration.id))
         for template, (problem, advice) in _TEMPLATES.items():
-            if integration.templates.get(template):
+            if integration.templates.get(template) and template not in converted:
                 yield ImportFinding(kind="missing", subject=integration.title, problem=problem, advice=advice)
     yield from (build_webhook_finding(webhook.title) for webhook in webhooks if webhook.is_webhook_enabled)
+
+
+def _list_converted_templates(integration: Integration | None) -> list[str]:
+    if integration is None:
+        return []
+    converted = {"grouping_key": integration.group_by, "resolve_signal": integration.resolve_when}
+    return [template for template, fields in converted.items() if fields]
