@@ -137,7 +137,7 @@ class _Api:
         self, integrations: Sequence[shapes.GrafanaIntegration], routes: Sequence[shapes.GrafanaRoute], now: datetime
     ) -> model.AlertHistory:
         self._progress("alert_groups", 0)
-        return await read_alert_history(read_grafana_alerts(self.client, integrations, routes, now))
+        return await read_alert_history(read_grafana_alerts(self.client, integrations, with_urls, routes, now))
 
     async def shifts(self, schedules: Sequence[shapes.GrafanaSchedule]) -> list[shapes.GrafanaShift]:
         shifts = await self.all(shapes.GrafanaShift, "on_call_shifts")
