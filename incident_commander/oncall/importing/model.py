@@ -266,6 +266,7 @@ class RecentAlert(Value):
 
     Attributes:
         alerts: What Incident Commander reads from the same request. It is empty if the request cannot be rebuilt.
+        can_arrive: Whether its sender can reach Incident Commander. An email cannot.
         sender, rule_id: The IDs of the integration and the rule, if the tool reveals them.
         escalation: The ID of the escalation that it took, or None if it took none.
         escalates: Whether it could go beyond the first step of that escalation.
@@ -275,6 +276,7 @@ class RecentAlert(Value):
     title: str
     at: UtcDatetime
     alerts: tuple[Alert, ...]
+    can_arrive: bool = True
     sender: str = ""
     rule_id: str = ""
     escalation: str | None = None

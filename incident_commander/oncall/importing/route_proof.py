@@ -36,7 +36,7 @@ class AlertComparison(Value):
         title: The title of one of the alerts.
         there, here: The people who are paged in the old tool and in Incident Commander. A schedule stands for its
             people if it is not known who was on call.
-        routes: The saved routes that the alerts take.
+        routes: The saved routes that the alerts take. There are none if the alerts cannot be received.
     """
 
     outcome: Outcome
@@ -55,7 +55,8 @@ class AlertComparison(Value):
             "same": f"would page {_format_people(self.here)}, as in {tool}",
         }[self.outcome]
         sides = f" Paged in {tool}: {_format_people(self.there)}. Paged here: {_format_people(self.here)}."
-        return f"{subject} {difference}.{'' if self.outcome == 'same' else sides} Route: {'; '.join(self.routes)}."
+        route = f"Route: {'; '.join(self.routes)}." if self.routes else "Incident Commander cannot receive it."
+        return f"{subject} {difference}.{'' if self.outcome == 'same' else sides} {route}"
 
 
 class RouteProof(Value):
@@ -130,7 +131,10 @@ class _Replay:
 
     def compare(self, recent: RecentAlert) -> _Result | None:
         """Return the result for an alert, or None if its content or its old escalation is not known."""
-        if not recent.alerts or (there := self._find_people_there(recent)) is None:
+        there = self._find_people_there(recent)
+        if there is not None and not recent.can_arrive:
+            return _Result("lost" if there else "same", tuple(sorted(there)), (), ())
+        if there is None or not recent.alerts:
             return None
         first: set[str] = set()
         here: set[str] = set()

@@ -106,6 +106,12 @@ async def test_a_lost_page_comes_first_in_a_summary_that_fits_on_one_screen(page
     assert {request.method for request in api.requests} == {"GET"}
 
 
+async def test_an_alert_that_arrived_by_email_is_a_lost_page(page):
+    api = grafana(integrations=[{"id": "I1", "name": "Mailbox", "type": "inbound_email"}])
+    report = (await preview(page, api)).report
+    assert outcomes(report) == [("lost", "Ledger", ("ana",), ()), ("lost", "Load", ("ben",), ())]
+
+
 async def test_without_readable_recent_alerts_the_routes_are_unproven(page):
     old = alert_group("Old", "R2") | {"created_at": "2020-01-01T00:00:00Z"}
     refusing = grafana()

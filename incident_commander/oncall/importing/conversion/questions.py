@@ -1,7 +1,9 @@
 """Asks for a matcher in place of each condition that could not be converted, and applies the answers."""
 
+import re
 from collections.abc import Mapping, Sequence
 
+from incident_commander.core.alert import INTEGRATION_LABEL
 from incident_commander.core.base import Value
 from incident_commander.core.oncall.matchers import LabelMatcher, parse_matchers
 from incident_commander.oncall.routes.routing_file import RoutingError
@@ -69,7 +71,7 @@ def _ask(
         id=question_id,
         rule=rule.name,
         condition=condition,
-        suggestion=rule.suggested_matchers.get(condition) or _suggest_from_alerts(rule, history),
+        suggestion=rule.suggested_matchers.get(condition) or _suggest_from_alerts(rule, condition, history),
         answer=answers.get(question_id, "").strip(),
     )
 
@@ -96,19 +98,24 @@ def _parse_answer(question: MatcherQuestion) -> list[ImportedCondition]:
     return [ImportedCondition.model_validate(matcher._asdict()) for matcher in matchers]
 
 
-def _suggest_from_alerts(rule: ImportedRule, history: Sequence[RecentAlert]) -> str:
-    """Return a matcher that fits all recent alerts of a rule, and no other alert from the same sender."""
+def _suggest_from_alerts(rule: ImportedRule, unknown: str, history: Sequence[RecentAlert]) -> str:
+    """Return a matcher that fits all recent alerts of a rule, and no other alert from the same sender.
+
+    A label that the unknown condition mentions is the best guess.
+    """
     own = [recent for recent in history if rule.id and recent.rule_id == rule.id and recent.alerts]
     if not own:
         return ""
     shared = set.intersection(*(set(recent.alerts[0].labels.items()) for recent in own))
-    shared = {pair for pair in shared if all(pair[0] != condition.label for condition in rule.conditions)}
+    known_labels = {INTEGRATION_LABEL, *(condition.label for condition in rule.conditions)}
+    shared = {(label, value) for label, value in shared if label not in known_labels}
     for other in history:
         if other.sender == own[0].sender and other.rule_id != rule.id and other.alerts:
             shared -= set(other.alerts[0].labels.items())
     if not shared:
         return ""
+    mentioned = re.findall(r"\w+", unknown)
     places = {label: place for place, label in enumerate(_OWNER_LABELS)}
-    label, value = min(shared, key=lambda pair: (places.get(pair[0], len(places)), pair))
+    label, value = min(shared, key=lambda pair: (pair[0] not in mentioned, places.get(pair[0], len(places)), pair))
     condition = build_one_of_condition(label, [value])
     return str(LabelMatcher(condition.label, condition.operator, condition.value))

@@ -1,13 +1,14 @@
 """Reads Grafana OnCall's lists, and assembles the organisation from them."""
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from http import HTTPStatus
 
 from pydantic import JsonValue, RootModel
 
+from incident_commander.alerts.grafana_oncall.integrations import Integration
 from incident_commander.oncall.importing import model
 from incident_commander.oncall.importing.client import Client, ImportFailed, ImportRefused, Parameters
 
@@ -62,7 +63,7 @@ async def read(client: Client, start: datetime, report: ReportProgress) -> model
     routes = await api.all(shapes.GrafanaRoute, "routes")
     webhooks = await read_optional_list(api.all(shapes.GrafanaWebhook, "webhooks"), "Outgoing webhooks", findings)
     findings += list_grafana_omissions(integrations, with_urls, webhooks)
-    history = await api.history(integrations, routes, start)
+    history = await api.history(integrations, with_urls, routes, start)
     schedules = await api.all(shapes.GrafanaSchedule, "schedules")
     shifts = await api.shifts(schedules)
     swaps = await api.all(shapes.Swap, "shift_swaps", {"starting_after": f"{start - _SWAP_HISTORY:%FT%TZ}"})
@@ -134,10 +135,14 @@ class _Api:
             return []
 
     async def history(
-        self, integrations: Sequence[shapes.GrafanaIntegration], routes: Sequence[shapes.GrafanaRoute], now: datetime
+        self,
+        integrations: Sequence[shapes.GrafanaIntegration],
+        imported: Mapping[str, Integration],
+        routes: Sequence[shapes.GrafanaRoute],
+        now: datetime,
     ) -> model.AlertHistory:
         self._progress("alert_groups", 0)
-        return await read_alert_history(read_grafana_alerts(self.client, integrations, with_urls, routes, now))
+        return await read_alert_history(read_grafana_alerts(self.client, integrations, imported, routes, now))
 
     async def shifts(self, schedules: Sequence[shapes.GrafanaSchedule]) -> list[shapes.GrafanaShift]:
         shifts = await self.all(shapes.GrafanaShift, "on_call_shifts")

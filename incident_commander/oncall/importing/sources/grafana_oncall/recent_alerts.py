@@ -58,6 +58,7 @@ async def read_grafana_alerts(
             title=group.title or group.id,
             at=group.created_at,
             alerts=_parse_group(group, senders[group.integration_id], imported.get(group.integration_id)),
+            can_arrive=senders[group.integration_id].type != "inbound_email",
             sender=group.integration_id,
             rule_id=group.route_id,
             escalation=chains[group.route_id],
