@@ -17,7 +17,7 @@ from incident_commander.core.utilities.http import (
 
 from ..schedules.ical_events import MAX_SHIFTS, read_calendar_shifts
 from ..schedules.ical_text import split_calendar
-from ..schedules.shifts import AHEAD, BEHIND, CalendarShifts, CalendarUnreadable, Shift
+from ..schedules.shifts import BEHIND, PAGERDUTY_AHEAD, CalendarShifts, CalendarUnreadable, Shift
 
 TIMEOUT_SECONDS = 10.0
 """The timeout for one request, including its redirects."""
@@ -64,7 +64,7 @@ async def read_pagerduty(api: str, token: SecretStr | None, schedule: str, now: 
     }
     # Whole days, so that an unchanged schedule gives the same shifts each time.
     today = now.replace(hour=0, minute=0, second=0, microsecond=0)
-    since, until = today - BEHIND, today + AHEAD
+    since, until = today - BEHIND, today + PAGERDUTY_AHEAD
     query = {
         "schedule_ids[]": schedule, "include[]": "users", "limit": "100",
         "since": since.isoformat(), "until": until.isoformat(),
@@ -81,7 +81,7 @@ async def read_pagerduty(api: str, token: SecretStr | None, schedule: str, now: 
         if not page.more or not page.oncalls:
             break
     else:
-        raise CalendarUnreadable(f"{url.host} lists more than {MAX_SHIFTS:,} shifts in {AHEAD.days} days")
+        raise CalendarUnreadable(f"{url.host} lists more than {MAX_SHIFTS:,} shifts in {PAGERDUTY_AHEAD.days} days")
     if not found:
         # That list has only schedules that an escalation policy uses. The schedule itself lacks the email addresses.
         url = _url(f"{api.rstrip('/')}/schedules/{schedule}")

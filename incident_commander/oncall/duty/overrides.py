@@ -15,7 +15,6 @@ from incident_commander.core.store import Database
 from incident_commander.core.store.manual_changes import record_manual_change
 
 from ..routes.routing import Routing
-from ..schedules.shifts import AHEAD
 from ..schedules.wording import format_people
 from .absences.stored import parse_stored_absences, read_absences_text
 from .changes import ShiftComparison, require_confirmation
@@ -216,7 +215,8 @@ def _check_replaced(on_call: OnCall, override: Override, now: datetime) -> None:
         raise BadOverride("replaces", override.replaces, "a person cannot replace themselves", "choose somebody else")
     turns = on_call.turns(override.schedule, override.starts_at, override.ends_at)
     scheduled = tuple(dict.fromkeys(person for turn in turns for person in turn.people))
-    is_known = not on_call.schedules[override.schedule].is_external or override.ends_at < now + AHEAD
+    ahead = on_call.get_read_period(override.schedule)
+    is_known = ahead is None or override.ends_at < now + ahead
     if override.replaces not in scheduled and is_known:
         problem = f"{override.replaces} is not on call in that period, which is covered by {format_people(scheduled)}"
         raise BadOverride("replaces", override.replaces, problem, "change the period or the person to replace")

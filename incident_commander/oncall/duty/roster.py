@@ -24,7 +24,7 @@ from ..schedules.matching import Matched, match_shifts_to_people
 from ..schedules.mistakes import check_people_without_shifts
 from ..schedules.model import MAX_TURN_DURATION, Schedule
 from ..schedules.rotation import compute_rotation_covers
-from ..schedules.shifts import AHEAD, BEHIND, CalendarShifts, CalendarUnreadable
+from ..schedules.shifts import AHEAD, BEHIND, PAGERDUTY_AHEAD, CalendarShifts, CalendarUnreadable
 from ..schedules.stand_ins import StandIns, compute_stand_in_covers, find_backup_absences
 from ..schedules.turns import OnCallCover, Turn, clip_turns, compute_turns, split_at_period_bounds
 from ..schedules.wording import describe_schedule_gaps
@@ -38,6 +38,8 @@ MAX_PROBLEMS = 10
 
 _CACHED = timedelta(days=14)
 """How far ahead a schedule's turns are remembered. It is longer than WEEK, so that looking for gaps computes none."""
+NEAR_FUTURE = timedelta(days=35)
+"""How far ahead the next turn is looked for at first. It covers a monthly rotation."""
 _OVERRIDE_RANK = 2
 """The rank of a manual override. Where shifts overlap, the highest rank takes precedence.
 
@@ -220,9 +222,9 @@ class OnCall:
     def next_change(self, schedule: str, now: datetime) -> datetime | None:
         """Return the time at which the people on call next change, or None if that is more than a year away."""
         turn = self._turn_at(schedule, now)
-        for needed in (AHEAD, MAX_TURN_DURATION):
+        for needed in (NEAR_FUTURE, MAX_TURN_DURATION):
             if turn is self._turns[schedule][-1] and turn.end < now + needed:
-                self._turns[schedule] = self.turns(schedule, now - BEHIND, now + needed + AHEAD)
+                self._turns[schedule] = self.turns(schedule, now - BEHIND, now + needed + NEAR_FUTURE)
                 turn = self._turn_at(schedule, now)
         return None if turn is self._turns[schedule][-1] else turn.end
 
@@ -260,6 +262,13 @@ class OnCall:
     def is_known(self, schedule: str) -> bool:
         """Return whether a schedule's shifts are available from a rotation, a calendar or a stored copy."""
         return not self.schedules[schedule].is_external or self._reading(schedule) is not None
+
+    def get_read_period(self, schedule: str) -> timedelta | None:
+        """Return how far ahead a schedule's calendar is read, or None if it has no calendar."""
+        known = self.schedules[schedule]
+        if not known.is_external:
+            return None
+        return PAGERDUTY_AHEAD if known.pagerduty else AHEAD
 
     def awaits_reading(self, schedule: str) -> bool:
         """Return whether a schedule's calendar is awaiting its first read attempt in this process.

@@ -28,6 +28,7 @@ class ImportFinding(Value):
         advice: A sentence that says what to do about it.
         affects_paging: Whether somebody could miss a page or get a wrong one, unless the advice is followed.
         left_out: The ID of the user, if the finding says that a user was not imported.
+        loses_routing: Whether a routing rule or a step was lost without a trace, so that no mute can be trusted.
     """
 
     kind: FindingKind
@@ -36,6 +37,7 @@ class ImportFinding(Value):
     advice: str
     affects_paging: bool = True
     left_out: str = ""
+    loses_routing: bool = False
 
 
 class ImportedContact(Value):

@@ -11,7 +11,8 @@ from .ical_text import CalendarComponent, CalendarProperty, CalendarText
 from .ical_zones import Zones
 from .shifts import AHEAD, BEHIND, Attendee, CalendarShifts, CalendarUnreadable, Shift
 
-MAX_SHIFTS = 20_000
+MAX_SHIFTS = 52_000
+"""Enough for 24 people who each have a shift in every hour of the period that is read."""
 
 _USED = frozenset((
     "UID", "SUMMARY", "DTSTART", "DTEND", "DURATION", "RRULE", "RDATE", "EXDATE", "RECURRENCE-ID", "STATUS",
@@ -21,7 +22,7 @@ _LAYER = re.compile(r"\s*\[L(\d{1,4})]", re.IGNORECASE)
 _OVERRIDE = re.compile(r"\boverride\b", re.IGNORECASE)
 _CANCELLED = re.compile(r"\W*cancell?ed( event)?\s*[:\])-]", re.IGNORECASE)
 _ENDLESS = re.compile(r"FREQ=(SECOND|MINUTE)LY|INTERVAL=(-|0+(;|$))|BY(SECOND|MINUTE)=\d+,", re.IGNORECASE)
-_INVALID = (ValueError, KeyError, AttributeError, TypeError, OverflowError)
+INVALID_VALUE_ERRORS = (ValueError, KeyError, AttributeError, TypeError, OverflowError)
 """The exceptions that icalendar and dateutil raise for invalid values."""
 _MARGIN = timedelta(days=2)
 """A margin that is larger than any time zone's offset from UTC."""
@@ -61,6 +62,15 @@ def read_calendar_shifts(calendar: CalendarText, time_zone: str | None, now: dat
         raise CalendarUnreadable(f"the calendar has no shift that can be read. {skipped[0].removesuffix('.')}")
     problems = tuple(dict.fromkeys(filter(None, (*guesses, *skipped))))
     return CalendarShifts(shifts=tuple(sorted(shifts, key=lambda shift: shift.start)), problems=problems)
+
+
+def find_recurrence_problem(rule: str) -> str | None:
+    """Return why a recurrence rule could take too long to expand, or None if it is safe."""
+    if _ENDLESS.search(rule):
+        return "it repeats more often than once an hour"
+    if re.match(r"(?=.*BYSETPOS).*FREQ=(HOUR|DAI)LY", rule, re.IGNORECASE):
+        return "BYSETPOS is not supported in hourly and daily rules"  # dateutil may search for hours
+    return None
 
 
 def _series(events: Sequence[CalendarComponent]) -> Iterator[list[CalendarComponent]]:
@@ -134,10 +144,8 @@ def _describe_skipped_event(event: CalendarComponent, error: _BadEvent) -> str:
 def _parse_event(event: CalendarComponent, zones: Zones) -> icalendar.Event:
     if not event.value("DTSTART"):
         raise _BadEvent("it has no start date")
-    if _ENDLESS.search(event.value("RRULE")):
-        raise _BadEvent("it repeats more often than once an hour")
-    if re.match(r"(?=.*BYSETPOS).*FREQ=(HOUR|DAI)LY", event.value("RRULE"), re.IGNORECASE):
-        raise _BadEvent("BYSETPOS is not supported in hourly and daily rules")  # dateutil may search for hours
+    if problem := find_recurrence_problem(event.value("RRULE")):
+        raise _BadEvent(problem)
     lines = [line for line in zones.resolve_zones(event)[0].lines if line.name in _USED and line.value]
     whole_day = "T" not in event.value("DTSTART")
     if whole_day and event.value("DTEND") == event.value("DTSTART"):
@@ -152,7 +160,7 @@ def _parse_event(event: CalendarComponent, zones: Zones) -> icalendar.Event:
         start, end = _time(parsed, "DTSTART"), _time(parsed, "DTEND") if "DTEND" in parsed else parsed.end
         if zones.moment(end) <= zones.moment(start) and not _is_cancelled(event):
             raise _BadEvent("its end time is missing or is not after its start")
-    except _INVALID as error:
+    except INVALID_VALUE_ERRORS as error:
         raise _BadEvent("its times are invalid") from error
     return parsed
 
@@ -171,7 +179,7 @@ def _shifts(
             for each in recurring_ical_events.of(calendar).between(start - _MARGIN, end + _MARGIN)
             if not _cancels(str(each.get("STATUS", "")), str(each.get("SUMMARY", "")))
         ]
-    except _INVALID as error:
+    except INVALID_VALUE_ERRORS as error:
         raise _BadEvent("its recurrence rule is invalid") from error
 
 

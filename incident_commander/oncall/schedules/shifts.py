@@ -4,8 +4,10 @@ from datetime import timedelta
 
 from incident_commander.core.base import UtcDatetime, Value
 
-AHEAD = timedelta(days=35)
+AHEAD = timedelta(days=90)
 """How far ahead shifts are read. This also limits how long a stored copy of a calendar can be used."""
+PAGERDUTY_AHEAD = timedelta(days=87)
+"""The same for PagerDuty, which limits a search to three months. Those can have 89 days, including the day before."""
 BEHIND = timedelta(days=1)
 
 

@@ -32,6 +32,7 @@ class MockApi:
     authorization: str
     paths: dict[str, object | Callable] = field(default_factory=dict)
     requests: list[str] = field(default_factory=list)
+    headers: dict[str, dict[str, str]] = field(default_factory=dict)
     address: str = ""
 
     def answer(self, target, authorization):
@@ -54,6 +55,7 @@ def serving(api: MockApi) -> Iterator[MockApi]:
         disable_nagle_algorithm = True
 
         def do_GET(self):
+            api.headers[urlsplit(self.path).path] = dict(self.headers)
             reply = api.answer(self.path, self.headers.get("Authorization"))
             body = json.dumps(reply.body).encode()
             self.send_response(reply.status)

@@ -61,15 +61,27 @@ async def test_a_request_is_repeated_after_a_passing_failure(once):
         (Reply({}, 429, {"Retry-After": "3600"}), "rate limit of Opsgenie was reached"),
         (Reply({"data": []}, breaks=True), "the connection to Opsgenie broke during the import"),
         (Reply({}, 500), "with status 500"),
-        (Reply({"data": 7}), "an unexpected value for data"),
+        (Reply({}, 401), "did not accept the API key"),
     ],
 )
 async def test_a_failure_halfway_stops_the_other_requests(reply, message):
     api = opsgenie(300)
-    api.paths["/v2/users/u10/notification-rules"] = reply
+
+    def fail_from_now_on(_):
+        api.paths["/v2/users"] = reply
+        return reply
+
+    api.paths["/v2/users/u10/notification-rules"] = fail_from_now_on
     with pytest.raises(ImportFailed, match=message):
         await imported(OPSGENIE, api)
     assert not any("/u299/" in each for each in api.requests)
+
+
+async def test_an_unexpected_list_of_users_fails_the_import():
+    api = opsgenie()
+    api.paths["/v2/users"] = {"data": 7}
+    with pytest.raises(ImportFailed, match="an unexpected value for data"):
+        await imported(OPSGENIE, api)
 
 
 async def test_a_refused_core_resource_fails_the_import():

@@ -39,6 +39,12 @@ def test_an_import_is_saved_only_on_request_and_can_be_undone(api):
     assert "people: Person 0" in run(api)[1]
 
 
+def test_without_a_database_the_account_is_not_read(api, tmp_path, monkeypatch):
+    monkeypatch.setenv("IC_DATA_DIR", str(tmp_path / "empty"))
+    code, output = run(api)
+    assert (code, "there is no database" in output, api.requests) == (2, True, [])
+
+
 def test_a_pair_of_people_is_confirmed_with_an_option(api):
     run(api, "--save", "--yes")
     code, output = run(api, "--same-person", "Person 0=Person 1")

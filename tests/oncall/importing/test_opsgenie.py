@@ -40,7 +40,7 @@ async def test_contacts_keep_their_delays_and_unusable_ones_are_reported():
     ]
     assert "phone notification after 9 minutes was left out" in problems(organisation, "person0@example.com")
     assert "blocked" in problems(organisation, "person2@example.com")
-    assert "could not be read" in problems(organisation, "Notification rules")
+    assert "could not be read" in problems(organisation, f"Notification rules of {organisation.people[1].name}")
 
 
 async def test_a_schedule_keeps_its_restrictions_overrides_and_forwardings():

@@ -193,8 +193,8 @@ def member(number):
 
 
 def on_day(day, hour=12):
-    """Return a time in March 2027, which begins on a Monday."""
-    return datetime(2027, 3, day, hour, tzinfo=UTC)
+    """Return a time on a day that is counted from 1 March 2027, a Monday."""
+    return datetime(2027, 3, 1, hour, tzinfo=UTC) + timedelta(days=day - 1)
 
 
 @pytest.mark.parametrize(
@@ -205,7 +205,14 @@ def on_day(day, hour=12):
         ("FREQ=WEEKLY;BYDAY=MO,TU,WE,TH,FR", 8, 5, {}, {5: "0", 6: "", 8: "1", 9: "2"}),
         ("FREQ=WEEKLY;BYDAY=MO,WE,FR", 8, 1, {}, {1: "0", 2: "", 3: "1", 5: "0", 8: "1"}),
         ("FREQ=DAILY", 8, 2, {}, {1: "1", 2: "1", 3: "0", 5: "1"}),
-        ("FREQ=MONTHLY", 8, 1, {}, {2: "01"}),
+        ("FREQ=MONTHLY", 8, 1, {}, {2: "", 15: "1", 16: ""}),
+        ("FREQ=MONTHLY;BYDAY=1MO", 60, 1, {}, {1: "1", 3: "1", 4: "", 8: ""}),
+        ("FREQ=WEEKLY;INTERVAL=2;BYDAY=MO", 8, 1, {}, {1: "1", 2: "", 8: "", 15: "0", 29: "1", 365: "1", 372: ""}),
+        ("FREQ=HOURLY;INTERVAL=8", 8, 1, {}, {1: "0", 2: "1", 3: "0"}),
+        ("FREQ=HOURLY;INTERVAL=12", 4, 2, {}, {1: "0", 2: "1", 3: "0", 367: "0"}),
+        ("FREQ=WEEKLY EXDATE:20270222T090000Z", 168, 1, {}, {1: "1", 7: "1", 8: "0", 15: "1", 400: "0"}),
+        ("FREQ=WEEKLY EXDATE:20270222T090000Z", 168, 1, {2: 0}, {1: "0", 8: "1", 9: "2", 15: "0"}),
+        ("FREQ=DAILY EXDATE;TZID=Europe/London:20270303T090000", 8, 1, {}, {2: "1", 3: "", 4: "0", 5: "1", 400: "0"}),
     ],
 )
 async def test_a_shift_based_schedule_keeps_its_turns_and_overrides(rule, hours, shifts_per_member, final, expected):
@@ -217,7 +224,7 @@ async def test_a_shift_based_schedule_keeps_its_turns_and_overrides(rule, hours,
         "end_time": {"date_time": (start + timedelta(hours=hours)).isoformat(), "time_zone": "Europe/London"},
         "effective_since": (start + timedelta(weeks=1)).isoformat(),
         "effective_until": None,
-        "recurrence": [f"RRULE:{rule}"],
+        "recurrence": f"RRULE:{rule}".split(),
         "assignment_strategy": staffing | {"shifts_per_member": shifts_per_member},
     }
 

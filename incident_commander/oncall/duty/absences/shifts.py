@@ -7,7 +7,6 @@ from incident_commander.core.base import UtcDatetime, Value
 from incident_commander.core.oncall.absence import DIRECT_PAGES, Absence
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.oncall.routes.routing_file import RoutingFile
-from incident_commander.oncall.schedules.shifts import AHEAD
 from incident_commander.oncall.schedules.turns import Turn, clip_turns, split_at_period_bounds
 from incident_commander.oncall.schedules.wording import format_people
 
@@ -97,11 +96,13 @@ def describe_absence_limits(routing: Routing, absence: Absence, now: datetime) -
     turns = on_call.compute_direct_turns(person, max(now, absence.starts_at), absence.ends_at)
     if any(person in turn.people for turn in turns) and (routes := _describe_direct_routes(routing.file, person)):
         found.append(f"{routes} These pages are uncovered, so {person} still gets them while they are away.")
-    for name in (name for name, each in on_call.schedules.items() if each.is_external):
+    for name in on_call.schedules:
+        if (ahead := on_call.get_read_period(name)) is None:
+            continue
         if not on_call.is_known(name):
             found.append(f"The calendar of {name} could not be read, so its shifts are not listed yet.")
-        elif absence.ends_at > now + AHEAD and person in on_call.members(name, now):
-            found.append(f"The calendar of {name} is read {AHEAD.days} days ahead, so later shifts are not listed yet.")
+        elif absence.ends_at > now + ahead and person in on_call.members(name, now):
+            found.append(f"The calendar of {name} is read {ahead.days} days ahead, so later shifts are not listed yet.")
     return found
 
 

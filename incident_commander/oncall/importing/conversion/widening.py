@@ -10,7 +10,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
-from ..model import ImportedRule
+from ..model import ImportedRule, Organisation
 from .escalations import EscalationTimeline, combine_timelines
 
 
@@ -20,6 +20,18 @@ class Routed:
 
     rule: ImportedRule
     timeline: EscalationTimeline
+
+
+def distrust_mutes(organisation: Organisation) -> Organisation:
+    """Return an organisation without certain mutes if a rule or a step was lost, because that one may have paged."""
+    if not any(finding.loses_routing for finding in organisation.findings):
+        return organisation
+    rules = []
+    for rule in organisation.rules:
+        doubt = () if rule.escalation else ("the rule that could not be read does not apply",)
+        rules.append(rule.updated({"unknown_conditions": (*rule.unknown_conditions, *doubt)}))
+    escalations = (escalation.updated({"is_complete": False}) for escalation in organisation.escalations)
+    return organisation.updated({"rules": tuple(rules), "escalations": tuple(escalations)})
 
 
 def widen_rules(rules: Sequence[Routed]) -> list[Routed]:

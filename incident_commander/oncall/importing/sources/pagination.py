@@ -3,17 +3,22 @@
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
-from http import HTTPStatus
 from typing import TypeVar
 from urllib.parse import quote
 
-from ..client import MAX_CONCURRENT_REQUESTS, ImportFailed, ImportRefused
+from ..client import MAX_CONCURRENT_REQUESTS, PartUnreadable
 from ..model import ImportFinding
 from .source import ImportProgress, ReportProgress
 
 MAX_PAGES = 1000
 """The maximum number of pages in one list, which ends a list that would otherwise never end."""
-_UNAVAILABLE = (HTTPStatus.PAYMENT_REQUIRED, HTTPStatus.FORBIDDEN, HTTPStatus.NOT_FOUND, HTTPStatus.GONE)
+_LEFT_OUT = "It was left out."
+_READ_AGAIN = (
+    "If you use it, check that the key may read it, and import again before you save. "
+    "Saving without it also removes what an earlier import took from it."
+)
+TAKES_OTHER_ROUTES = "Its alerts take a later route, or else the last route."
+"""The effect of routing rules that could not be read."""
 
 T = TypeVar("T")
 R = TypeVar("R")
@@ -55,36 +60,40 @@ class ImportStage:
 
 
 async def read_if_available(request: Awaitable[T]) -> T | None:
-    """Return a response, or None if the account's plan or the key does not include the resource."""
+    """Return a response, or None if it cannot be read. The caller must report that, or read it in another way."""
     try:
         return await request
-    except ImportRefused as refusal:
-        if refusal.status not in _UNAVAILABLE:
-            raise
+    except PartUnreadable:
         return None
 
 
-async def read_optional_list(request: Awaitable[list[T]], subject: str, findings: list[ImportFinding]) -> list[T]:
-    """Return a list that an import can do without. If it is not available, add a finding and return an empty list."""
-    listed = await read_if_available(request)
-    if listed is None:
-        findings.append(build_unavailable_finding(subject))
-    return listed or []
+async def read_optional_part(
+    request: Awaitable[T], subject: str, findings: list[ImportFinding], effect: str = _LEFT_OUT
+) -> T | None:
+    """Return something that an import can do without. If it cannot be read, add a finding and return None.
+
+    Args:
+        effect: A sentence that says what happens without it.
+    """
+    try:
+        return await request
+    except PartUnreadable as failure:
+        problem = f"This part of the account could not be read, because {failure.reason}. {effect}"
+        findings.append(ImportFinding(kind="account", subject=subject, problem=problem, advice=_READ_AGAIN))
+        return None
 
 
-def build_unavailable_finding(subject: str) -> ImportFinding:
-    """Return the finding for a resource that could not be read."""
-    return ImportFinding(
-        kind="account",
-        subject=subject,
-        problem="These could not be read, because your plan or the API key does not include them.",
-        advice="If you use them, import again with a key that has permission to read the whole configuration.",
-    )
+async def read_optional_list(
+    request: Awaitable[list[T]], subject: str, findings: list[ImportFinding], effect: str = _LEFT_OUT
+) -> list[T]:
+    """Return a list as `read_optional_part` does, or an empty list if it cannot be read."""
+    return await read_optional_part(request, subject, findings, effect) or []
 
 
-def build_endless_list_error(path: str) -> ImportFailed:
+def build_endless_list_error(path: str) -> PartUnreadable:
     """Return the error for a list whose pages repeat or never end."""
-    return ImportFailed(f"{path} returned too many pages of results; check the address of the API, and try again")
+    message = f"{path} returned too many pages of results; check the address of the API, and try again"
+    return PartUnreadable(message, "its list did not end")
 
 
 def quote_path_segment(identifier: str) -> str:

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
-from typing import Annotated, TypeVar
+from typing import Annotated, ClassVar, TypeVar
 from zoneinfo import ZoneInfo
 
 from pydantic import AfterValidator, BaseModel, JsonValue, PrivateAttr, ValidationError, model_validator
@@ -34,6 +34,9 @@ ZoneName = Annotated[str, AfterValidator(_known_zone)]
 
 class Shape(BaseModel):
     """A part of a response. Fields that are not declared are discarded, and a null counts as a missing field."""
+
+    decides_routing: ClassVar[bool] = False
+    """Whether alerts could be muted by mistake if such an object is left out."""
 
     _unread: tuple[str, ...] = PrivateAttr(default=())
 
@@ -72,7 +75,8 @@ def parse_response_object(
                 _describe_invalid_field(fields, path, places, f"so all or part of {', '.join(rest.unread)} was ignored")
             )
             return rest
-    findings.append(_describe_invalid_field(fields, path, places, "so it was left out"))
+    finding = _describe_invalid_field(fields, path, places, "so it was left out")
+    findings.append(finding.updated({"loses_routing": shape.decides_routing}))
     return None
 
 

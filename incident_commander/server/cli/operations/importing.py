@@ -73,6 +73,7 @@ def import_organisation(
     with exit_on_error(ImportFailed, what="Nothing was imported"):
         address = resolve_api_address(source, region, url)
     answers = dict(map(_split_answer, matchers or ()))
+    _with_editor("Nothing was imported", RoutesEditor.current)  # refuses an unusable database before asking for a key
     key = _key(source)
 
     async def preview(editor: RoutesEditor) -> ImportProposal:

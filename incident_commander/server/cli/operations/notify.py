@@ -16,6 +16,7 @@ from incident_commander.core.settings import Settings
 from incident_commander.core.texts import wording as text
 from incident_commander.oncall.decisions.history import Condition
 from incident_commander.oncall.decisions.paging_plan import DuePage
+from incident_commander.oncall.duty.roster import OnCall
 from incident_commander.oncall.pager_testing import Tested, UnknownRecipient, send_test
 from incident_commander.oncall.phone_health import PhoneHealth
 from incident_commander.oncall.predictions.explaining import RoutingPeriod, simulate_alert_paging
@@ -125,8 +126,15 @@ def explain_command(
         typer.echo("\n".join(("", *_lines(period, routing, began_at))))
     named = {name for period in periods for route in period.routes for name in (*route.notify, *route.then)}
     for name in sorted(set(routing.members(*named)).intersection(routing.on_call.schedules) if routing.on_call else ()):
-        for problem in routing.on_call.problems(name, began_at) if routing.on_call else ():
+        for problem in _list_schedule_problems(routing.on_call, name, began_at) if routing.on_call else ():
             typer.echo(f"\nWarning about the schedule {name}: {problem}")
+
+
+def _list_schedule_problems(on_call: OnCall, name: str, at: datetime) -> tuple[str, ...]:
+    ahead = on_call.get_read_period(name)
+    if ahead and at > datetime.now(UTC) + ahead:
+        return (f"Its calendar is read only {ahead.days} days ahead, so who is on call at that time is not known yet.",)
+    return on_call.problems(name, at)
 
 
 def _time(written: str) -> datetime:

@@ -14,7 +14,7 @@ from incident_commander.core.texts.messages import format_as_sentence
 from incident_commander.incidents.event_text import describe_ledger_event
 from incident_commander.oncall.duty.backups import describe_missing_backups
 from incident_commander.oncall.duty.outlook import OnCallOutlook, copy_routing
-from incident_commander.oncall.duty.roster import WEEK, OnCall
+from incident_commander.oncall.duty.roster import NEAR_FUTURE, WEEK, OnCall
 from incident_commander.oncall.duty.subscriptions import SubscriptionKeys, load_subscription_keys
 from incident_commander.oncall.duty.threads import compute_in_thread
 from incident_commander.oncall.phone_health import describe_failures
@@ -22,7 +22,6 @@ from incident_commander.oncall.routes.doubtful_numbers import describe_doubtful_
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.oncall.routes.unconnected import check_unconnected_addresses
 from incident_commander.oncall.schedules.model import Schedule
-from incident_commander.oncall.schedules.shifts import AHEAD
 from incident_commander.oncall.service import Notifications
 
 from .listing import OnCallListing, Section
@@ -220,11 +219,11 @@ def _schedule(on_call: OnCall, name: str, calendar_url: str, now: datetime) -> S
     turns = [
         OnCallTurn(
             start=turn.start,
-            end=turn.end if turn.end < now + AHEAD else on_call.next_change(name, turn.start),
+            end=turn.end if turn.end < now + NEAR_FUTURE else on_call.next_change(name, turn.start),
             people=turn.people,
             overridden=turn.overridden,
         )
-        for turn in on_call.turns(name, now, now + AHEAD)
+        for turn in on_call.turns(name, now, now + NEAR_FUTURE)
     ]
     week = tuple(turn for turn in turns if turn.start < now + WEEK)
     schedule = on_call.schedules[name]

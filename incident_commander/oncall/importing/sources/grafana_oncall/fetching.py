@@ -10,9 +10,16 @@ from pydantic import JsonValue, RootModel
 
 from incident_commander.alerts.grafana_oncall.integrations import Integration
 from incident_commander.oncall.importing import model
-from incident_commander.oncall.importing.client import Client, ImportFailed, ImportRefused, Parameters
+from incident_commander.oncall.importing.client import Client, ImportFailed, ImportRefused, Parameters, PartUnreadable
 
-from ..pagination import MAX_PAGES, build_endless_list_error, quote_path_segment, read_optional_list
+from ..pagination import (
+    MAX_PAGES,
+    build_endless_list_error,
+    quote_path_segment,
+    read_if_available,
+    read_optional_list,
+    read_optional_part,
+)
 from ..parsing import ShapeT, identify_entry, parse_response_entries
 from ..recent_alerts import READING_ALERTS, read_alert_history
 from ..source import COMPARED_PERIOD, ImportProgress, ReportProgress
@@ -54,7 +61,7 @@ async def read(client: Client, start: datetime, report: ReportProgress) -> model
     findings: list[model.ImportFinding] = []
     api = _Api(client, report, findings)
     users = await api.users()
-    teams = await api.all(shapes.GrafanaNamedItem, "teams")
+    teams = await read_optional_list(api.all(shapes.GrafanaNamedItem, "teams"), "Teams", findings)
     chains = await api.all(shapes.GrafanaNamedItem, "escalation_chains")
     policies = await api.all(shapes.GrafanaEscalationStep, "escalation_policies")
     notification_rules = await api.notification_rules()
@@ -66,7 +73,8 @@ async def read(client: Client, start: datetime, report: ReportProgress) -> model
     history = await api.history(integrations, with_urls, routes, start)
     schedules = await api.all(shapes.GrafanaSchedule, "schedules")
     shifts = await api.shifts(schedules)
-    swaps = await api.all(shapes.Swap, "shift_swaps", {"starting_after": f"{start - _SWAP_HISTORY:%FT%TZ}"})
+    recent = {"starting_after": f"{start - _SWAP_HISTORY:%FT%TZ}"}
+    swaps = await read_optional_list(api.all(shapes.Swap, "shift_swaps", recent), "Shift swaps", findings)
     final_shifts = await api.final_shifts(schedules, start)
 
     def assemble() -> model.Organisation:
@@ -128,8 +136,8 @@ class _Api:
     async def notification_rules(self) -> list[shapes.GrafanaNotificationRule]:
         try:
             return await self.all(shapes.GrafanaNotificationRule, "personal_notification_rules")
-        except ImportRefused:
-            problem = "This key cannot read personal notification rules, so everybody is paged by email."
+        except PartUnreadable as failure:
+            problem = f"Notification rules could not be read, because {failure.reason}. Everybody is paged by email."
             advice = "Import again with an OnCall API token instead of a service account token, or edit each person."
             self.findings.append(model.ImportFinding(kind="account", subject=TITLE, problem=problem, advice=advice))
             return []
@@ -148,8 +156,12 @@ class _Api:
         shifts = await self.all(shapes.GrafanaShift, "on_call_shifts")
         # The list has no stable order, so a shift can be missing from all of its pages.
         missing = {shift for each in schedules for shift in each.shifts} - {each.id for each in shifts}
-        paths = (f"api/v1/on_call_shifts/{quote_path_segment(each)}/" for each in sorted(missing))
-        others = [(await self.client.get(RootModel[JsonValue], each)).root for each in paths]
+        others = []
+        for shift_id in sorted(missing):
+            request = self.client.get(RootModel[JsonValue], f"api/v1/on_call_shifts/{quote_path_segment(shift_id)}/")
+            owners = ", ".join(schedule.title for schedule in schedules if shift_id in schedule.shifts)
+            if answer := await read_optional_part(request, f"Shift {shift_id} of {owners}", self.findings):
+                others.append(answer.root)
         return shifts + parse_response_entries(shapes.GrafanaShift, others, "on_call_shifts", self.findings)
 
     async def final_shifts(
@@ -159,10 +171,9 @@ class _Api:
         found: dict[str, tuple[model.ImportedShift, ...] | None] = {}
         for schedule in schedules:
             self._progress("final_shifts", len(found) / len(schedules))
-            try:
-                path = f"api/v1/schedules/{quote_path_segment(schedule.id)}/final_shifts/"
-                page = await self.client.get(shapes.GrafanaPage, path, period)  # always a single page
-            except ImportRefused:  # the comparison reports it
+            path = f"api/v1/schedules/{quote_path_segment(schedule.id)}/final_shifts/"
+            page = await read_if_available(self.client.get(shapes.GrafanaPage, path, period))  # always a single page
+            if page is None:  # the comparison reports it
                 found[schedule.id] = None
                 continue
             found[schedule.id] = tuple(

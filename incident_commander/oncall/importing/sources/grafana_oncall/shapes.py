@@ -110,6 +110,8 @@ class FinalShift(Shape):
 class GrafanaEscalationStep(Item):
     """A step of an escalation chain."""
 
+    decides_routing = True
+
     escalation_chain_id: str
     position: int = 0
     type: str | None = None
@@ -126,6 +128,8 @@ class GrafanaEscalationStep(Item):
 
 
 class GrafanaRoute(Item):
+    decides_routing = True
+
     integration_id: str
     escalation_chain_id: str | None = None
     position: int = 0
@@ -146,6 +150,8 @@ class GrafanaWebhook(GrafanaNamedItem):
 
 
 class GrafanaIntegration(GrafanaNamedItem):
+    decides_routing = True
+
     type: str = ""
     link: Annotated[IntegrationPath | None, BeforeValidator(_hash_link)] = None
     templates: dict[str, JsonValue] = {}

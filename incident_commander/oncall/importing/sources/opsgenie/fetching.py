@@ -10,11 +10,13 @@ from incident_commander.oncall.importing.model import ImportFinding
 
 from ..pagination import (
     MAX_PAGES,
+    TAKES_OTHER_ROUTES,
     ImportStage,
     build_endless_list_error,
     quote_path_segment,
     read_if_available,
     read_optional_list,
+    read_optional_part,
 )
 from ..parsing import ShapeT, parse_response_entries, parse_response_object
 from ..source import COMPARED_PERIOD, ReportProgress
@@ -98,28 +100,35 @@ class OpsgenieFetcher:
             findings,
         )
         account.heartbeats = await read_optional_list(self._heartbeats(), "Heartbeats", findings)
-        await self._policies("alert", {})
+        await self._policies("alert", {}, "the account")
 
     async def _heartbeats(self) -> list[shapes.OpsgenieHeartbeat]:
         answer = await self.client.get(OpsgenieEnvelope[shapes.OpsgenieHeartbeats], "v2/heartbeats")
         return parse_response_entries(shapes.OpsgenieHeartbeat, answer.data.heartbeats, "v2/heartbeats", self.findings)
 
-    async def _policies(self, kind: str, owner: Parameters) -> None:
+    async def _policies(self, kind: str, owner: Parameters, owner_name: str) -> None:
         request = self._list(shapes.OpsgeniePolicy, f"v2/policies/{kind}", owner)
-        policies = await read_optional_list(request, f"{kind.capitalize()} policies", self.findings)
+        policies = await read_optional_list(request, f"{kind.capitalize()} policies of {owner_name}", self.findings)
         self.account.policies.extend(policies)
 
     async def _team(self, team_id: str) -> None:
         path = f"v2/teams/{quote_path_segment(team_id)}"
-        self.account.teams[team_id] = await self._one(shapes.OpsgenieTeam, path) or self.account.teams[team_id]
-        rules = await self._list(shapes.RoutingRule, f"{path}/routing-rules")
+        listed = self.account.teams[team_id]
+        team = await read_optional_part(
+            self._one(shapes.OpsgenieTeam, path), f"Members of {listed.name}", self.findings
+        )
+        self.account.teams[team_id] = team or listed
+        request = self._list(shapes.RoutingRule, f"{path}/routing-rules")
+        rules = await read_optional_list(request, f"Routing rules of {listed.name}", self.findings, TAKES_OTHER_ROUTES)
         self.account.routing_rules[team_id] = sorted(rules, key=lambda rule: (rule.is_default, rule.order))
         for kind in ("alert", "notification"):
-            await self._policies(kind, {"teamId": team_id})
+            await self._policies(kind, {"teamId": team_id}, listed.name)
 
     async def _schedule(self, schedule: shapes.OpsgenieSchedule) -> None:
         path = f"v2/schedules/{quote_path_segment(schedule.id)}"
-        self.account.overrides[schedule.id] = await self._list(shapes.OpsgenieOverride, f"{path}/overrides")
+        self.account.overrides[schedule.id] = await read_optional_list(
+            self._list(shapes.OpsgenieOverride, f"{path}/overrides"), f"Overrides of {schedule.name}", self.findings
+        )
         start = f"{self.now.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}"
         period: Parameters = {"date": start, "interval": _TIMELINE_DAYS, "intervalUnit": "days"}
         timeline = await read_if_available(self._one(shapes.OpsgenieTimeline, f"{path}/timeline", period))
@@ -127,12 +136,13 @@ class OpsgenieFetcher:
 
     async def _user(self, user: shapes.OpsgenieUser) -> None:
         path = f"v2/users/{quote_path_segment(user.id)}"
+        name = user.full_name or user.username
         request = self._notification_rules(f"{path}/notification-rules")
-        rules = await read_optional_list(request, "Notification rules", self.findings)
+        rules = await read_optional_list(request, f"Notification rules of {name}", self.findings)
         self.account.notification_rules[user.id] = rules
         if not any(step.enabled for rule in rules for step in rule.steps):
             contacts = self._list(shapes.OpsgenieContact, f"{path}/contacts")
-            self.account.contacts[user.id] = await read_optional_list(contacts, "Contacts", self.findings)
+            self.account.contacts[user.id] = await read_optional_list(contacts, f"Contacts of {name}", self.findings)
 
     async def _notification_rules(self, path: str) -> list[shapes.OpsgenieNotificationRule]:
         listed = await self._list(shapes.OpsgenieNotificationRule, path)

@@ -172,6 +172,8 @@ class OpsgenieTeam(_Shape):
 class RoutingRule(_Shape):
     """A team's rule for whom an alert notifies."""
 
+    decides_routing = True
+
     name: str = ""
     is_default: bool = False
     order: int = 0

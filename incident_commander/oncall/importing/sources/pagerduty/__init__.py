@@ -1,5 +1,6 @@
 """Imports an organisation from PagerDuty's REST API, which https://github.com/PagerDuty/api-schema describes."""
 
+import asyncio
 from datetime import datetime
 
 from incident_commander.oncall.importing.client import Client
@@ -29,7 +30,7 @@ async def _read(client: Client, now: datetime, report: ReportProgress) -> Organi
         compared_until=now + COMPARED_PERIOD,
         people=convert_pagerduty_users(account, findings),
         teams=convert_pagerduty_teams(account),
-        schedules=convert_pagerduty_schedules(account, now, findings),
+        schedules=await asyncio.to_thread(convert_pagerduty_schedules, account, now, findings),
         escalations=convert_escalation_policies(account, rules, findings),
         rules=rules,
         history=history,

@@ -10,12 +10,13 @@ from incident_commander.oncall.importing.model import ImportFinding
 
 from ..pagination import (
     MAX_PAGES,
+    TAKES_OTHER_ROUTES,
     ImportStage,
     build_endless_list_error,
-    build_unavailable_finding,
     quote_path_segment,
     read_if_available,
     read_optional_list,
+    read_optional_part,
 )
 from ..parsing import ShapeT, identify_entry, parse_response_entries, parse_response_object
 from ..source import COMPARED_PERIOD, ReportProgress
@@ -25,6 +26,8 @@ from .shapes import PagerDutyEnvelope, PagerDutyPage, PagerDutyReference
 ENTRIES_PER_PAGE = 100
 OVERRIDES_PERIOD = timedelta(days=365)
 """How far ahead overrides are read. PagerDuty lists them only for a period, and documents no limit for its length."""
+_V3_HEADERS = {"Accept": "application/json", "X-Early-Access": "flexible-schedules-early-access"}
+"""What PagerDuty's own Go client sends to the v3 API, in place of the media type of v2."""
 
 
 @dataclass(slots=True)
@@ -98,13 +101,17 @@ class PagerDutyFetcher:
     async def _schedule(self, listed: PagerDutyReference) -> shapes.PagerDutySchedule | None:
         path = f"schedules/{quote_path_segment(listed.id)}"
         # Without the parameter `time_zone`, restrictions are in the schedule's own zone.
-        schedule = await self._one(shapes.PagerDutySchedule, path, self._period(COMPARED_PERIOD))
-        untruncated = {**self._period(OVERRIDES_PERIOD), "overflow": "true"}
-        overrides = await self.client.get(PagerDutyPage, f"{path}/overrides", untruncated)
-        self.account.overrides[listed.id] = parse_response_entries(
-            shapes.PagerDutyScheduleEntry, overrides.entries, f"{path}/overrides", self.findings
-        )
+        request = self._one(shapes.PagerDutySchedule, path, self._period(COMPARED_PERIOD))
+        schedule = await read_optional_part(request, f"Schedule {listed.title}", self.findings)
+        if schedule:
+            self.account.overrides[listed.id] = await read_optional_list(
+                self._overrides(f"{path}/overrides"), f"Overrides of {schedule.title}", self.findings
+            )
         return schedule
+
+    async def _overrides(self, path: str) -> list[shapes.PagerDutyScheduleEntry]:
+        page = await self._get(PagerDutyPage, path, {**self._period(OVERRIDES_PERIOD), "overflow": "true"})
+        return parse_response_entries(shapes.PagerDutyScheduleEntry, page.entries, path, self.findings)
 
     async def _shift_based_schedules(
         self, stage: ImportStage
@@ -119,16 +126,21 @@ class PagerDutyFetcher:
     ) -> tuple[shapes.ShiftSchedule, list[shapes.ShiftOverride]] | None:
         path = f"v3/schedules/{quote_path_segment(listed.id)}"
         computed = {**self._period(COMPARED_PERIOD), "overflow": "true", "include[]": "final_schedule"}
-        if (schedule := await self._one(shapes.ShiftSchedule, path, computed)) is None:
+        request = self._one(shapes.ShiftSchedule, path, computed)
+        schedule = await read_optional_part(request, f"Schedule {listed.title}", self.findings)
+        if schedule is None:
             return None
         untruncated = {**self._period(OVERRIDES_PERIOD), "overflow": "true"}
-        return schedule, await self._list(shapes.ShiftOverride, f"{path}/overrides", untruncated)
+        overrides = self._list(shapes.ShiftOverride, f"{path}/overrides", untruncated)
+        return schedule, await read_optional_list(overrides, f"Overrides of {schedule.title}", self.findings)
 
     async def _rulesets(self) -> list[tuple[shapes.Ruleset, list[shapes.RulesetRule]]]:
-        return [
-            (each, await self._list(shapes.RulesetRule, f"rulesets/{quote_path_segment(each.id)}/rules"))
-            for each in await self._list(shapes.Ruleset, "rulesets")
-        ]
+        rulesets = []
+        for ruleset in await self._list(shapes.Ruleset, "rulesets"):
+            request = self._list(shapes.RulesetRule, f"rulesets/{quote_path_segment(ruleset.id)}/rules")
+            rules = await read_optional_list(request, f"Ruleset {ruleset.title}", self.findings, TAKES_OTHER_ROUTES)
+            rulesets.append((ruleset, rules))
+        return rulesets
 
     def _period(self, length: timedelta) -> dict[str, str]:
         start = self.now.astimezone(UTC).replace(microsecond=0)
@@ -136,15 +148,11 @@ class PagerDutyFetcher:
         return {"since": f"{start:%Y-%m-%dT%H:%M:%SZ}", "until": f"{end:%Y-%m-%dT%H:%M:%SZ}"}
 
     async def _service_rules(self, service: shapes.PagerDutyService) -> None:
-        await self._read_rules(
-            service, f"event_orchestrations/services/{quote_path_segment(service.id)}", "Service event rules"
-        )
+        await self._read_rules(service, f"event_orchestrations/services/{quote_path_segment(service.id)}")
 
-    async def _read_rules(self, owner: PagerDutyReference, path: str, subject: str) -> None:
-        rules = await read_if_available(self._one(shapes.Path, path))
-        if rules is None:
-            self.findings.append(build_unavailable_finding(subject))
-        else:
+    async def _read_rules(self, owner: PagerDutyReference, path: str) -> None:
+        rules = await read_optional_part(self._one(shapes.Path, path), f"Event rules of {owner.title}", self.findings)
+        if rules is not None:
             self.account.event_rules[owner.id] = rules
 
     async def _routers(self, stage: ImportStage) -> list[tuple[shapes.Orchestration, shapes.Path]]:
@@ -153,14 +161,20 @@ class PagerDutyFetcher:
 
     async def _router(self, listed: PagerDutyReference) -> tuple[shapes.Orchestration, shapes.Path] | None:
         path = f"event_orchestrations/{quote_path_segment(listed.id)}"
-        orchestration = await self._one(shapes.Orchestration, path)
-        await self._read_rules(listed, f"{path}/global", "Global event rules")
-        router = await self._one(shapes.Path, f"{path}/router")
+        subject = f"Event orchestration {listed.title}"
+        request = self._one(shapes.Orchestration, path)
+        orchestration = await read_optional_part(request, subject, self.findings, TAKES_OTHER_ROUTES)
+        await self._read_rules(listed, f"{path}/global")
+        rules = self._one(shapes.Path, f"{path}/router")
+        router = await read_optional_part(rules, subject, self.findings, TAKES_OTHER_ROUTES)
         return (orchestration, router) if orchestration and router else None
+
+    async def _get(self, shape: type[ShapeT], path: str, parameters: Parameters | None) -> ShapeT:
+        return await self.client.get(shape, path, parameters, _V3_HEADERS if path.startswith("v3/") else None)
 
     async def _one(self, shape: type[ShapeT], path: str, parameters: Parameters | None = None) -> ShapeT | None:
         return parse_response_object(
-            shape, (await self.client.get(PagerDutyEnvelope, path, parameters)).entry, path, self.findings
+            shape, (await self._get(PagerDutyEnvelope, path, parameters)).entry, path, self.findings
         )
 
     async def _list(
@@ -170,7 +184,7 @@ class PagerDutyFetcher:
         offset = 0
         for _ in range(MAX_PAGES):
             position: Parameters = {"limit": ENTRIES_PER_PAGE, "offset": offset}
-            page = await self.client.get(PagerDutyPage, path, {**(parameters or {}), **position})
+            page = await self._get(PagerDutyPage, path, {**(parameters or {}), **position})
             has_news = any(identify_entry(each) not in listed for each in page.entries)
             listed.update((identify_entry(each), each) for each in page.entries)
             offset += len(page.entries)

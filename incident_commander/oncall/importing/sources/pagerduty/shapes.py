@@ -443,6 +443,8 @@ class RulesetActions(PagerDutyEventActions):
 class RulesetRule(Shape):
     """A rule of a ruleset. The first one that matches applies."""
 
+    decides_routing = True
+
     position: int = 0
     disabled: bool = False
     catch_all: bool = False

@@ -16,11 +16,14 @@ from incident_commander.oncall.importing.model import (
 from ..source import COMPARED_PERIOD
 from ..times import EVERY_DAY, WEEKDAYS, build_weekly_windows, clip_shifts
 from . import shapes
+from .recurrences import UnusableRecurrence, convert_recurrence
 
 _MINUTE, _DAY, _WEEK = timedelta(minutes=1), timedelta(days=1), timedelta(weeks=1)
-_UNITS = {"DAILY": _DAY, "WEEKLY": _WEEK}
+_UNITS = {"HOURLY": timedelta(hours=1), "DAILY": _DAY, "WEEKLY": _WEEK}
 _WEEKDAY = f"(?:{'|'.join(WEEKDAYS)})"
-_RULE_PART = re.compile(rf"FREQ=(?:DAILY|WEEKLY)|INTERVAL=[1-9][0-9]?|WKST={_WEEKDAY}|BYDAY={_WEEKDAY}(?:,{_WEEKDAY})*")
+_RULE_PART = re.compile(
+    rf"FREQ=(?:{'|'.join(_UNITS)})|INTERVAL=[1-9][0-9]?|WKST={_WEEKDAY}|BYDAY={_WEEKDAY}(?:,{_WEEKDAY})*"
+)
 """The parts of a recurrence rule that a rotation can express."""
 
 
@@ -30,23 +33,30 @@ def convert_shift_based_schedule(
     now: datetime,
     findings: list[ImportFinding],
 ) -> ImportedSchedule:
-    """Convert a schedule, and add a finding for each event whose recurrence a rotation cannot express."""
+    """Convert a schedule, and add a finding for each event that was not imported completely."""
 
     def note(problem: str, advice: str) -> None:
         findings.append(ImportFinding(kind="schedule", subject=stored.title, problem=problem, advice=advice))
 
     rotations: list[ImportedRotation] = []
     names: dict[str, list[str]] = {}
-    for owner, event in _current_events(stored, now):
-        name = f"{event.title} ({len(rotations) + 1})"  # overrides refer to it, so it must be unique
-        if (rotation := _rotation(event, name)) is None:
-            rotation = _everybody(event, name)
-            note(
-                f"The event {event.title} repeats in a way that a layer cannot, so its people are always on call.",
-                "Edit its layer on the On call page.",
-            )
-        rotations.append(rotation)
+    for number, (owner, event) in enumerate(_current_events(stored, now), 1):
+        name = f"{event.title} ({number})"  # overrides refer to it, so it must be unique
         names.setdefault(owner, []).append(name)
+        if rotation := _rotation(event, name):
+            rotations.append(rotation)
+            continue
+        try:
+            listed = convert_recurrence(event, name, now)
+        except UnusableRecurrence as reason:
+            note(f"The event {event.title} was left out, because {reason}.", "Add a layer for it on the On call page.")
+            continue
+        rotations += listed.rotations
+        if listed.last_day:
+            note(
+                f"The shifts of the event {event.title} were imported only up to {listed.last_day}.",
+                "If the event goes on after that day, add a layer for it on the On call page.",
+            )
     assignments = stored.final_schedule.computed_shift_assignments if stored.final_schedule else []
     staffed = [each for each in assignments if each.member.user_id]
     if custom := [_single(each) for each in staffed if each.source.type.startswith("custom_shift")]:
@@ -83,7 +93,7 @@ def _rotation(event: shapes.PagerDutyShiftEvent, name: str) -> ImportedRotation 
     duration = event.end_time.date_time.astimezone(zone) - start  # as the local clock shows it
     unit = _UNITS[rule["FREQ"]]
     period = unit * int(rule.get("INTERVAL", 1))
-    days = list(EVERY_DAY) if unit == _DAY else [start.weekday()]
+    days = list(EVERY_DAY) if unit <= _DAY else [start.weekday()]
     if "BYDAY" in rule:
         days = sorted(set(map(WEEKDAYS.index, rule["BYDAY"].split(","))))
     shifts_in_turn = event.assignment_strategy.shifts_per_member
@@ -91,47 +101,37 @@ def _rotation(event: shapes.PagerDutyShiftEvent, name: str) -> ImportedRotation 
     windows = build_weekly_windows(days, start.hour * 60 + start.minute, duration // _MINUTE, zone.key)
     if duration == period and "BYDAY" not in rule:
         turn_length, windows = shifts_in_turn * period, ()
-    elif period != unit or not timedelta() < duration <= (_DAY if len(days) > 1 else _WEEK):
+    elif period != unit or unit < _DAY or not timedelta() < duration <= (_DAY if len(days) > 1 else _WEEK):
         return None
     elif shifts_in_turn % len(days):
         turn_length, skips_days = shifts_in_turn * _DAY, True
     else:
         turn_length = shifts_in_turn // len(days) * _WEEK
-    rotation = _everybody(event, name).updated(
-        {
-            "turns": event.assignment_strategy.turns,
-            "turn_length": turn_length,
-            "first_turn_at": _first_shift(start, days, start),
-            "windows": windows,
-            "skips_uncovered_days": skips_days,
-        }
+    rotation = ImportedRotation(
+        name=name,
+        turns=event.assignment_strategy.turns,
+        turn_length=turn_length,
+        first_turn_at=_first_shift(start, days, start),
+        starts_at=max(event.effective_since, event.start_time.date_time),
+        ends_at=event.effective_until,
+        time_zone=zone.key,
+        windows=windows,
+        skips_uncovered_days=skips_days,
     )
     # The API does not say whether turns are counted from the first shift, or from the first one that is in effect.
     since = event.effective_since
-    anchors = {_first_shift(start, days, each) for each in (since - duration + _MINUTE, since)}
+    step = period if unit < _DAY else _DAY
+    anchors = {_first_shift(start, days, each, step) for each in (since - duration + _MINUTE, since)}
     others = (rotation.updated({"first_turn_at": each}) for each in sorted(anchors - {rotation.first_turn_at}))
     return rotation.updated({"alternatives": tuple(others)})
 
 
-def _first_shift(start: datetime, days: Sequence[int], earliest: datetime) -> datetime:
-    """Return the first time from `earliest` on that is on one of the days, at the local time of `start`."""
-    shift = start + max(0, (earliest - start).days - 1) * _DAY
+def _first_shift(start: datetime, days: Sequence[int], earliest: datetime, step: timedelta = _DAY) -> datetime:
+    """Return the first time from `earliest` on that is on one of the days, and whole steps after `start`."""
+    shift = start + max(0, (earliest - start) // step - 1) * step
     while shift < earliest or shift.weekday() not in days:
-        shift += _DAY
+        shift += step
     return shift
-
-
-def _everybody(event: shapes.PagerDutyShiftEvent, name: str) -> ImportedRotation:
-    """Return a rotation in which all of an event's people are on call for as long as it is in effect."""
-    return ImportedRotation(
-        name=name,
-        turns=(event.assignment_strategy.everybody,),
-        turn_length=_WEEK,
-        first_turn_at=event.start_time.date_time,
-        starts_at=max(event.effective_since, event.start_time.date_time),
-        ends_at=event.effective_until,
-        time_zone=event.start_time.time_zone,
-    )
 
 
 def _single(shift: shapes.PagerDutyAssignment) -> ImportedRotation:
