@@ -9,7 +9,7 @@ Payloads, by event kind (`reason_codes.py` describes the fields that accompany a
 - `incident.taken` and `incident.released`: `{by, before, reason}`. `by` is the new assignee, or the previous assignee
   if the incident was released. If present, `seen` is the last event that the person was shown, and `silences` lists the
   active silences. `scope` is the part of the incident that was acknowledged, if it is not the whole, and `assigned`
-  says that somebody else acknowledged in the assignee's name.
+  says that somebody else acknowledged in the assignee's name. `expired` has the route on which it expired.
 - `incident.handed_over`: `{to, before, reason}`, plus `scope`.
 - `incident.declared`: `{name, service, severity, text}`, with the person as actor; `responder.*`: ResponderRequest.
 - `incident.noted`: `{text}`; `incident.edited`: `{field, from, to}`; `incident.snoozed`: `{until | null}`;

@@ -14,7 +14,7 @@ from .phone_health import NO_FAILURES, PhoneFailures, describe_failures
 from .reachability import find_lost_routes, has_fallback
 from .routes.doubtful_numbers import describe_doubtful_numbers
 from .routes.routing import RouteCriteria, Routing
-from .routes.unconnected import check_unconnected_addresses
+from .routes.unconnected import check_unconnected_addresses, describe_missing_numbers
 
 NAME = "notifications"
 LOST_ALERTS_TOPIC = "lost alerts/"
@@ -117,7 +117,11 @@ def _is_late(
 
 
 def _address_rows(routing: Routing) -> list[HealthRow]:
-    warnings = check_unconnected_addresses(routing.directory), describe_doubtful_numbers(routing.directory)
+    warnings = (
+        check_unconnected_addresses(routing.directory),
+        describe_missing_numbers(routing.directory),
+        describe_doubtful_numbers(routing.directory),
+    )
     detail = " ".join(filter(None, warnings))
     return [HealthRow(name="phone and email", state="degraded", detail=detail, link=ON_CALL_PATH)] if detail else []
 

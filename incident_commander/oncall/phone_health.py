@@ -162,7 +162,7 @@ class PhoneHealth:
     def _find_other_channels(self, person: str, failing: PhoneFailures) -> list[str]:
         """Return the working channels of a person's first contact that has any. A pager would open an incident."""
         recipient, channels = self._routing.directory.anybody(person), self._routing.channels
-        for contact in recipient.contacts if recipient else ():
+        for contact in (*recipient.contacts, *recipient.urgent_contacts) if recipient else ():
             if names := [name for name in contact.channels if not (name in failing or channels[name].keeps_incidents)]:
                 return names
         return []

@@ -26,6 +26,7 @@ from .links import Links
 from .pager_testing import SUBJECT, Tested, send_test
 from .phone_health import PhoneHealth
 from .replies.sent_pages import SentPages
+from .routes.directory import select_step_rules
 from .routes.reloading import Reloader, compare_routes_with_leader
 from .routes.route import Route
 from .routes.routing import RouteCriteria, Routing, list_first_channels
@@ -212,7 +213,8 @@ class Notifications:
 
     async def warn_admins(self, unit: Unit, subject: str, body: str) -> None:
         """Queue a critical notice in the caller's transaction, for the admins' own channels too."""
-        await self._notice(unit, subject, body, "critical", list_first_channels(list_admin_recipients(self.routing)))
+        admins = select_step_rules(list_admin_recipients(self.routing))
+        await self._notice(unit, subject, body, "critical", list_first_channels(admins))
 
     async def inform_admins(self, unit: Unit, subject: str, body: str, left_out: str) -> None:
         """Queue a non-paging message for the admins and for the channels that get every notification.
@@ -261,7 +263,8 @@ class Notifications:
         """
         now, routing = self._database.now(), self.routing
         first = routing.chain(route, now, "high" if pages else "low").steps[0]
-        names = tuple(dict.fromkeys((*list_first_channels(first), *routing.always)))
+        own = list_first_channels(first) if pages else routing.list_ordinary_channels(first)
+        names = tuple(dict.fromkeys((*own, *routing.always)))
         channels = [name for name in names if pages or not routing.channels[name].keeps_incidents]
         if not channels or await load_active_trial_mode(unit, now):
             return False

@@ -13,6 +13,7 @@ from hypothesis.stateful import run_state_machine_as_test
 from .invariants.absences import Absences
 from .invariants.checks import Checks
 from .invariants.declarations import Declarations
+from .invariants.expiries import Expiries
 from .invariants.late_refusals import LateRefusals
 from .invariants.responders import Responders
 from .invariants.trial_mode import TrialMode
@@ -26,6 +27,7 @@ CASES = {
     "the next contact on time", "the next contact after a failure", "the next contact after a report",
     "the next step on time", "the next step after a failure", "the next step after a report",
     "the next step on request", "the next round on time", "the next round on request",
+    "a forgotten acknowledgement pages again",
     "a responder is paged", "a responder acknowledges", "a responder answers by phone",
     "a request ends without an answer",
     "an absent person without cover is paged", "cover is accepted while an alert pages",
@@ -39,7 +41,7 @@ CASES = {
 """The cases that the long run must reach. Otherwise, some of its checks would pass without having tested anything."""
 
 
-class Paging(LateRefusals, Declarations, TrialMode, Responders, Absences, UnheardAlerts, Checks):
+class Paging(LateRefusals, Declarations, TrialMode, Responders, Absences, Expiries, UnheardAlerts, Checks):
     """All rules, in any order."""
 
 

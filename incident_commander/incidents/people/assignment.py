@@ -250,4 +250,9 @@ def _is_all_seen(events: Sequence[Event]) -> bool:
     """Return whether the person who last acknowledged the incident has seen all of its changes."""
     taken = [each for each in events if each.kind == "incident.taken" and each.actor != PAGER]
     seen = taken[-1].payload.get("seen", taken[-1].sequence) if taken else 0
-    return isinstance(seen, int) and not any(each.kind in _CHANGES and each.sequence > seen for each in events)
+    changes = (event for event in events if event.kind in _CHANGES or _is_expiry(event))
+    return isinstance(seen, int) and not any(event.sequence > seen for event in changes)
+
+
+def _is_expiry(event: Event) -> bool:
+    return event.kind == "incident.released" and "expired" in event.payload

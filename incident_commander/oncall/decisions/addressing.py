@@ -34,7 +34,7 @@ from ..incident_text import (
     name_other_alerts,
     summarise_other_alerts,
 )
-from ..routes.directory import list_channels
+from ..routes.directory import list_channels, select_step_rules
 from ..routes.routing import Recipient, Routing, list_first_channels
 from .fallback import FALLBACK
 from .history import Condition, FiringEpisode, PagingHistory
@@ -138,6 +138,7 @@ def _envelope_of(due: DuePage, paging: PagingPlan, update: UpdateDecision) -> En
     is_severe = routed.route.is_urgent_at(severity) if routed else severity in URGENT
     urgent = (is_severe and change not in ("more_alerts", "already_resolved")) or change in (
         "untaken",
+        "forgotten",
         "handed_over",
     )
     return Envelope(change, severity, urgent, condition=due.condition, round=due.round)
@@ -149,9 +150,8 @@ def add_approver_envelopes(
     """Add the approval request for these approvers, and say in the other messages who has been asked."""
     if not approvers:
         return list(addressed)
-    request = Envelope(
-        "needs_approval", severity, severity in URGENT, {name: [] for name in list_first_channels(approvers)}
-    )
+    channels = list_first_channels(select_step_rules(approvers, urgent=severity in URGENT))
+    request = Envelope("needs_approval", severity, severity in URGENT, {name: [] for name in channels})
     names = tuple(approver.name for approver in approvers)
     return [*(replace(envelope, approvers=names) for envelope in addressed), request]
 

@@ -3,12 +3,14 @@
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from datetime import datetime
+from datetime import datetime, timedelta
 from itertools import chain
 from math import inf
 
 from incident_commander.core.alert import SEVERITIES, URGENT, Severity, is_worse
+from incident_commander.core.base import JsonObject
 from incident_commander.core.fixes.manual import Silence
+from incident_commander.core.texts.wording import format_duration
 
 from ..routes.route import Route
 from ..routes.routing import Routing
@@ -28,6 +30,8 @@ class RouteAlerts:
         unseen: The active episodes that no acknowledgement covers.
         acknowledgement: The last acknowledgement that covers any of the active episodes.
         handover: The handover of these alerts, if nobody has acknowledged it yet.
+        page_again_after: How long an acknowledgement of the active episodes lasts, or None if it does not expire.
+        expired: The last acknowledgement that would cover each episode, if it had not expired.
     """
 
     route: Route
@@ -36,6 +40,25 @@ class RouteAlerts:
     unseen: list[FiringEpisode] = field(default_factory=list)
     acknowledgement: Acknowledgement | None = None
     handover: Assignment | None = None
+    page_again_after: timedelta | None = None
+    expired: dict[FiringEpisode, Acknowledgement] = field(default_factory=dict)
+
+    def add_active(self, episode: FiringEpisode, route: Route) -> None:
+        """Add an episode that fires on one of the routes that share this key. Their shortest expiry applies."""
+        self.active.append(episode)
+        pages = not route.mutes and route.is_notified_at(episode.condition.severity)
+        if pages and route.page_again_after_minutes is not None:
+            after = timedelta(minutes=route.page_again_after_minutes)
+            self.page_again_after = min(after, self.page_again_after or after)
+
+    def find_expiry(self, acknowledgement: Acknowledgement | None) -> datetime | None:
+        """Return when an acknowledgement expires on this route, or None if it does not."""
+        return acknowledgement.at + self.page_again_after if acknowledgement and self.page_again_after else None
+
+    @property
+    def forgotten(self) -> Acknowledgement | None:
+        """The acknowledgement whose expiry is the reason why the `lead` needs attention, if there is one."""
+        return self.expired.get(self.lead) if self.expired and self.unseen else None
 
     @property
     def holder(self) -> str:
@@ -102,16 +125,31 @@ def apply_snooze(routes: Mapping[str, RouteAlerts], history: PagingHistory, rout
                 snoozed.active = real if condition.is_requested else []
 
 
-def apply_responsibility(routes: Mapping[str, RouteAlerts], history: PagingHistory, routing: Routing) -> None:
+def apply_responsibility(
+    routes: Mapping[str, RouteAlerts], history: PagingHistory, routing: Routing, now: datetime
+) -> None:
     """Set each route's unseen episodes, its holder and its handover."""
     for routed in routes.values():
         routed.unseen = list(routed.active)
     for acknowledgement in history.responsibility.acknowledgements:
-        _apply_acknowledgement(routes, acknowledgement, routing)
+        _apply_acknowledgement(routes, acknowledgement, routing, now)
     for handover in history.responsibility.handovers:
         for routed in routes.values():
             if any(_is_handed_over(handover, routed.route.key, episode) for episode in routed.unseen):
                 routed.handover = handover
+
+
+def list_new_expiries(routes: Mapping[str, RouteAlerts], history: PagingHistory) -> list[JsonObject]:
+    """Return the payload of an `incident.released` event for each expiry that the timeline does not have yet."""
+    payloads: list[JsonObject] = []
+    for key, routed in routes.items():
+        given, after = routed.forgotten, routed.page_again_after
+        if given is None or after is None or (key, given.at + after) in history.expiries:
+            continue
+        reason = f"it expired after {format_duration(after.total_seconds())}, and alerts are still firing"
+        expired: JsonObject = {"route": key, "at": (given.at + after).isoformat()}
+        payloads.append({"by": given.by, "before": given.by, "reason": reason, "expired": expired})
+    return payloads
 
 
 def apply_trial_mode(routes: Mapping[str, RouteAlerts]) -> None:
@@ -134,13 +172,18 @@ def list_active_episodes(routes: Iterable[RouteAlerts]) -> list[FiringEpisode]:
     return episodes
 
 
-def _apply_acknowledgement(routes: Mapping[str, RouteAlerts], given: Acknowledgement, routing: Routing) -> None:
+def _apply_acknowledgement(
+    routes: Mapping[str, RouteAlerts], given: Acknowledgement, routing: Routing, now: datetime
+) -> None:
     own = {}
     for key, routed in routes.items():
         own[key] = [episode for episode in routed.episodes if _applies(given, key, episode.condition, routing)]
     seen = _seen_episodes(given, chain.from_iterable(own.values()), routing)
     for key, routed in routes.items():
         covered = _covered_episodes(own[key], seen)
+        if (expiry := routed.find_expiry(given)) and expiry <= now:
+            routed.expired |= dict.fromkeys(covered, given)
+            continue
         routed.unseen = [episode for episode in routed.unseen if episode not in covered]
         if not covered.isdisjoint(routed.active):
             routed.acknowledgement = given

@@ -71,7 +71,7 @@ class Dispatch:
             self.incident.taken_by,
         )
         changed |= self.rehearsal is not None and self.rehearsal.progress is not None
-        has_news = bool(self.notifications or self.paging.unanswered_requests)
+        has_news = bool(self.notifications or self.paging.unanswered_requests or self.paging.new_expiries)
         return changed or has_news or self.paging.reopens or self.paging.ends_snooze
 
 
@@ -260,12 +260,14 @@ async def _change_incident(unit: Unit, incident: Incident, dispatch: Dispatch, n
         await record_manual_change(
             unit, incident.id, "incident.edited", PAGER, {"field": "title", "from": incident.title, "to": changed.title}
         )
+    for expiry in paging.new_expiries:
+        await record_manual_change(unit, incident.id, "incident.released", PAGER, expiry)
     if changed.taken_by != incident.taken_by:
         handed: JsonObject = {"by": changed.taken_by or incident.taken_by, "before": incident.taken_by}
         if changed.taken_by:
             reason = "the only alerts still firing are those that were already acknowledged"
             await record_manual_change(unit, incident.id, "incident.taken", PAGER, {**handed, "reason": reason})
-        else:
+        elif not paging.new_expiries:
             reason = "an alert came back, became more severe or concerns another team"
             await record_manual_change(unit, incident.id, "incident.released", PAGER, {**handed, "reason": reason})
     for request_id in paging.unanswered_requests:

@@ -20,6 +20,7 @@ from .attention import (
     find_incident_holder,
     is_silenced,
     list_active_episodes,
+    list_new_expiries,
     wakes_somebody,
 )
 from .fallback import FALLBACK
@@ -72,6 +73,7 @@ def compute_paging_plan(
             routes,
             find_incident_holder(history.responsibility.acknowledgements, routes.values()),
         )
+        plan.new_expiries = list_new_expiries(routes, history)
         plan.audience += _channels_of_holders(routes.values(), routing)
     elif not history.firing:
         _without_alerts(plan, incident, history, known.channels if known else (), routing, silences, now)
@@ -168,13 +170,21 @@ def _group_alerts_by_route(
         plan.wait_until(incident.snoozed_until)
         apply_snooze(routes, history, routing, now)
         plan.ends_snooze = any(routed.active and wakes_somebody(routed) for routed in routes.values())
-    apply_responsibility(routes, history, routing)
+    apply_responsibility(routes, history, routing, now)
+    _wait_for_expiries(plan, history, now)
     if plan.in_trial_mode:
         apply_trial_mode(routes)
     plan.active = sorted(dict.fromkeys(list_active_episodes(routes.values())), key=compute_episode_sort_key)
     plan.is_quiet = bool(history.firing) and not plan.active
     quiet = {key for key, routed in routes.items() if routed.firing and not routed.active}
     return {key: routed for key, routed in routes.items() if routed.active}, quiet
+
+
+def _wait_for_expiries(plan: PagingPlan, history: PagingHistory, now: datetime) -> None:
+    for routed in plan.all_routes.values():
+        for acknowledgement in history.responsibility.acknowledgements:
+            if (expiry := routed.find_expiry(acknowledgement)) and expiry > now:
+                plan.wait_until(expiry)
 
 
 def _sort_by_route(
@@ -186,7 +196,7 @@ def _sort_by_route(
             routed = plan.all_routes.setdefault(route.key, RouteAlerts(route))
             routed.episodes.append(episode)
             if is_active:
-                routed.active.append(episode)
+                routed.add_active(episode, route)
             if routing.file is not None and route.always_mutes:
                 plan.muted.add(episode)
 

@@ -82,6 +82,7 @@ class PagingHistory:
         plan: The plan of the newest approval request, or the model's proposal that this request joins.
         requests: The requests for responders, by ID. They end with the incident.
         receipts: When each alert was received.
+        expiries: The route's key and the time of each expiry of an acknowledgement that is on the timeline.
         was_announced: Whether any message about the incident is on the timeline.
     """
 
@@ -109,6 +110,7 @@ class PagingHistory:
     plan: Digest | None = None
     requests: dict[str, ResponderRequest] = field(default_factory=dict)
     receipts: dict[Fingerprint, AlertReceipts] = field(default_factory=dict)
+    expiries: set[tuple[str, datetime]] = field(default_factory=set)
     was_announced: bool = False
     _diagnosed_cause: Hypothesis | None = None
     _investigation: ModelInvestigation | None = None
@@ -172,6 +174,8 @@ class PagingHistory:
             case "incident.released" if fact.actor != PAGER:
                 self.responsibility.release(fact.actor)
                 self.restarted = fact.sequence
+            case "incident.released" if "expired" in payload:
+                self._note_expiry(cast("dict[str, str]", payload["expired"]), fact)
             case "incident.handed_over":
                 self.responsibility.hand_over(_handover(fact))
             case kind if kind in RESPONDER_EVENTS:
@@ -265,6 +269,10 @@ class PagingHistory:
     def _acknowledge(self, by: str, fact: PagingEvent, scope: Scope | None = None) -> None:
         seen = cast("int", fact.payload.get("seen", fact.sequence))
         self._add_acknowledgement(Acknowledgement(by, seen, fact.at, read_recorded_silences(fact), scope))
+
+    def _note_expiry(self, expired: dict[str, str], fact: PagingEvent) -> None:
+        self.expiries.add((expired["route"], datetime.fromisoformat(expired["at"])))
+        self.responsibility.expired[expired["route"]] = fact.sequence
 
     def _add_acknowledgement(self, acknowledgement: Acknowledgement) -> None:
         self.responsibility.acknowledge(acknowledgement)

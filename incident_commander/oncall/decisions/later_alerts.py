@@ -17,7 +17,7 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.oncall.notification import NAMED_PREFIX, Escalation, EscalationStep, NotifiedState
 from incident_commander.core.oncall.slack_names import find_aliases
 
-from ..routes.directory import list_channels
+from ..routes.directory import list_channels, select_step_rules
 from ..routes.routing import Chain, Routing, Step, list_first_channels
 from .addressing import JUST_PAGED, Envelope
 from .escalation import ChainProgress, ChannelToPage, walk_escalation_chain
@@ -178,7 +178,7 @@ class LaterAlerts:
         if holder is None:
             return ()
         cover = self._routing.recipients_of(holder.name, self._now) if holder.name in self._routing.by_name else ()
-        return tuple(person for person in dict.fromkeys((holder, *cover)) if person.is_reachable)
+        return select_step_rules([person for person in dict.fromkeys((holder, *cover)) if person.is_reachable])
 
     def _find_news(
         self,

@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 
+from incident_commander.core.base import JsonObject
 from incident_commander.core.oncall.notification import Escalation, EscalationStep, IncidentEscalations, QueuedPage
 
 from ..routes.directory import list_channels
@@ -68,6 +69,7 @@ class PagingPlan:
         holds: The step that holds back the alerts of each route, by the route's key.
         last_turns: Who had the last turn in each step that takes turns, before this plan.
         taken_turns: The turns that the pages in `due` take.
+        new_expiries: The events to record for the acknowledgements that have just expired.
         in_trial_mode: Whether real alerts are held back as if they were silenced.
         look_again_at: The next time at which this incident's paging state may change. It does not take routes' hours,
             shifts or silences into account, because these change for all incidents at once.
@@ -93,6 +95,7 @@ class PagingPlan:
     holds: dict[str, StepHold] = field(default_factory=dict)
     last_turns: LastTurns = field(default_factory=dict)
     taken_turns: dict[str, str] = field(default_factory=dict)
+    new_expiries: list[JsonObject] = field(default_factory=list)
     in_trial_mode: bool = False
     look_again_at: datetime | None = None
 

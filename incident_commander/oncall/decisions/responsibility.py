@@ -97,12 +97,14 @@ class Responsibility:
         assignment: The newest assignment, about which the new holder is notified.
         attended: The sequence number of the last event that someone handled by acknowledging or closing the incident.
             It is keyed by route, and the key None is for the whole incident.
+        expired: The sequence number of the event that says that a route's acknowledgement expired, until the next one.
     """
 
     acknowledgements: list[Acknowledgement] = field(default_factory=list)
     handovers: list[Assignment] = field(default_factory=list)
     assignment: Assignment | None = None
     attended: dict[str | None, int] = field(default_factory=dict)
+    expired: dict[str, int] = field(default_factory=dict)
 
     def find_last_attended(self, route: str) -> int:
         """Return the sequence number of the last event that someone has handled for the route with this key."""
@@ -116,6 +118,9 @@ class Responsibility:
         self.acknowledgements = [*(given for given in self.acknowledgements if given not in replaced), new]
         self.handovers = [left for handover in self.handovers if scope and (left := handover.without(scope))]
         self.attended |= dict.fromkeys(scope.routes if scope else (None,), new.seen)
+        # The page about an expiry is written before its event, but an answer to that page attends to the event too.
+        for route in self.expired.keys() & set(scope.routes if scope else self.expired):
+            self.attended[route] = max(new.seen, self.expired.pop(route))
 
     def hand_over(self, handover: Assignment) -> None:
         """Add a handover, which cancels the acknowledgements for its part of the incident."""

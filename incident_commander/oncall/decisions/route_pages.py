@@ -285,6 +285,8 @@ def _reason_to_start(routed: RouteAlerts, running: Escalation | None, attended: 
     severity = routed.lead.condition.severity
     if routed.handover is not None and (running is None or running.sequence <= routed.handover.sequence):
         return "handed_over"
+    if (expiry := routed.find_expiry(routed.forgotten)) and (running is None or running.started_at < expiry):
+        return "forgotten"
     if running is None:
         return "new"
     if not routed.unseen:

@@ -20,6 +20,9 @@ def describe_assignment(record: IncidentRecord) -> str:
     )
     if event.kind == "incident.handed_over":
         return f"{actor} handed this incident over to {person}, who has not acknowledged it yet.{reason}"
+    expiries = (later for later in record.of_kind("incident.released") if "expired" in later.payload)
+    if any(later.sequence > event.sequence and later.payload["by"] == event.payload["by"] for later in expiries):
+        return ""
     is_for_team = "scope" in event.payload and not record.incident.taken_by
     if event.payload.get("assigned") and is_for_team:
         return f"{actor} has acknowledged for one team on behalf of {person}, but another team is still being paged."

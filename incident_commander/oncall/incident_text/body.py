@@ -42,6 +42,7 @@ WHY_PAGED: dict[Change, str] = {
         "You are paged because nobody on this alert's route can be reached. Check their channels afterwards.\n"
     ),
     "new_alert": "This alert joined an acknowledged, snoozed or silenced incident, so it does not escalate.\n",
+    "forgotten": "You are paged because the acknowledgement has expired, and alerts are still firing.\n",
     "holder_unreachable": "You are paged because the person who acknowledged this incident cannot be reached.\n",
 }
 """The first line of a message to somebody who would not usually be paged for its alert."""

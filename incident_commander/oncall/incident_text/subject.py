@@ -27,6 +27,7 @@ _CHANGES: dict[Change, str] = {
     "back": "back",
     "worse": "now worse",
     "untaken": "not acknowledged",
+    "forgotten": "still firing, acknowledgement expired",
     "cause": "new diagnosis",
     "service": "more services affected",
     "model": "the model's conclusion",

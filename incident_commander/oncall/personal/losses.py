@@ -58,9 +58,8 @@ def _without_other_channel(routes: RoutingFile | None, account: str, connected: 
 
 
 def _has_working_channel(person: NotifiedPerson, connected: Collection[Method]) -> bool:
-    return any(
-        address is None or address.method in connected for address in map(parse_contact_address, person.destinations)
-    )
+    addresses = map(parse_contact_address, person.destinations)
+    return any(address is None or (address.method in connected and not address.needs_number) for address in addresses)
 
 
 def _after_invitation(account: str, devices: list[str], unreachable: str) -> ChannelLoss:

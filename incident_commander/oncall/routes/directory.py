@@ -2,10 +2,9 @@
 
 import logging
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from datetime import timedelta
-from itertools import islice
 from types import MappingProxyType
 from typing import Protocol
 
@@ -14,7 +13,7 @@ from incident_commander.core.privacy.log_access import LogAccess
 
 from ..channels.addresses import ContactAddress, Method, parse_contact_address
 from ..channels.channel import BadChannel, Channel, create_channels
-from .routing_file import RoutingFile
+from .routing_file import NotifiedPerson, RoutingFile, UrgentRules
 
 log = logging.getLogger(__name__)
 
@@ -64,14 +63,26 @@ class Recipient:
 
     Only a person can have several contacts, such as a push notification, then an SMS, and then a call.
 
+    A recipient stays equal to itself whichever rules are selected.
+
     Attributes:
         contacts: The contacts that have a working channel. If there is none, it holds one contact without channels.
+        urgent_contacts: Those of the person's urgent rules. Without any, `contacts` are used for urgent pages too.
+        needs_number: The calls and texts that are skipped, because the person has no phone number.
     """
 
     name: str
-    contacts: tuple[Contact, ...]
+    contacts: tuple[Contact, ...] = field(compare=False)
     is_person: bool
     addresses: tuple[PagedAddress, ...] = field(default=(), compare=False)
+    urgent_contacts: tuple[Contact, ...] = field(default=(), compare=False)
+    needs_number: tuple[Method, ...] = field(default=(), compare=False)
+
+    def select_rules(self, *, urgent: bool) -> "Recipient":
+        """Return the recipient with only their urgent or their ordinary contacts. A second call changes nothing."""
+        if not self.urgent_contacts:
+            return self
+        return replace(self, contacts=self.urgent_contacts if urgent else self.contacts, urgent_contacts=())
 
     @property
     def unconnected(self) -> frozenset[Method]:
@@ -85,7 +96,7 @@ class Recipient:
 
     @property
     def channels(self) -> tuple[str, ...]:
-        return tuple(channel for contact in self.contacts for channel in contact.channels)
+        return tuple(dict.fromkeys(list_channels((*self.contacts, *self.urgent_contacts))))
 
     @property
     def distinct_addresses(self) -> tuple[PagedAddress, ...]:
@@ -119,21 +130,27 @@ class PagingAccount:
 _NO_ACCOUNT = PagingAccount("", Rights())
 _NO_CONTACTS = (((), timedelta()),)
 
+_WrittenContacts = tuple[tuple[Sequence[str], timedelta], ...]
+"""The URLs and addresses of each contact, with its delay."""
+_Use = tuple[str, int]
+"""A URL or an address, and how often the same rules have used it before. Each use has a channel of its own."""
+_Plan = list[tuple[list[_Use], timedelta]]
+
 
 @dataclass(frozen=True, slots=True)
 class _Source:
     """Everything from which a recipient's channels are created.
 
     Attributes:
-        contacts: The URLs and addresses of each contact, with its delay.
         senders: The services through which addresses are paged.
         channel_state: See `PagingAccount`.
     """
 
     is_person: bool
-    contacts: tuple[tuple[Sequence[str], timedelta], ...]
+    contacts: _WrittenContacts
     senders: Senders
     channel_state: object = None
+    urgent_contacts: _WrittenContacts = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -224,8 +241,9 @@ class Directory:
         named = {}
         for name, person in file.people.items():
             account = self._accounts.get(person.account.casefold(), _NO_ACCOUNT)
-            contacts = ((person.notify, timedelta()), *((each.notify, each.after) for each in person.then))
-            source = _Source(True, contacts, self._senders_for(person.destinations), account.channel_state)
+            senders = self._senders_for(person.destinations)
+            urgent = _list_contacts(person.urgent) if person.urgent else ()
+            source = _Source(True, _list_contacts(person), senders, account.channel_state, urgent)
             named[name] = self._add(name, source, account, known)
         for name, urls in file.channels.items():
             source = _Source(False, ((urls, timedelta()),), self._senders_for(urls))
@@ -269,49 +287,111 @@ def list_first_channels(recipients: Iterable[Recipient]) -> tuple[str, ...]:
     return tuple(channel for each in recipients for channel in each.contacts[0].channels)
 
 
-def _create(name: str, source: _Source, account: PagingAccount) -> _Entry:
-    """Create a recipient and its channels. The account's own channels join its first contact.
+def select_step_rules(recipients: Iterable[Recipient], *, urgent: bool = True) -> tuple[Recipient, ...]:
+    """Return the recipients with only their urgent or their ordinary rules, unless theirs are selected already."""
+    return tuple(recipient.select_rules(urgent=urgent) for recipient in recipients)
 
-    A contact without a working channel is left out, and the next one takes its place and its delay.
+
+def _list_contacts(rules: NotifiedPerson | UrgentRules) -> _WrittenContacts:
+    return ((rules.notify, timedelta()), *((later.notify, later.after) for later in rules.then))
+
+
+def _create(name: str, source: _Source, account: PagingAccount) -> _Entry:
+    """Create a recipient and its channels, which its ordinary and urgent rules share.
+
+    If one set of rules has no working channel, the other one is used in its place.
     """
-    made, addresses = _channels(name, source)
-    contacts: list[Contact] = []
-    channels: list[Channel] = []
-    skipped_delay: timedelta | None = None
-    for number, (written, own_delay) in enumerate(source.contacts):
-        own = [*filter(None, islice(made, len(written))), *(() if number else account.make_channels())]
-        delay = own_delay if skipped_delay is None else skipped_delay
-        skipped_delay = None if own else delay
-        if own:
-            _assign(own, name, is_person=source.is_person, is_later_contact=bool(contacts))
-            channels += own
-            contacts.append(Contact(tuple(channel.name for channel in own), delay))
+    number = _find_number(source, account)
+    plans = [_plan_uses(written, number, account) for written in (source.contacts, source.urgent_contacts)]
+    uses: dict[_Use, None] = {}
+    for own, _ in (*plans[0], *plans[1]):
+        uses |= dict.fromkeys(own)
+    made, addresses, needs_number = _create_channels(name, list(uses), source.senders)
+    of_account = account.make_channels()
+    channels = [*made.values(), *of_account]
+    for channel in channels:
+        channel.name, channel.person = f"{name}: {channel.name}", name if source.is_person else ""
+    ordinary, urgent = (_build_contacts(plan, made, of_account) for plan in plans)
+    first = list_channels((*ordinary[:1], *urgent[:1]))
+    for channel in channels:
+        channel.is_later_contact = channel.name not in first
     personal = (PagedAddress(each, f"{name}: {own}", is_personal=True) for own, each in account.addresses.items())
-    recipient = Recipient(name, tuple(contacts) or (Contact(()),), source.is_person, (*personal, *addresses))
+    contacts = ordinary or urgent or (Contact(()),)
+    recipient = Recipient(name, contacts, source.is_person, (*personal, *addresses), urgent, needs_number)
     return _Entry(source, recipient, channels)
 
 
-def _channels(name: str, source: _Source) -> tuple[Iterator[Channel | None], list[PagedAddress]]:
-    """Return the channel of each URL and address in order, and the addresses. An unconnected address has None."""
-    entries = [(each, parse_contact_address(each)) for written, _ in source.contacts for each in written]
-    urls = [each for each, address in entries if address is None]
+def _find_number(source: _Source, account: PagingAccount) -> str:
+    """Return a person's first phone number in the routes, or else in their account. It is empty if they have none."""
+    addresses: list[ContactAddress | None] = []
+    for entries, _ in (*source.contacts, *source.urgent_contacts):
+        addresses += map(parse_contact_address, entries)
+    known = filter(None, (*addresses, *account.addresses.values()))
+    return next((address.recipient for address in known if address.method != "email" and not address.needs_number), "")
+
+
+def _plan_uses(contacts: _WrittenContacts, number: str, account: PagingAccount) -> _Plan:
+    """Return the uses of each contact, with the person's number in each call and text that was written without one."""
+    plan: _Plan = []
+    counts = Counter[str]()
+    for entries, delay in contacts:
+        uses = []
+        for written in entries:
+            entry, address = written, parse_contact_address(written)
+            if address and address.needs_number:
+                address = replace(address, recipient=number)
+                if not plan and address in account.addresses.values():
+                    continue  # The account's own channel already pages this number at the same time.
+                entry = address.written
+            uses.append((entry, counts[entry]))
+            counts[entry] += 1
+        plan.append((uses, delay))
+    return plan
+
+
+def _build_contacts(plan: _Plan, made: Mapping[_Use, Channel], of_account: Sequence[Channel]) -> tuple[Contact, ...]:
+    """Return the contacts of one set of rules. The account's own channels join the first one.
+
+    A contact without a working channel is left out, and the next one takes its place and its delay.
+    """
+    contacts: list[Contact] = []
+    skipped_delay: timedelta | None = None
+    for place, (uses, own_delay) in enumerate(plan):
+        own = [*(made[use] for use in uses if use in made), *(() if place else of_account)]
+        delay = own_delay if skipped_delay is None else skipped_delay
+        skipped_delay = None if own else delay
+        if own:
+            contacts.append(Contact(tuple(channel.name for channel in own), delay))
+    return tuple(contacts)
+
+
+def _create_channels(
+    name: str, uses: Sequence[_Use], senders: Senders
+) -> tuple[dict[_Use, Channel], list[PagedAddress], tuple[Method, ...]]:
+    """Return the channel of each use that can be paged, the addresses, and the methods that need a number."""
+    parsed = {use: parse_contact_address(use[0]) for use in uses}
+    urls = [entry for (entry, _), address in parsed.items() if address is None]
     of_urls = iter(create_channels(urls, f"correct {name!r} in IC_NOTIFY_FILE"))
-    channels: list[Channel | None] = []
+    channels: dict[_Use, Channel] = {}
     addresses: list[PagedAddress] = []
+    needs_number: dict[Method, None] = {}
     counts = Counter[Method]()
-    for _, address in entries:
+    for use, address in parsed.items():
         if address is None:
-            channels.append(next(of_urls))
-            continue
-        counts[address.method] += 1
-        own_name = METHOD_NAMES[address.method] + (f" ({number})" if (number := counts[address.method]) > 1 else "")
-        channels.append(channel := _address_channel(address, own_name, source.senders))
-        addresses.append(PagedAddress(address, f"{name}: {own_name}", is_connected=channel is not None))
-    return iter(channels), addresses
+            channels[use] = next(of_urls)
+        elif address.needs_number:
+            needs_number[address.method] = None
+        else:
+            counts[address.method] += 1
+            own_name = METHOD_NAMES[address.method] + (f" ({count})" if (count := counts[address.method]) > 1 else "")
+            if channel := _address_channel(address, own_name, senders):
+                channels[use] = channel
+            addresses.append(PagedAddress(address, f"{name}: {own_name}", is_connected=use in channels))
+    return channels, addresses, tuple(needs_number)
 
 
 def _address_channel(address: ContactAddress, name: str, senders: Senders) -> Channel | None:
-    if address.needs_number or address.method not in senders:
+    if address.method not in senders:
         return None
     try:
         channel = senders[address.method].channel(address.recipient)
@@ -320,9 +400,3 @@ def _address_channel(address: ContactAddress, name: str, senders: Senders) -> Ch
         return None
     channel.name = name
     return channel
-
-
-def _assign(channels: Iterable[Channel], name: str, *, is_person: bool, is_later_contact: bool) -> None:
-    for channel in channels:
-        channel.name, channel.person = f"{name}: {channel.name}", name if is_person else ""
-        channel.is_later_contact = is_later_contact

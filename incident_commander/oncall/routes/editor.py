@@ -339,7 +339,7 @@ def _is_address(written: str, key: str) -> bool:
 
 
 def _owner(key: str) -> str:
-    return redact_urls(key).partition(".")[2].removesuffix(".notify").removesuffix(".then")
+    return redact_urls(key).partition(".")[2].removesuffix(".notify").removesuffix(".then").removesuffix(".urgent")
 
 
 def _channel_url(url: str, key: str) -> str:

@@ -44,6 +44,7 @@ class EscalationPreview(Value):
     Attributes:
         rounds: The number of passes through the steps. It is null if they repeat until somebody acknowledges.
         waits: Whether the route notifies nobody during its hours, so that its alerts wait until those hours end.
+        page_again_after_minutes: How long an acknowledgement lasts. It is left out if acknowledgements do not expire.
     """
 
     number: int
@@ -52,6 +53,7 @@ class EscalationPreview(Value):
     steps: tuple[EscalationStepPreview, ...]
     rounds: int | None
     waits: bool = Field(default=False, exclude_if=lambda waits: not waits)
+    page_again_after_minutes: float | None = Field(default=None, exclude_if=lambda minutes: minutes is None)
 
 
 def preview_escalations(
@@ -79,6 +81,11 @@ def preview_alert_routes(routing: Routing, labels: Mapping[str, str], now: datet
     numbers = {id(route): number for number, route in enumerate(routing.file.routes, 1)}
     taken = routing.routes_for(criteria, now)
     return tuple(_escalation(routing, numbers[id(route)], route, now, criteria.severity) for route in taken)
+
+
+def describe_paging_again(minutes: float) -> str:
+    """Return the sentence that explains a route's `page_again_after_minutes`."""
+    return f"If alerts still fire {format_duration(60 * minutes)} after an acknowledgement, the steps start again."
 
 
 def list_routing_risks(before: Routing, after: Routing, now: datetime) -> tuple[str, ...]:
@@ -124,8 +131,8 @@ def _has_listed_channel(routing: Routing, name: str) -> bool:
     """Return whether the routes list a URL for a person, or an address whose service is connected."""
     if routing.file is None or name not in routing.file.people:
         return False
-    skipped = sum(not each.is_connected for each in routing.by_name[name].addresses)
-    return len(routing.file.people[name].destinations) > skipped
+    has_address = any(paged.is_connected and not paged.is_personal for paged in routing.by_name[name].addresses)
+    return has_address or any("://" in entry for entry in routing.file.people[name].destinations)
 
 
 def _newly(
@@ -202,4 +209,5 @@ def _escalation(
         steps=tuple(steps),
         rounds=chain.rounds,
         waits=waits,
+        page_again_after_minutes=route.page_again_after_minutes,
     )

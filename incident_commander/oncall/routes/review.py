@@ -24,7 +24,7 @@ from .preview import (
 from .reloading import compare_routes
 from .routing import Routing
 from .routing_file import RoutingError, RoutingFile
-from .unconnected import check_unconnected_addresses, summarise_people
+from .unconnected import check_unconnected_addresses, describe_missing_numbers, summarise_people
 
 MAX_LISTED = 200
 """How many changed shifts a preview lists, and how many effects on shifts and backups."""
@@ -142,7 +142,7 @@ def _mistakes(draft: Routing, now: datetime) -> Iterator[str]:
         is_known = draft.on_call.is_known(name)
         problems = draft.on_call.problems(name, now) if is_known else ("Its shifts are read after you save.",)
         yield from (f"Schedule {name}: {each}" for each in problems)
-    yield from filter(None, [check_unconnected_addresses(draft.directory)])
+    yield from filter(None, [check_unconnected_addresses(draft.directory), describe_missing_numbers(draft.directory)])
     names = [name for name, each in draft.by_name.items() if not each.is_reachable and not each.unconnected]
     if names:
         problem = "has no channel and is skipped" if len(names) == 1 else "have no channel and are skipped"

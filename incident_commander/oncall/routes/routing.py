@@ -2,17 +2,17 @@
 
 import asyncio
 import copy
-from collections.abc import Hashable, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from incident_commander.core.alert import Severity
+from incident_commander.core.alert import URGENT, Severity
 
 from ..channels.channel import Channel
 from ..duty.roster import WEEK, OnCall
 from ..matching import RouteCriteria as RouteCriteria
 from .choosing import choose_routes
-from .directory import NO_SENDERS, Directory, PagingAccount, Senders
+from .directory import NO_SENDERS, Directory, PagingAccount, Senders, select_step_rules
 from .directory import Contact as Contact
 from .directory import Recipient as Recipient
 from .directory import list_first_channels as list_first_channels
@@ -56,6 +56,10 @@ class Chain:
     options: tuple[StepOptions, ...] = ()
     alert_times: tuple[datetime, ...] = ()
     began_at: datetime | None = None
+
+    def __post_init__(self) -> None:
+        # A step pages by one set of rules. Where none was chosen, as in a handover or the fallback, it is urgent.
+        object.__setattr__(self, "steps", tuple(map(select_step_rules, self.steps)))
 
     @property
     def wait(self) -> timedelta:
@@ -194,7 +198,10 @@ class Routing:
         """
         turns = turns or {}
         notify, *then = (turns.get(index, names) for index, names in enumerate(route.step_names))
-        later = [self._list_recipients(names, now) for names in then]
+        later = [
+            _apply_rules(self._list_recipients(names, now), route, index, severity)
+            for index, names in enumerate(then, 1)
+        ]
         names = [member for name in notify for member in self._first_members(name, now)]
         shifts = (
             {} if route.is_urgent_at(severity) else {name: at for name in names if (at := self._gap_end(name, now))}
@@ -206,10 +213,8 @@ class Routing:
         if 0 in turns and not _has_person(first):
             first += next(filter(_has_person, later), ())
         waits_until = None if _has_person(first) else min(shifts.values(), default=None)
-        steps = (
-            tuple(dict.fromkeys(first)),
-            *(() if waits_until or set(step) <= set(first) else step for step in later),
-        )
+        first_step = _apply_rules(tuple(dict.fromkeys(first)), route, 0, severity)
+        steps = (first_step, *(() if waits_until or _adds_nothing(step, first_step) else step for step in later))
         waits = tuple(timedelta(minutes=each) for each in route.wait_minutes)
         return Chain(steps, waits, self._rounds(route), waits_until, self._is_unstaffed(route, now))
 
@@ -271,9 +276,14 @@ class Routing:
     def recipients(self, criteria: RouteCriteria, now: datetime) -> Recipients:
         """Return the initial channels and the escalation channels for an alert at the given time."""
         chain = self.chain(self.route_for(criteria, now), now)
-        first, *then = (list_first_channels(step) for step in chain.steps)
+        list_first = list_first_channels if criteria.severity in URGENT else self.list_ordinary_channels
+        first, *then = (list_first(step) for step in chain.steps)
         waits = (chain.wait, *(wait for step, wait in zip(then, chain.waits[1:], strict=True) if step))
         return Recipients((*first, *self.always), tuple(step for step in then if step), chain.wait, waits[:-1])
+
+    def list_ordinary_channels(self, recipients: Iterable[Recipient]) -> tuple[str, ...]:
+        """Return the first channels of these recipients' ordinary rules, for a message that is not a page."""
+        return list_first_channels(self.by_name.get(recipient.name, recipient) for recipient in recipients)
 
     def state_at(self, now: datetime) -> Hashable:
         """Return a value that changes whenever the routes file, the active routes or the people on call change."""
@@ -350,6 +360,18 @@ class Routing:
         if self.on_call is not None:
             self.on_call.direct_groups = file.direct_groups if file else ()
         self._revision += 1
+
+
+def _apply_rules(step: Step, route: Route, place: int, severity: Severity) -> Step:
+    """Return a step's recipients with the rules that it uses. `place` is the step's index in the route."""
+    if rules := route.step_options[place].rules:
+        return select_step_rules(step, urgent=rules == "urgent")
+    return select_step_rules(step, urgent=route.is_urgent_at(severity))
+
+
+def _adds_nothing(step: Step, first: Step) -> bool:
+    """Return whether the first step already pages all recipients of a later one, on the same contacts."""
+    return {(paged, paged.contacts) for paged in step} <= {(paged, paged.contacts) for paged in first}
 
 
 def _has_person(recipients: Sequence[Recipient]) -> bool:

@@ -14,7 +14,7 @@ from incident_commander.core.base import Value
 from incident_commander.core.files.toml import TomlFile, explain_validation_error
 from incident_commander.core.files.toml_text import find_toml_line, suggest_similar_word
 
-from ..channels.addresses import normalise_notify_entry
+from ..channels.addresses import normalise_notify_entry, parse_contact_address
 from ..importable import Importable
 from ..matching import (
     Matcher,
@@ -39,6 +39,12 @@ Destinations = Annotated[
 
 
 Urls = Annotated[Destinations, Field(min_length=1)]
+
+
+def _require_number(entries: tuple[str, ...]) -> tuple[str, ...]:
+    if any(address and address.needs_number for address in map(parse_contact_address, entries)):
+        raise ValueError("a shared channel's call or text needs a phone number, as in sms:+14155550123")
+    return entries
 
 
 class LaterContact(Value):
@@ -110,7 +116,7 @@ class RoutingFile(Value):
     """The contents of the routes file. `choosing.py` finds the routes that an alert takes."""
 
     people: dict[str, NotifiedPerson] = {}
-    channels: dict[str, Urls] = {}
+    channels: dict[str, Annotated[Urls, AfterValidator(_require_number)]] = {}
     schedules: dict[str, Schedule] = {}
     teams: dict[str, Team] = Field(default={}, exclude_if=lambda teams: not teams)
     routes: tuple[Route, ...] = Field(min_length=1)

@@ -1,4 +1,4 @@
-"""Warns of the phone numbers and email addresses that are skipped, because no service is connected for them."""
+"""Warns of the phone numbers and email addresses that are skipped, and of the calls and texts without a number."""
 
 from collections.abc import Mapping, Sequence
 
@@ -26,6 +26,15 @@ def check_unconnected_addresses(directory: Directory) -> str:
     if lost := [each.name for each in affected if not each.is_reachable]:
         sentences.append(f"{summarise_people(lost)} cannot be paged at all.")
     return " ".join((*filter(None, sentences), ADVICE))
+
+
+def describe_missing_numbers(directory: Directory) -> str:
+    """Return one warning about all calls and texts that have no phone number. It is empty if there are none."""
+    names = [person.name for person in directory.by_name.values() if person.needs_number]
+    if not names:
+        return ""
+    needs = "needs a phone number" if len(names) == 1 else "need phone numbers"
+    return f"{summarise_people(names)} {needs}. Until then, their calls and texts are skipped."
 
 
 def summarise_people(names: Sequence[str]) -> str:

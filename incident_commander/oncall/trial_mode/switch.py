@@ -143,8 +143,7 @@ class TrialModeSwitch:
 
     def _channels_of(self, recipients: Iterable[Recipient], shared: Iterable[str] = ()) -> list[str]:
         """Return each recipient's first channels, except for paging services, where a message opens an incident."""
-        first = (next((each.channels for each in one.contacts if each.channels), ()) for one in recipients)
-        names = dict.fromkeys((*(name for channels in first for name in channels), *shared))
+        names = dict.fromkeys((*self._notifications.routing.list_ordinary_channels(recipients), *shared))
         return [name for name in names if not self._notifications.routing.channels[name].keeps_incidents]
 
     async def _tell(self, unit: Unit, channels: list[str], subject: str, body: str) -> None:

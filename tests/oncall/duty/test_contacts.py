@@ -19,6 +19,12 @@ UNUSUAL = {
         {"after_minutes": 0.2, "notify": [CALL]},
     ],
 }
+IMPORTED = {
+    "notify": [EMAIL],
+    "then": [],
+    "urgent": {"notify": ["call:"], "then": [{"after_minutes": 5, "notify": ["sms:", URL]}]},
+}
+NUMBERLESS = {"notify": ["call:"], "then": [{"after_minutes": 5, "notify": [EMAIL, "call:"]}]}
 
 
 def edited(person, **answers):
@@ -27,7 +33,8 @@ def edited(person, **answers):
     form = FORMS["person"](draft, "ana")
     shown = {each.name: each.value for each in form.fields}
     form.submit(shown | answers)
-    return {key: draft.routes["people"]["ana"][key] for key in ("notify", "then")}, shown
+    after = draft.routes["people"]["ana"]
+    return {key: after[key] for key in ("notify", "then", "urgent") if key in after}, shown
 
 
 def test_both_forms_offer_a_text_after_two_minutes_and_a_call_after_five():
@@ -68,3 +75,32 @@ def test_a_new_number_also_replaces_a_repeated_call():
 def test_a_mistake_is_explained(answers, says):
     with pytest.raises(ValueError, match=says):
         edited(USUAL, **answers)
+
+
+@pytest.mark.parametrize("person", [IMPORTED, NUMBERLESS])
+def test_calls_and_texts_without_a_number_keep_their_places_and_get_the_number(person):
+    assert edited(person)[0] == person
+    after, _ = edited(person, phone="+14155550123")
+    assert str(after) == str(person).replace("call:", CALL).replace("sms:", SMS)
+    assert edited(after)[0] == after
+
+
+def test_urgent_rules_are_added_and_removed():
+    after, _ = edited(USUAL, urgent="own", **{"urgent-at-call": "0", "urgent-at-sms": "1"})
+    assert after == USUAL | {"urgent": {"notify": [CALL], "then": [{"after_minutes": 1, "notify": [SMS]}]}}
+    assert edited(after, urgent="")[0] == USUAL
+    with pytest.raises(ValueError, match="at least one time"):
+        edited(USUAL, urgent="own")
+
+
+def test_the_form_of_a_route_sets_when_acknowledgements_expire():
+    draft = RoutesDraft({"people": {"ana": USUAL}, "routes": [{"notify": ["ana"]}]}, [], get_utc_now())
+
+    def submit(minutes):
+        form = FORMS["route"](draft, "1")
+        form.submit({field.name: field.value for field in form.fields} | {"page_again_after_minutes": minutes})
+        return draft.routes["routes"][0].get("page_again_after_minutes")
+
+    assert [submit(""), submit("30"), submit("")] == [None, 30, None]
+    with pytest.raises(ValueError, match="Acknowledgements expire after"):
+        submit("0")

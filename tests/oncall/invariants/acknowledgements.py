@@ -90,7 +90,8 @@ class Acknowledgements(Alerts):
         """Note that one team's alerts in an alert's incident were acknowledged."""
         for name in self.alerts_with(key):
             self.firing[name].seen |= name in own
-            self.firing[name].acknowledged |= self.is_covered(name, own)
+            if self.is_covered(name, own):
+                self.firing[name].acknowledged, self.firing[name].acknowledged_at = True, self.team.now
 
     @contextmanager
     def handover(self, key, *, all_teams=True):

@@ -17,7 +17,7 @@ from hypothesis.stateful import RuleBasedStateMachine
 from incident_commander.alerts.grouping import placement
 
 from ..team import team
-from .organisation import COVERS, DECLARED, LABELS, RANK, ROUTES, SERVICES, SILENCES, chains
+from .organisation import ACKNOWLEDGEMENT_LASTS, COVERS, DECLARED, LABELS, RANK, ROUTES, SERVICES, SILENCES, chains
 from .watched_team import WatchedTeam
 
 
@@ -29,6 +29,7 @@ class Firing:
         outage_began_at: Since when its route has had alerts of at least this severity without a break.
         seen: Whether somebody has acknowledged this very alert.
         acknowledged: Whether somebody saw it, or saw an outage of its route that still includes it.
+        acknowledged_at: When somebody last did so.
         predates_pause: Whether it was firing when somebody snoozed or silenced its incident.
     """
 
@@ -39,6 +40,7 @@ class Firing:
     closed_until: datetime | None = None
     seen: bool = False
     acknowledged: bool = False
+    acknowledged_at: datetime | None = None
     predates_pause: bool = False
 
 
@@ -119,7 +121,15 @@ class Model(RuleBasedStateMachine):
             action.close()
             raise
         self.team.clock.at += timedelta(microseconds=1)
-        return self.runner.run(action)
+        result = self.runner.run(action)
+        self._note_expiries()
+        return result
+
+    def _note_expiries(self):
+        for key, alert in self.firing.items():
+            expires = alert.acknowledged and self.route(key) == "data"
+            if expires and alert.acknowledged_at + ACKNOWLEDGEMENT_LASTS <= self.team.now:
+                alert.seen = alert.acknowledged = False
 
     def settle(self):
         """Let paging react to what has just been done."""
@@ -237,6 +247,9 @@ class Model(RuleBasedStateMachine):
         outage_began_at = min((each.outage_began_at for each in outage), default=now)
         is_covered = any(each.acknowledged for each in outage)
         self.firing[key] = Firing(severity, incident, now, outage_began_at, acknowledged=is_covered)
+        self.firing[key].acknowledged_at = max(
+            (other.acknowledged_at for other in outage if other.acknowledged), default=None
+        )
         self.arrivals.add((incident, LABELS.get(key, {}).get("alertname", key)))
         if key == DECLARED:
             self.asked_by_hand.add(incident)
@@ -247,6 +260,7 @@ class Model(RuleBasedStateMachine):
         for name in alerts:
             self.firing[name].seen = name in (heard or alerts)
             self.firing[name].acknowledged = self.firing[name].seen or self.is_covered(name, heard)
+            self.firing[name].acknowledged_at = self.team.now
         self.handovers.pop(self.firing[key].incident, None)
 
     def note_interruption(self, key):

@@ -7,9 +7,14 @@ from hypothesis import strategies as st
 
 from ..duty.away import rotation
 
+ACKNOWLEDGEMENT_LASTS = timedelta(minutes=30)
+"""On the route of `data`. Acknowledgements on the other routes never expire."""
+_EXPIRY = f"page_again_after_minutes = {ACKNOWLEDGEMENT_LASTS.seconds // 60}"
+
 ROUTES = f"""
-people.ana.notify = "sms:+14155550101"
-people.ana.then = [{{ after_minutes = 2, notify = "call:+14155550101" }}]
+people.ana.notify = "json://ana.example"
+people.ana.urgent.notify = "sms:+14155550101"
+people.ana.urgent.then = [{{ after_minutes = 2, notify = "call:" }}]
 people.ben.notify = "call:+14155550102"
 people.cy.notify = "json://cy.example"
 people.dba.notify = "json://dba.example"
@@ -17,22 +22,25 @@ people.dba.then = [
   {{ after_minutes = 2, notify = "+1 (415) 555-0103" }},
   {{ after_minutes = 4, notify = "call:+14155550103" }},
 ]
-people.eva.notify = "json://eva.example"
+people.eva.notify = "call:"
+people.eva.then = [{{ after_minutes = 3, notify = "json://eva.example" }}]
 people.finn.notify = "sms:+14155550104"
+people.finn.urgent.notify = "call:"
 people.gus.notify = "json://gus.example"
 people.hana.notify = "sms:+14155550105"
 people.kim.notify = "json://kim.example"
 people.ivo.notify = "sms:+14155550106"
 people.jo.notify = "json://jo.example"
 people.lou.notify = "json://lou.example"
-people.rex.notify = "sms:+14155550107"
-people.rex.then = [{{ after_minutes = 2, notify = "call:+14155550107" }}]
+people.rex.notify = "json://rex.example"
+people.rex.urgent.notify = "sms:+14155550107"
+people.rex.urgent.then = [{{ after_minutes = 2, notify = "call:+14155550107" }}]
 people.zoe.notify = "json://zoe.example"
 people.una.notify = []
 teams.leads = ["ivo", "jo"]
 {rotation("data", "hana", "kim")}
 routes = [
-  {{ matchers = 'team=~"da.*"', notify = "data", then = "leads", take_within_minutes = [3, 5] }},
+  {{ matchers = 'team=~"da.*"', notify = "data", then = "leads", take_within_minutes = [3, 5], {_EXPIRY} }},
   {{ services = "batch", notify = [] }},
   {{ services = "db", hours = "Mon-Sun 12:20-13:00 UTC", notify = [] }},
   {{ services = "db", notify = "dba", then = "eva", take_within_minutes = 5 }},
@@ -50,7 +58,10 @@ CONTACTS = {
     **{name: {f"{name} text": 0} for name in ("finn", "hana", "ivo")},
     **{name: {f"{name} push": 0} for name in ("cy", "eva", "gus", "kim", "jo", "lou", "zoe")},
 }
-"""Each person's contacts in order, with the minutes that pass after the previous one."""
+"""Each person's contacts in order, with the minutes that pass after the previous one.
+
+They are the urgent rules of Ana and Rex, and the ordinary rules of Finn. Eva has no number, so her call is skipped.
+"""
 COVERS = {"hana": "kim", "jo": "lou"}
 """Who may cover for Hana, who is on call for `data`, and for Jo, whom the team `leads` names."""
 UNRELIABLE = ["ana text", "ana call", "ben call", "dba push", "dba text", "finn text", "rex text"]

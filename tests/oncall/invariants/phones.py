@@ -244,7 +244,8 @@ class Phones(TrialMode):
             if is_whole and key not in heard:
                 alert.seen = False
             alert.seen |= key in own and alert.began_at <= page.queued_at
-            alert.acknowledged |= alert.outage_began_at <= page.queued_at and self.is_covered(key, own)
+            if alert.outage_began_at <= page.queued_at and self.is_covered(key, own):
+                alert.acknowledged, alert.acknowledged_at = True, self.team.now
 
     def _note_escalated(self, page):
         for each in page.escalation.this_round(len(self.chain(page.escalation.route).steps)):

@@ -22,8 +22,9 @@ from incident_commander.oncall.phone_health import PhoneHealth
 from incident_commander.oncall.predictions.explaining import RoutingPeriod, simulate_alert_paging
 from incident_commander.oncall.replies.sent_pages import SentPages
 from incident_commander.oncall.routes.doubtful_numbers import describe_doubtful_numbers
+from incident_commander.oncall.routes.preview import describe_paging_again
 from incident_commander.oncall.routes.routing import Routing
-from incident_commander.oncall.routes.unconnected import check_unconnected_addresses
+from incident_commander.oncall.routes.unconnected import check_unconnected_addresses, describe_missing_numbers
 from incident_commander.oncall.sent_fields import apply_example_integration
 from incident_commander.oncall.tested_addresses import record_tests
 from incident_commander.server.connections import create_routing, load_service_names
@@ -115,7 +116,11 @@ def explain_command(
     typer.echo(_read_as(condition, began_at))
     if stored.trial_mode is not None:
         typer.echo(f"Warning: {stored.trial_mode.headline} The following applies when paging resumes.")
-    of_addresses = check_unconnected_addresses(routing.directory), describe_doubtful_numbers(routing.directory)
+    of_addresses = (
+        check_unconnected_addresses(routing.directory),
+        describe_missing_numbers(routing.directory),
+        describe_doubtful_numbers(routing.directory),
+    )
     warnings = (*routing.file.warnings, *of_addresses) if routing.file else ()
     for warning in filter(None, warnings):
         typer.echo(f"Warning: {warning}")
@@ -199,6 +204,8 @@ def _lines(period: RoutingPeriod, routing: Routing, began_at: datetime) -> Itera
         rounds = routing.chain(period.route, period.repeats_at).rounds
         until = "until somebody acknowledges" if rounds is None else text.format_count(rounds - 1, "time")
         yield f"  {clock(period.repeats_at)}  The chain starts again. It is repeated {until}."
+    if period.pages and (minutes := period.route.page_again_after_minutes):
+        yield f"  {describe_paging_again(minutes)}"
 
 
 def _route_lines(period: RoutingPeriod, routing: Routing, start: str) -> Iterator[str]:

@@ -29,7 +29,9 @@ async def queue_drill_page(unit: Unit, drill: Drill, name: str, notifications: N
     if await load_active_trial_mode(unit, drill.started_at):
         return drill.with_links({"page": LinkResult.failed(_TRIAL_MODE)})
     link, body = notifications.links.link(drill.id, person.name, drill.started_at), _write_body(drill)
-    page = build_installation_notice(SUBJECT, body, "critical", list_first_channels([person]), drill.started_at)
+    page = build_installation_notice(
+        SUBJECT, body, "critical", list_first_channels([person.select_rules(urgent=True)]), drill.started_at
+    )
     # If its channel is removed, the step of an escalation fails. Any other message would go to the people on call.
     steps = (EscalationStep(route=drill.id, started_at=drill.started_at, step=0),)
     deliveries = tuple(delivery.updated({"pages": steps}) for delivery in page.deliveries)

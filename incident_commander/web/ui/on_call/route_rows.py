@@ -2,7 +2,7 @@
 
 from incident_commander.core.base import Value
 from incident_commander.core.texts import wording as text
-from incident_commander.oncall.routes.preview import EscalationPreview, EscalationStepPreview
+from incident_commander.oncall.routes.preview import EscalationPreview, EscalationStepPreview, describe_paging_again
 from incident_commander.oncall.schedules.wording import format_people
 
 MAX_OPEN_CHARACTERS = 45
@@ -43,6 +43,8 @@ def build_route_row(route: EscalationPreview) -> RouteRow:
         ending = "The steps repeat until somebody acknowledges."
     else:
         ending = f"The steps are repeated {text.format_count(route.rounds - 1, 'time')}." if route.rounds > 1 else ""
+    if route.steps and route.page_again_after_minutes:
+        ending = f"{ending} {describe_paging_again(route.page_again_after_minutes)}".strip()
     conditions = route.conditions or ("All alerts" if route.number == 1 else "All other alerts")
     return RouteRow(
         number=str(route.number),

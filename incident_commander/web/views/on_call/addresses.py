@@ -55,7 +55,10 @@ def build_address_rows(
     recipient: Recipient, tested: TestedAddresses, phones: PhoneFailures = NO_FAILURES, *, is_admin: bool
 ) -> list[AddressRow]:
     """Return a person's addresses in the order in which they are paged, with the result of their last test page."""
-    return [_address_row(paged, tested, phones, is_admin=is_admin) for paged in recipient.distinct_addresses]
+    rows = [_address_row(paged, tested, phones, is_admin=is_admin) for paged in recipient.distinct_addresses]
+    for method in recipient.needs_number:
+        rows.append(AddressRow(label=METHOD_LABELS[method], status="Number needed", state="skipped"))
+    return rows
 
 
 def build_provider_rows(

@@ -20,7 +20,7 @@ from incident_commander.oncall.duty.threads import compute_in_thread
 from incident_commander.oncall.phone_health import describe_failures
 from incident_commander.oncall.routes.doubtful_numbers import describe_doubtful_numbers
 from incident_commander.oncall.routes.routing import Routing
-from incident_commander.oncall.routes.unconnected import check_unconnected_addresses
+from incident_commander.oncall.routes.unconnected import check_unconnected_addresses, describe_missing_numbers
 from incident_commander.oncall.schedules.model import Schedule
 from incident_commander.oncall.service import Notifications
 
@@ -194,13 +194,14 @@ def _with_routes(
         return part.list_shown(file, section) if isinstance(part, OnCallListing) else list(getattr(file, section))[part]
 
     longest = max(len(file.schedules), len(file.people), len(file.channels), len(file.teams))
+    of_numbers = describe_missing_numbers(routing.directory), describe_doubtful_numbers(routing.directory)
     listed = {
         "has_routes_file": not routing.is_saved,
         "has_routes": True,
         "routes_warnings": file.warnings,
         "unreachable": routing.describe_unreachable_people(now),
         "unconnected": check_unconnected_addresses(routing.directory),
-        "phone_warnings": tuple(filter(None, (*found.phone_warnings, describe_doubtful_numbers(routing.directory)))),
+        "phone_warnings": tuple(filter(None, (*found.phone_warnings, *of_numbers))),
         "schedules": tuple(_schedule(on_call, name, url(schedule=name), now) for name in shown("schedules")),
         "people": tuple(
             _recipient(routing, name, url(person=name) if file.schedules else "") for name in shown("people")
@@ -251,7 +252,7 @@ def _kind(schedule: Schedule) -> Literal["rotation", "ical", "pagerduty"]:
 
 
 def _recipient(routing: Routing, name: str, calendar_url: str) -> RecipientOverview:
-    channels = (channel for contact in routing.by_name[name].contacts for channel in contact.channels)
+    channels = routing.by_name[name].channels
     services = tuple(parse_channel_service(channel.removeprefix(f"{name}: ")) for channel in channels)
     return RecipientOverview(name=name, services=services, calendar_url=calendar_url)
 

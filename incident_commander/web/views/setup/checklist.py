@@ -196,7 +196,7 @@ def _channels(operations: Operations) -> tuple[ChannelRow, ...]:
     rows += (ChannelRow(name=name, detail="From IC_NOTIFY_URLS") for name in routing.always if name not in saved)
     origin = "the On call page" if routing.is_saved else "the routes file"
     for name, recipient in routing.by_name.items():
-        channels = (channel for contact in recipient.contacts for channel in contact.channels)
+        channels = recipient.channels
         services = dict.fromkeys(parse_channel_service(channel.removeprefix(f"{name}: ")) for channel in channels)
         rows.append(ChannelRow(name=name, detail=f"{', '.join(services) or 'No channel'}, from {origin}"))
     return tuple(rows)

@@ -14,7 +14,8 @@ from incident_commander.oncall.channels.addresses import (
 from incident_commander.oncall.routes.documents import Document
 from incident_commander.oncall.routes.routing_file import RoutingError
 
-from .fields import FormField
+from ..addresses import METHOD_LABELS
+from .fields import FormField, parse_number_field
 
 Times = Mapping[Method, float | None]
 """The minutes from the first page until each method is used. None means that it is not used."""
@@ -38,6 +39,8 @@ ORDERS: Mapping[str, ContactOrder] = {
 }
 ORDER_CHOICES = [(key, order.label) for key, order in ORDERS.items()]
 ORDER_LABEL = "Notification order (by default, email is sent immediately)"
+NUMBERLESS: Mapping[Method, str] = {"sms": "sms:", "call": "call:"}
+"""The entries for a text and a call to a person whose number is not known."""
 _DECIMALS = 6
 
 
@@ -60,10 +63,10 @@ class ContactTimeline:
         """Return each URL or address with its time, in order."""
         return [(entry, contact.minutes) for contact in self._contacts for entry in contact.entries]
 
-    def first(self, *methods: Method) -> ContactAddress | None:
-        """Return the earliest address with one of these methods."""
+    def list_recipients(self, *methods: Method) -> list[str]:
+        """Return the numbers or email addresses with these methods, in order. A missing number is an empty string."""
         addresses = (parse_contact_address(entry) for entry, _ in self.entries())
-        return next((each for each in addresses if each and each.method in methods), None)
+        return [address.recipient for address in addresses if address and address.method in methods]
 
     def add(self, entry: str, minutes: float) -> None:
         """Add a URL or an address to the contact at this time."""
@@ -96,6 +99,20 @@ class ContactTimeline:
             then.append({"after_minutes": round(contact.minutes - previous, _DECIMALS), "notify": contact.entries})
             previous = contact.minutes
         return {"notify": first.entries, "then": then}
+
+
+def parse_contact_minutes(written: str) -> float:
+    """Return a typed time after the first page. Raises RoutingError."""
+    if not 0 <= (minutes := parse_number_field(written)) < float("inf"):
+        raise RoutingError("a time must be 0 or more minutes after the first page")
+    return minutes
+
+
+def describe_contact_entry(entry: str) -> str:
+    """Return an address with its method, or a URL's scheme, which is the second part of its placeholder."""
+    if address := parse_contact_address(entry):
+        return f"{METHOD_LABELS[address.method].lower()} {address.recipient}".strip()
+    return entry.split(":")[1]
 
 
 def build_phone_field(name: str, label: str, value: str = "") -> FormField:

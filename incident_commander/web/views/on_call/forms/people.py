@@ -23,6 +23,7 @@ def build_person_form(draft: RoutesDraft, name: str) -> Form:
     fields = [
         *(() if name else (FormField(name="name", label="Name", required=True, wide=True),)),
         *contacts.fields(),
+        *(contacts.urgent.fields() if name else ()),
         build_select_field(
             "account", "Account", person.get("account", "") if name else _INVITE_APPROVER, choices, wide=True
         ),
@@ -32,6 +33,7 @@ def build_person_form(draft: RoutesDraft, name: str) -> Form:
 
     def apply(answers: SubmittedValues) -> None:
         own = name or draft.new_name(answers["name"])
+        person.pop("urgent", None)
         person.update(contacts.apply(answers, own))
         answers.copy_to(person, names=split_list_field, time_zone=str)
         person["account"] = _account(draft, own, answers["account"])

@@ -48,6 +48,13 @@ def build_route_form(draft: RoutesDraft, subject: str) -> Form:
         *(field for pair in zip(later, later_waits, strict=True) for field in pair),
         _repeat_field(route),
         FormField(
+            name="page_again_after_minutes",
+            label="Acknowledgements expire after (minutes)",
+            kind="number",
+            value=str(route.get("page_again_after_minutes", "")),
+            example="Never",
+        ),
+        FormField(
             name="page_risks_outside",
             label="Working hours (optional). A predicted outage pages if it is due before the next working day.",
             value="; ".join(route.get("page_risks_outside", ())),
@@ -64,6 +71,7 @@ def build_route_form(draft: RoutesDraft, subject: str) -> Form:
             hours=lambda h: split_list_field(h, ";"),
         )
         answers.copy_to(route, repeat=lambda times: times == "true" or parse_number_field(times))
+        answers.copy_to(route, page_again_after_minutes=parse_number_field)
         answers.copy_to(route, page_risks_outside=lambda hours: split_list_field(hours, ";"))
         route["take_within_minutes"] = _waits(answers, wait, later_waits)
         first_names = [answers[each.name] for each in first if answers[each.name]]
