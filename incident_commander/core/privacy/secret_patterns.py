@@ -164,6 +164,7 @@ SECRET_SHAPES: Final = (
         _is_oracle_login,
     ),
     _shape("SECRET", ":543|:643|:*:", r"(?<!\S)[\w.*+-]{1,253}:(?:[56]43\d|\*):[\w*-]+:[\w*.-]+:(?P<secret>\S{4,})"),
+    _shape("TOKEN", "/integrations/v1/", r"/integrations/v1/\w{1,64}/(?P<secret>[A-Za-z0-9]{20,})"),  # Grafana OnCall
     _shape("SECRET", "hooks.slack.com", r"hooks\.slack\.com/\w+/(?P<secret>[\w/]+)"),
     _shape(
         "SECRET",

@@ -3,6 +3,7 @@
 import hashlib
 import json
 from collections.abc import Iterator
+from dataclasses import replace
 from datetime import datetime
 from functools import cached_property
 from typing import Annotated, Any, Self
@@ -23,6 +24,7 @@ from ..matching import (
     is_about_services,
     parse_alert_matchers,
 )
+from ..sent_fields import INTEGRATION
 from .step_options import MAX_WAIT_MINUTES as MAX_WAIT_MINUTES
 from .step_options import StepOptions
 
@@ -169,8 +171,13 @@ class Route(Importable):
                 if patterns is not None
             ),
             *(Matcher(label, patterns, mutes=self.mutes) for label, patterns in self.labels.items()),
-            *parse_alert_matchers(self.matchers, mutes=self.mutes),
+            *map(self._require_token, parse_alert_matchers(self.matchers, mutes=self.mutes)),
         )
+
+    def _require_token(self, matcher: Matcher) -> Matcher:
+        """Match an integration as a mute does if a step waits for more alerts, because they may never come."""
+        counts_alerts = any(options.min_alerts > 1 for options in self.steps)
+        return replace(matcher, mutes=True) if counts_alerts and matcher.label == INTEGRATION else matcher
 
     @property
     def warnings(self) -> list[str]:

@@ -74,6 +74,12 @@ def test_a_mute_that_was_imported_with_a_label_still_matches_it():
     assert route.covers(RouteCriteria("critical", labels={"integration": "Staging"}), get_utc_now())
 
 
+def test_a_label_cannot_choose_a_route_that_waits_for_more_alerts():
+    route = Route(matchers=['oncall:integration="Data"'], notify=("ana",), steps=[{"number": 1, "min_alerts": 3}])
+    assert not route.covers(RouteCriteria("critical", labels={"integration": "Data"}), get_utc_now())
+    assert route.covers(RouteCriteria("critical", annotations={"oncall_integration": "Data"}), get_utc_now())
+
+
 async def test_integrations_with_one_name_are_told_apart():
     organisation = await read_organisation(name="production")
     assert [rule.scope[0].value for rule in organisation.rules] == ["Production (Production)", "production (Staging)"]

@@ -32,6 +32,7 @@ OPEN = {
     *(("POST", f"/v2/heartbeats{rest}") for rest in ("", "/{name}/{switch}")),
     *((method, "/v2/heartbeats/{name}") for method in ("PATCH", "DELETE")),
     *((method, "/v2/heartbeats/{name}/ping") for method in ("POST", "PUT", "PATCH")),
+    *(("POST", f"/integrations/v1/{{type}}/{{token}}{rest}") for rest in ("", "/heartbeat")),
     ("POST", "/api/incidents/demo"),
     *(("POST", f"/api/session{way}") for way in ("", "/invitation", "/oidc", "/oidc/answer", "/phone")),
     ("POST", "/api/session/invitation/check"),

@@ -123,6 +123,13 @@ async def test_a_token_is_in_no_refusal_and_no_log_line(served, caplog):
     assert TOKEN not in "".join([*logged, *(answer.text for answer in answers)])
 
 
+async def test_a_url_that_an_alert_quotes_is_stored_without_its_token(served):
+    path = await add_integration(served, "webhook")
+    alert = await read_alert(served, *await post(served, path, {"message": f"Cannot reach https://example.com{path}"}))
+    assert "Cannot reach" in alert.name
+    assert TOKEN not in alert.model_dump_json()
+
+
 async def test_a_heartbeat_is_monitored_from_its_first_ping_until_its_integration_is_removed(served):
     async def find_stopped():
         async with served.database.read() as unit:
