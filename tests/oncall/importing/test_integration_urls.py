@@ -98,5 +98,5 @@ async def test_a_template_is_converted_or_reported(templates, group_by, resolve_
     organisation = await read_organisation(link="https://example.com/integrations/v1/webhook/a/", templates=templates)
     staging = organisation.integrations["Staging"]
     assert (staging.group_by, staging.resolve_when) == (group_by, resolve_when)
-    is_reported = any("template was not imported" in finding.problem for finding in organisation.findings)
+    is_reported = any(finding.kind == "missing" for finding in organisation.findings)
     assert is_reported == (not group_by and not resolve_when)

@@ -9,7 +9,10 @@ import pytest
 from incident_commander.alerts.grafana_oncall.integrations import Integration, store_integrations
 from incident_commander.alerts.heartbeats import find_stopped_heartbeats
 from incident_commander.core.base import get_utc_now
+from tests.alerts.alarms import message
+from tests.alerts.sources.sns_sender import envelope
 
+from ..aws_doors import aws_doors
 from ..served import CHECKOUT, assert_refused, webhook
 
 TOKEN = "Zq3xV8mKp1LrT6wYb9NcD4hGs"
@@ -58,6 +61,14 @@ async def test_each_type_identifies_and_resolves_its_alerts(served, kind, firing
         *await post(served, f"/oncall{path}", resolved),
     ]
     assert [outcome["became"] for outcome in outcomes] == ["opened", "resent", "resolved"]
+
+
+async def test_a_signed_sns_message_is_an_alert_even_if_it_is_plain_text(tmp_path):
+    async with aws_doors(tmp_path) as doors:
+        path = await add_integration(doors, "amazon_sns")
+        outcomes = [*await post(doors, path, envelope(message())), *await post(doors, path, envelope("Disk full"))]
+        assert [outcome["became"] for outcome in outcomes] == ["opened", "opened"]
+        assert (await doors.client.post(path, json=envelope("a") | {"Message": "b"})).status_code == 403
 
 
 async def test_a_webhook_makes_an_alert_of_any_payload(served):
