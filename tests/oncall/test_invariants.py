@@ -16,6 +16,7 @@ from .invariants.declarations import Declarations
 from .invariants.expiries import Expiries
 from .invariants.late_refusals import LateRefusals
 from .invariants.responders import Responders
+from .invariants.step_options import STEP_CASES, StepOptions
 from .invariants.trial_mode import TrialMode
 from .invariants.unheard_alerts import UnheardAlerts
 
@@ -45,10 +46,10 @@ class Paging(LateRefusals, Declarations, TrialMode, Responders, Absences, Expiri
     """All rules, in any order."""
 
 
-def check_histories(count):
+def check_histories(count, machine=Paging):
     """Run the machine, and return how often each case has occurred."""
     reached = Counter()
-    run_state_machine_as_test(lambda: Paging(reached), settings=settings(max_examples=count, stateful_step_count=25))
+    run_state_machine_as_test(lambda: machine(reached), settings=settings(max_examples=count, stateful_step_count=25))
     return +reached
 
 
@@ -61,3 +62,15 @@ def test_the_invariants_hold():
 @pytest.mark.timeout(3600)
 def test_the_invariants_hold_over_many_histories():
     assert CASES - check_histories(400).keys() == set()
+
+
+@pytest.mark.full
+@pytest.mark.usefixtures("long_computation")
+def test_steps_that_wait_or_take_turns_page_exactly_when_they_should():
+    check_histories(15, StepOptions)
+
+
+@pytest.mark.usefixtures("fuzz_run")
+@pytest.mark.timeout(3600)
+def test_steps_that_wait_or_take_turns_do_so_over_many_histories():
+    assert STEP_CASES - check_histories(150, StepOptions).keys() == set()

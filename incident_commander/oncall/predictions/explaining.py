@@ -20,6 +20,8 @@ from ..delivery.attempts import apply_delivery_result
 from ..routes.route import Route
 from ..routes.routing import Routing
 from ..silenced import covers_alert
+from ..steps.holds import StepHold
+from ..steps.turns import LastTurns
 
 HORIZON = timedelta(days=8)
 """How far ahead a muted or silenced alert is simulated. It covers a whole week of the routes' hours."""
@@ -35,6 +37,7 @@ class RoutingPeriod:
         silence: The silence that matches the alert, or None if none does.
         waits_until: The start of the next shift, if the alert waits for it when the period begins.
         repeats_at: When the chain starts again, or None if it does not repeat in this period.
+        holds: The first hold of each step that waits, by the key of its route and its number.
     """
 
     began_at: datetime
@@ -43,15 +46,21 @@ class RoutingPeriod:
     waits_until: datetime | None = None
     pages: list[tuple[datetime, DuePage]] = field(default_factory=list)
     repeats_at: datetime | None = None
+    holds: dict[tuple[str, int], tuple[Route, StepHold]] = field(default_factory=dict)
 
     @property
     def route(self) -> Route:
         """The first of the routes."""
         return self.routes[0]
 
+    def note_holds(self, paging: PagingPlan) -> None:
+        """Add the steps that a plan holds back."""
+        for key, hold in paging.holds.items():
+            self.holds.setdefault((key, hold.options.number), (paging.routes[key].route, hold))
+
 
 def simulate_alert_paging(
-    alert: Alert, routing: Routing, silences: Sequence[Silence], began_at: datetime
+    alert: Alert, routing: Routing, silences: Sequence[Silence], began_at: datetime, last_turns: LastTurns | None = None
 ) -> tuple[Condition, list[RoutingPeriod]]:
     """Simulate the paging of an alert, and return the alert's condition and the periods with their pages.
 
@@ -61,7 +70,7 @@ def simulate_alert_paging(
     (condition,) = history.firing
     known = NotifiedState(phase="needs_person", severity=alert.severity)
     periods: list[RoutingPeriod] = []
-    now = began_at
+    now, turns = began_at, dict(last_turns or {})
 
     def conditions(at: datetime) -> tuple[tuple[Route, ...], Silence | None, Hashable]:
         own = (
@@ -75,7 +84,11 @@ def simulate_alert_paging(
         routes, silence, _ = conditions(now)
         if not periods or (periods[-1].routes, periods[-1].silence) != (routes, silence):
             periods.append(RoutingPeriod(now, routes, silence, _waits_until(routing, routes[0], condition, now)))
-        paging = compute_paging_plan(incident, history, known, routing, [silence] if silence else [], now)
+        paging = compute_paging_plan(
+            incident, history, known, routing, [silence] if silence else [], now, last_turns=turns
+        )
+        turns |= paging.taken_turns
+        periods[-1].note_holds(paging)
         if any(due.round for due in paging.due):
             periods[-1].repeats_at = now
             break

@@ -19,6 +19,8 @@ from ..decisions.due_pages import compute_paging_plan
 from ..decisions.histories import load_paging_inputs
 from ..routes.routing import Chain, Routing
 from ..silenced import covers_alert
+from ..steps.holds import find_step_hold
+from ..steps.wording import describe_step_hold
 
 _MAX_NAMES = 5
 _WEEK = timedelta(weeks=1)
@@ -52,9 +54,12 @@ async def load_alert_outlook(
     if episode is None or incident.ended_at is not None:
         return _nobody("the incident has already ended")
     usual = _outlook(episode.condition, routing, [silence for silence in silences if silence.applies_to(incident)], now)
+    plan = compute_paging_plan(incident, history, known, routing, silences, now, in_trial_mode=in_trial_mode)
+    started = (routed for key, routed in plan.routes.items() if key in plan.paged.escalations)
+    if not usual.pages and any(routed.route.can_hold and episode in routed.active for routed in started):
+        usual = PagingOutlook(True, "Its route no longer holds the incident back, so its people are notified.")
     if not usual.pages:
         return usual
-    plan = compute_paging_plan(incident, history, known, routing, silences, now, in_trial_mode=in_trial_mode)
     routes = [routed for routed in plan.routes.values() if episode in routed.active]
     if not routes:
         return _nobody("the incident is snoozed")
@@ -78,13 +83,21 @@ def _describe_held(holder: str, severity: Severity, routing: Routing) -> PagingO
 
 
 def _outlook(condition: Condition, routing: Routing, silences: Sequence[Silence], now: datetime) -> PagingOutlook:
-    if condition.severity == "low":
+    routes = [
+        route for route in routing.routes_for(condition.criteria, now) if route.is_notified_at(condition.severity)
+    ]
+    if not routes:
         return _nobody("the severity is low")
     if silence := next((silence for silence in silences if covers_alert(silence, condition.criteria)), None):
         return _nobody(f"{silence.by} has set a silence until {silence.ends_at:%d %b %H:%M} UTC")
-    routes = routing.routes_for(condition.criteria, now)
+    holds = {route.key: find_step_hold(route.step_options[:1], now, (now,), now) for route in routes}
+    if hold := all(holds.values()) and holds[routes[0].key]:
+        return PagingOutlook(False, f"Nobody is paged now. {describe_step_hold(routes[0], hold)}")
+    routes = [route for route in routes if holds[route.key] is None]
     chains = [routing.chain(route, now, condition.severity) for route in routes]
-    verb = "pages" if condition.severity in URGENT else "notifies"
+    verb = "pages" if any(route.is_urgent_at(condition.severity) for route in routes) else "notifies"
+    if all(route.step_options[0].take_turns for route in routes):
+        verb += " one of"
     first_names: list[str] = []
     for chain in chains:
         first_names += (recipient.name for recipient in chain.steps[0])

@@ -9,9 +9,11 @@ from incident_commander.core.store import Database
 from incident_commander.core.store.repositories.trial_mode import load_active_trial_mode
 
 from ..decisions.due_pages import compute_paging_plan
-from ..decisions.histories import load_paging_inputs
+from ..decisions.histories import load_paging_inputs, load_paging_state
 from ..delivery.attempts import apply_delivery_result
 from ..routes.routing import Routing
+from ..steps.turns import load_last_turns
+from ..steps.wording import describe_step_hold
 
 MAX_SIMULATED_STEPS = 40
 """The number of deadlines and deliveries that are simulated before the search for the next page ends."""
@@ -37,12 +39,16 @@ async def predict_next_page(
         now = database.now()
         incident, history, known, silences, _ = await load_paging_inputs(unit, routing, incident_id, now)
         in_trial_mode = await load_active_trial_mode(unit, now) is not None
+        turns = await load_last_turns(unit, routing)
     if known is None:
         return None
     everybody = (*routing.by_name.values(), *routing.directory.unlisted.values())
     recipients = [recipient for recipient in everybody if recipient.name not in besides]
     for _ in range(MAX_SIMULATED_STEPS):
-        plan = compute_paging_plan(incident, history, known, routing, silences, now, in_trial_mode=in_trial_mode)
+        plan = compute_paging_plan(
+            incident, history, known, routing, silences, now, in_trial_mode=in_trial_mode, last_turns=turns
+        )
+        turns |= plan.taken_turns
         due = {page.channel for page in plan.due if page.change != "responder"}
         paged = (recipient.name for recipient in recipients if due.intersection(recipient.channels))
         if names := tuple(paged):
@@ -66,3 +72,11 @@ def _list_pending_deliveries(paged: IncidentEscalations, now: datetime) -> list[
                 step = EscalationStep(route=route, started_at=escalation.started_at, step=page.step)
                 deliveries.append(Delivery(channel=page.channel, next_at=now, pages=(step,)))
     return deliveries
+
+
+async def describe_held_steps(database: Database, routing: Routing, incident_id: IncidentId) -> tuple[str, ...]:
+    """Return a sentence for each step that holds back an incident's alerts. Raises UnknownIncident."""
+    if routing.file is None or not any(route.can_hold for route in routing.file.routes):
+        return ()
+    _, plan, _ = await load_paging_state(database, routing, incident_id)
+    return tuple(describe_step_hold(plan.routes[key].route, hold) for key, hold in plan.holds.items())

@@ -16,7 +16,7 @@ from incident_commander.core.utilities.shortening import shorten_text
 
 from ..matching import RouteCriteria
 from ..sent_fields import apply_example_integration
-from .route import Route
+from .route import MAX_WAIT_MINUTES, Route
 from .routing import Routing
 from .routing_file import RoutingError
 
@@ -30,12 +30,19 @@ class EscalationStepPreview(Value):
     Attributes:
         names: The people, teams, shared channels and schedules that the route lists for the step.
         paged: The people and shared channels that the step would page now. A step without any is skipped.
-        after_minutes: The time from the first page until this step, if nobody acknowledges.
+        after_minutes: The time from the first page until this step, if nobody acknowledges. It is the earliest time if
+            a step waits for hours or alerts.
+        waits_for: What the step waits for, in words.
+        takes_turns: Whether the step pages only one of the people or schedules in `paged` each time.
+        rules: Which of each person's rules the step uses, if it says so.
     """
 
     names: tuple[str, ...]
     paged: tuple[str, ...]
     after_minutes: float
+    waits_for: str = Field(default="", exclude_if=lambda wait: not wait)
+    takes_turns: bool = Field(default=False, exclude_if=lambda takes_turns: not takes_turns)
+    rules: str = Field(default="", exclude_if=lambda rules: not rules)
 
 
 class EscalationPreview(Value):
@@ -76,10 +83,10 @@ def preview_alert_routes(routing: Routing, labels: Mapping[str, str], now: datet
     if not parsed.alerts:
         raise RoutingError("; ".join(map(str, parsed.bad)))
     criteria = RouteCriteria.of(apply_example_integration(parsed.alerts[0]))
-    if routing.file is None or criteria.severity == "low":
+    if routing.file is None:
         return ()
     numbers = {id(route): number for number, route in enumerate(routing.file.routes, 1)}
-    taken = routing.routes_for(criteria, now)
+    taken = (route for route in routing.routes_for(criteria, now) if route.is_notified_at(criteria.severity))
     return tuple(_escalation(routing, numbers[id(route)], route, now, criteria.severity) for route in taken)
 
 
@@ -111,6 +118,11 @@ def describe_delays_and_mutes(before: Routing, after: Routing, now: datetime) ->
             f"{_title(number, route)} would delay the first page of urgent alerts by "
             f"{format_duration(60 * _first_delay(route))}, because its first step is empty."
             for number, route in _newly(before, after, severity, lambda _, route: _first_delay(route))
+        )
+        found += (
+            f"{_title(number, route)} would hold the first page of urgent alerts, because its first step waits for "
+            f"{route.step_options[0].describe_wait()}."
+            for number, route in _newly(before, after, severity, lambda _, route: _first_hold(route))
         )
     return list(dict.fromkeys(found))
 
@@ -184,6 +196,12 @@ def _first_delay(route: Route) -> float:
     return route.wait_minutes[0] if route.then and not route.notify else 0
 
 
+def _first_hold(route: Route) -> float:
+    """Return a number that grows with what a route's first step waits for, and is 0 if it does not wait."""
+    options = route.step_options[0]
+    return options.wait_minutes + options.min_alerts - 1 + (MAX_WAIT_MINUTES if options.wait_for_hours else 0)
+
+
 def _title(number: int, route: Route) -> str:
     description = route.name or shorten_text(route.conditions or "all other alerts", MAX_CONDITIONS_CHARACTERS)
     return f"Route {number} ({description})"
@@ -194,11 +212,20 @@ def _escalation(
 ) -> EscalationPreview:
     chain, waited = routing.chain(route, now, severity), _first_delay(route)
     steps = []
-    listed = (route.notify, *((name,) for name in route.then))
-    for names, step, wait in zip(listed, chain.steps, route.wait_minutes, strict=True):
+    for names, step, wait, options in zip(
+        route.step_names, chain.steps, route.wait_minutes, route.step_options, strict=True
+    ):
+        waited += options.wait_minutes
         if names:
             steps.append(
-                EscalationStepPreview(names=names, paged=tuple(each.name for each in step), after_minutes=waited)
+                EscalationStepPreview(
+                    names=names,
+                    paged=tuple(each.name for each in step),
+                    after_minutes=waited,
+                    waits_for=options.describe_wait(),
+                    takes_turns=options.take_turns,
+                    rules=options.rules or "",
+                )
             )
         waited += wait if step else 0
     waits = route.mutes and route.hours is not None

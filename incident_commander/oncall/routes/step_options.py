@@ -54,15 +54,19 @@ class StepOptions(Value):
         """Whether the step can hold an alert back."""
         return bool(self.wait_minutes or self.wait_for_hours or self.min_alerts > 1)
 
+    def describe_count(self) -> str:
+        """Return the alerts that the step waits for, such as `3 alerts within 10 min`."""
+        minutes = self.min_alerts_within_minutes
+        within = f" within {format_duration(60 * minutes)}" if minutes else ""
+        return f"{self.min_alerts:,} alerts{within}"
+
     def describe_wait(self) -> str:
         """Return what the step waits for, such as `30 min, then 3 alerts`, or an empty string if it does not wait."""
         parts = [format_duration(60 * self.wait_minutes)] if self.wait_minutes else []
         if self.min_alerts > 1:
-            minutes = self.min_alerts_within_minutes
-            within = f" within {format_duration(60 * minutes)}" if minutes else ""
-            parts.append(f"{self.min_alerts:,} alerts{within}")
+            parts.append(self.describe_count())
         if self.wait_for_hours:
-            parts.append(" or ".join(hours.written for hours in self.wait_for_hours))
+            parts.append(" or ".join(f"the hours {hours.written}" for hours in self.wait_for_hours))
         return ", then ".join(parts)
 
     @model_validator(mode="after")

@@ -226,6 +226,7 @@ class OpsView(Value):
     about: AboutView = AboutView()
     responders: RespondersView = RespondersView()
     approvals: tuple[FixOption, ...] = ()
+    held_steps: tuple[str, ...] = ()
     withheld: tuple[WithheldRow, ...] = ()
     overview: IncidentOverview = IncidentOverview()
     fix: FixCard = FixCard()

@@ -1,13 +1,21 @@
 """Steps wait for minutes, hours or more alerts, and take turns. A route can page at any severity."""
 
+import tomllib
 from datetime import datetime
 
 import pytest
 
+from incident_commander.core.settings import Settings
 from incident_commander.core.utilities.hours import parse_weekly_hours
+from incident_commander.oncall.predictions.upcoming import describe_held_steps
+from incident_commander.oncall.routes.documents import build_routes_document, format_routes_toml
+from incident_commander.oncall.routes.routing_file import RoutingError, RoutingFile
 from incident_commander.oncall.steps.holds import find_start_of_hours
+from incident_commander.server.cli.checks.notifications import check_notifications
+from incident_commander.web.views.on_call.forms import FORMS
+from incident_commander.web.views.on_call.forms.fields import RoutesDraft
 
-from ..team import PEOPLE, team
+from ..team import MONDAY_NOON, PEOPLE, team
 
 CREW = PEOPLE + 'people.una.notify = []\nteams.crew = ["ana", "una", "ben", "cy"]\n'
 
@@ -103,3 +111,42 @@ def test_hours_begin_by_the_local_clock(hours, start):
     saturday = datetime.fromisoformat("2027-03-27T12:00+01:00")
     begins = find_start_of_hours([parse_weekly_hours(f"{hours} Europe/Berlin")], saturday)
     assert begins == datetime.fromisoformat(start)
+
+
+async def test_the_incident_says_which_step_is_held_and_until_when(tmp_path):
+    routes = route("{ number = 1, wait_minutes = 30 }", "{ number = 2, min_alerts = 3, min_alerts_within_minutes = 5 }")
+    async with team(tmp_path, routes) as shop:
+        await shop.fire("Errors")
+        asked = shop.database, shop.notifications.routing, (await shop.incident("Errors")).id
+        assert await describe_held_steps(*asked) == ("Step 1 (ana) is held until Mon 01 Jan 12:30 UTC.",)
+        await shop.wait(1800)
+        assert await describe_held_steps(*asked) == ("Step 2 (ben) is held until there are 3 alerts within 5 min.",)
+        await shop.acknowledge("Errors")
+        assert await describe_held_steps(*asked) == ()
+
+
+def submit(draft, kind, **answers):
+    form = FORMS[kind](draft, "1")
+    form.submit({field.name: field.value for field in form.fields} | answers)
+    return RoutingFile.model_validate(draft.routes)
+
+
+def test_the_forms_set_options_and_keep_them_with_their_step():
+    draft = RoutesDraft(tomllib.loads(PEOPLE + '[[routes]]\nnotify = ["ana"]\nthen = ["ben", "cy"]'), [], MONDAY_NOON)
+    answers = {"wait_minutes-2": "5", "wait_for_hours-3": "Mon 08:00-18:00 UTC", "take_turns-3": "on"}
+    file = submit(draft, "step-options", page_any_severity="on", **answers)
+    assert RoutingFile.model_validate(tomllib.loads(format_routes_toml(build_routes_document(file)))) == file
+    assert submit(draft, "step-options") == submit(draft, "route") == file
+    (edited,) = build_routes_document(submit(draft, "route", **{"then-2": ""}))["routes"]
+    assert edited["steps"] == [{"number": 2, "wait_for_hours": ["Mon 08:00-18:00 UTC"], "take_turns": True}]
+    with pytest.raises(RoutingError, match=r"Step 1, Wait for these hours: .* is not valid"):
+        submit(draft, "step-options", **{"wait_for_hours-1": "at night"})
+
+
+@pytest.mark.parametrize(("severity", "warns"), [("critical", True), ("high", False)])
+def test_doctor_warns_where_a_critical_alert_can_be_held(tmp_path, severity, warns):
+    held = route("{ number = 2, min_alerts = 3 }", keys=f'severities = "{severity}"\nnotify = "ana"\nthen = "ben"')
+    (tmp_path / "routes.toml").write_text(f'{PEOPLE}{held}[[routes]]\nnotify = "ana"')
+    settings = Settings(notify_file=tmp_path / "routes.toml", database_url=f"sqlite:///{tmp_path}/missing.db")
+    details = " ".join(row.detail for row in check_notifications(settings))
+    assert ("Step 2 of route 1 can hold a critical alert, because it waits for 3 alerts." in details) == warns

@@ -92,13 +92,16 @@ class Model(RuleBasedStateMachine):
         trials: The start and the end of each period of trial mode.
     """
 
+    routes = ROUTES
+
     def __init__(self, reached: Counter):
         super().__init__()
         self.reached = reached
         self.runner, self.stack = asyncio.Runner(), AsyncExitStack()
         self.stack.enter_context(_numbered_incidents())
         folder = Path(self.stack.enter_context(TemporaryDirectory()))
-        self.team = self.runner.run(self.stack.enter_async_context(team(folder, ROUTES, people="", kind=WatchedTeam)))
+        watched = team(folder, self.routes, people="", kind=WatchedTeam)
+        self.team = self.runner.run(self.stack.enter_async_context(watched))
         self.runner.run(self.team.load())
         self.firing, self.requests, self.interrupted_at, self.handovers = {}, {}, {}, {}
         self.silences, self.trials = [], []

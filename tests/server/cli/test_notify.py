@@ -13,6 +13,9 @@ people.ana = { notify = "json://HOST/ana", then = [{ after_minutes = 2, notify =
 people.ben.notify = "json://HOST/ben"
 routes = [
   { services = "batch-*", hours = "Sat-Sun 00:00-24:00 Europe/Berlin", notify = [] },
+  { services = "queue", notify = ["ana", "ben"], page_any_severity = true, repeat = false, steps = [
+    { number = 1, wait_for_hours = "Mon-Fri 08:00-18:00 UTC", take_turns = true },
+  ] },
   { notify = "ana", then = "ben", take_within_minutes = 5 },
 ]
 """
@@ -45,7 +48,7 @@ def test_explain_follows_an_alert_through_quiet_hours_and_up_the_chain(notify):
             "Route 1 matches (services: batch-*; hours: Sat-Sun 00:00-24:00 Europe/Berlin).",
             "Nobody is notified.",
             "",
-            "From Mon 00:00: Route 2 matches (it has no conditions).",
+            "From Mon 00:00: Route 3 matches (it has no conditions).",
             "Mon 00:00 at once ana:",
             "Mon 00:02 after 2 min ana:",
             "Mon 00:05 after 5 min ben:",
@@ -53,6 +56,16 @@ def test_explain_follows_an_alert_through_quiet_hours_and_up_the_chain(notify):
         )
     ]
     assert notify.receiver.posted("/ana") == []
+
+
+def test_explain_shows_a_step_that_waits_and_takes_turns_for_a_low_alert(notify):
+    done = notify("explain", "service=queue", "severity=info", "--at", "2027-01-11T03:00")
+    assert [" ".join(line.partition(" json://")[0].split()) for line in done.stdout.splitlines()[2:6]] == [
+        "Route 2 matches (services: queue).",
+        "Step 1 takes turns, so the next alert pages somebody else.",
+        "Step 1 (ana, ben) is held until Mon 11 Jan 08:00 UTC.",
+        "Mon 08:00 after 5 h ana:",
+    ]
 
 
 @pytest.mark.parametrize(

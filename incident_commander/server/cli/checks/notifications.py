@@ -33,6 +33,8 @@ from incident_commander.oncall.routes.renamed import check_renamed_services
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.oncall.routes.routing_file import RoutingError
 from incident_commander.oncall.silences import list_silences
+from incident_commander.oncall.steps.turns import LastTurns, load_last_turns
+from incident_commander.oncall.steps.wording import check_critical_holds
 from incident_commander.server.connections import create_routing
 from incident_commander.server.operating.leadership import SILENT, read_leader_status
 from incident_commander.server.operating.saved_settings import open_existing_database
@@ -68,6 +70,8 @@ def check_notifications(
         others.append(HealthRow(name="routes", state="degraded", detail=stored.routes_difference))
     if renamed := check_renamed_services(routing, stored.alerts, get_utc_now()):
         others.append(HealthRow(name="service names", state="degraded", detail=" ".join(renamed)))
+    if routing.file is not None and (holds := check_critical_holds(routing.file)):
+        others.append(HealthRow(name="waiting steps", state="degraded", detail=" ".join(holds)))
     if replies := check_twilio_replies(settings, routing):
         others.append(replies)
     if not test or not routing.channels:
@@ -150,6 +154,7 @@ class StoredPaging(NamedTuple):
     alerts: Sequence[Alert] = ()
     trial_mode: TrialMode | None = None
     phones: PhoneFailures = {}
+    last_turns: LastTurns = {}
 
 
 async def has_leader(database: Database) -> bool:
@@ -180,7 +185,13 @@ async def load_notification_state(settings: Settings, routing: Routing) -> Store
                 waiting, trial = await unit.outbox.waiting(), await load_active_trial_mode(unit, database.now())
                 phones = await PhoneHealth(database, routing).read_failures(unit)
                 return StoredPaging(
-                    waiting, await list_silences(unit, database.now()), difference, alerts, trial, phones
+                    waiting,
+                    await list_silences(unit, database.now()),
+                    difference,
+                    alerts,
+                    trial,
+                    phones,
+                    await load_last_turns(unit, routing),
                 )
         except SQLAlchemyError:  # an older schema, which the next start migrates
             return StoredPaging()

@@ -26,6 +26,7 @@ from incident_commander.oncall.routes.preview import describe_paging_again
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.oncall.routes.unconnected import check_unconnected_addresses, describe_missing_numbers
 from incident_commander.oncall.sent_fields import apply_example_integration
+from incident_commander.oncall.steps.wording import describe_step_hold
 from incident_commander.oncall.tested_addresses import record_tests
 from incident_commander.server.connections import create_routing, load_service_names
 from incident_commander.server.operating.saved_settings import open_existing_database, read_saved_settings
@@ -112,7 +113,7 @@ def explain_command(
     routing = create_routing(settings, read_saved_settings(settings))
     alert = _alert(labels, settings, began_at)
     stored = asyncio.run(load_notification_state(settings, routing))
-    condition, periods = simulate_alert_paging(alert, routing, stored.silences, began_at)
+    condition, periods = simulate_alert_paging(alert, routing, stored.silences, began_at, stored.last_turns)
     typer.echo(_read_as(condition, began_at))
     if stored.trial_mode is not None:
         typer.echo(f"Warning: {stored.trial_mode.headline} The following applies when paging resumes.")
@@ -124,7 +125,7 @@ def explain_command(
     warnings = (*routing.file.warnings, *of_addresses) if routing.file else ()
     for warning in filter(None, warnings):
         typer.echo(f"Warning: {warning}")
-    if condition.severity == "low":
+    if not any(route.is_notified_at(condition.severity) for period in periods for route in period.routes):
         typer.echo("Nobody is notified, because its severity is low.")
         return
     for period in periods:
@@ -191,6 +192,7 @@ def _lines(period: RoutingPeriod, routing: Routing, began_at: datetime) -> Itera
     yield from _route_lines(period, routing, start)
     if period.waits_until is not None:
         yield f"  Nobody is on call, so this alert waits for the next shift ({clock(period.waits_until)})."
+    yield from _step_lines(period, began_at)
     for at, pages in groupby(period.pages, key=lambda each: each[0]):
         after = (
             f"after {text.format_duration((at - period.began_at).total_seconds())}"
@@ -206,6 +208,15 @@ def _lines(period: RoutingPeriod, routing: Routing, began_at: datetime) -> Itera
         yield f"  {clock(period.repeats_at)}  The chain starts again. It is repeated {until}."
     if period.pages and (minutes := period.route.page_again_after_minutes):
         yield f"  {describe_paging_again(minutes)}"
+
+
+def _step_lines(period: RoutingPeriod, began_at: datetime) -> Iterator[str]:
+    """Describe the steps that take turns or wait."""
+    for route in period.routes:
+        turns = (options.number for options in route.step_options if options.take_turns)
+        yield from (f"  Step {number} takes turns, so the next alert pages somebody else." for number in turns)
+    for route, hold in period.holds.values():
+        yield f"  {describe_step_hold(route, hold, began_at.tzinfo)}"
 
 
 def _route_lines(period: RoutingPeriod, routing: Routing, start: str) -> Iterator[str]:

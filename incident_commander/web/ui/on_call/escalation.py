@@ -5,6 +5,7 @@ import reflex as rx
 from ..components.operator import render_control_form, render_text_field
 from ..components.panels import render_empty_state, render_muted_text, render_panel, render_rows
 from .editor import render_edit_button, render_route_steps
+from .route_rows import RouteRow
 from .search import render_panel_if_listed
 from .state import OnCallState
 
@@ -16,7 +17,7 @@ def render_escalation_tab() -> rx.Component:
         render_muted_text("The first matching route is used. Escalation stops when somebody acknowledges."),
         render_rows(
             OnCallState.routes,
-            lambda route: render_route_steps(route, render_edit_button("Edit", "route", route.number)),
+            lambda route: render_route_steps(route, _render_route_buttons(route)),
             render_empty_state("You need the viewer role for all services to see the routes."),
             class_name="routes",
         ),
@@ -41,3 +42,8 @@ def render_escalation_tab() -> rx.Component:
         name="finder",
     )
     return rx.fragment(render_panel_if_listed(OnCallState.routes, routes), rx.cond(OnCallState.routes, finder))
+
+
+def _render_route_buttons(route: RouteRow) -> rx.Component:
+    options = rx.cond(route.steps, render_edit_button("Step options", "step-options", route.number))
+    return rx.el.span(options, render_edit_button("Edit", "route", route.number))

@@ -61,6 +61,13 @@ def _step(step: EscalationStepPreview) -> RouteStepRow:
     if not step.paged:
         return RouteStepRow(who=names, when="Skipped: nobody new to page right now")
     when = f"After {text.format_duration(step.after_minutes * 60)}" if step.after_minutes else "At once"
+    if step.waits_for:
+        when = f"{when} or later" if step.after_minutes else "Later"
+        when += f": waits for {step.waits_for}"
+    if step.takes_turns:
+        when += ", one person in turn"
+    if step.rules:
+        when += f", by {step.rules} rules"
     return RouteStepRow(
         who=names if step.paged == step.names else f"{format_people(step.paged)} (for {names})", when=when
     )

@@ -18,6 +18,7 @@ from incident_commander.demo.replay.recording import UnreadableRecording
 from incident_commander.fixes.policy.kill_switch import read_kill_switch
 from incident_commander.incidents.backtest.folder import UnknownBacktest
 from incident_commander.incidents.people.action_items import list_action_items
+from incident_commander.oncall.predictions.upcoming import describe_held_steps
 from incident_commander.oncall.silenced import check_legacy_silence
 from incident_commander.oncall.silences import list_silences, read_silences_at
 
@@ -211,6 +212,7 @@ class Pages:
         view = OpsView(
             missing="",
             approvals=build_fix_options(data.record, asked),
+            held_steps=await self._list_held_steps(data, address),
             hidden_notice="" if incident.traits.simulated else describe_hidden(address),
             responders=build_responders_view(
                 data.record, operations.notifications.routing, is_signed_in=address.is_signed_in
@@ -233,6 +235,13 @@ class Pages:
         view |= build_incident_header(data, datetime.now(UTC), operations.manual.silence)
         view |= build_selected_tab(data, address, operations.rule, pins)
         return localise_view_times(view, incident.began_at)
+
+    async def _list_held_steps(self, data: IncidentData, address: PageAddress) -> tuple[str, ...]:
+        incident, operations = data.record.incident, self.operations
+        is_paging = data.name == incident.id and incident.traits.staffed and incident.ended_at is None
+        if not is_paging or not is_within(incident, address.within):
+            return ()
+        return await describe_held_steps(operations.database, operations.notifications.routing, incident.id)
 
     async def _insights(self, data: IncidentData, within: Within) -> OpsView:
         if within is not None:

@@ -27,6 +27,7 @@ from .responders import render_responders_panel
 def render_overview_tab() -> rx.Component:
     """Render the first screen of an incident. On a phone, the parts appear in this order."""
     rest = rx.el.div(
+        rx.foreach(LiveState.held_steps, lambda sentence: render_warning(rx.el.p(sentence))),
         _render_plot(),
         render_responders_panel(),
         render_withheld_pages(),

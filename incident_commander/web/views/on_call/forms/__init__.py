@@ -8,6 +8,7 @@ from .people import build_channel_form, build_channel_removal_form, build_person
 from .routes import build_import_form, build_keep_routes_form, build_route_form, build_route_removal_form
 from .schedules import build_layer_form, build_layer_removal_form, build_schedule_form, build_schedule_removal_form
 from .start import build_starter_form
+from .step_options import build_step_options_form
 from .teams import build_team_form, build_team_removal_form
 
 FORMS: Mapping[str, Callable[[RoutesDraft, str], Form]] = {
@@ -21,6 +22,7 @@ FORMS: Mapping[str, Callable[[RoutesDraft, str], Form]] = {
     "layer": build_layer_form,
     "backup": build_backup_form,
     "route": build_route_form,
+    "step-options": build_step_options_form,
     "remove-person": build_person_removal_form,
     "remove-team": build_team_removal_form,
     "remove-channel": build_channel_removal_form,

@@ -1,6 +1,6 @@
 """The change that makes the next person in a rotation its backup."""
 
-from incident_commander.oncall.routes.documents import parse_routes_document, replace_urls
+from incident_commander.oncall.routes.documents import Document, parse_routes_document, replace_urls
 from incident_commander.oncall.routes.routing_file import RoutingError, RoutingFile
 
 from .fields import Form, RoutesDraft, SubmittedValues
@@ -22,11 +22,18 @@ def build_backup_form(draft: RoutesDraft, name: str) -> Form:
         draft.section("schedules")[backup] = {"backup_of": name}
         for route in draft.routes["routes"]:
             if not offers[name] and name in route.get("notify", ()):
-                route["then"] = [backup, *route.get("then", ())]
-                if isinstance(waits := route.get("take_within_minutes"), list):
-                    waits.insert(0, waits[0])
+                _insert_second_step(route, backup)
 
     return Form(f"Make the next person the backup of {name}", [], apply)
+
+
+def _insert_second_step(route: Document, name: str) -> None:
+    route["then"] = [name, *route.get("then", ())]
+    if isinstance(waits := route.get("take_within_minutes"), list):
+        waits.insert(0, waits[0])
+    for options in route.get("steps", ()):
+        if options["number"] > 1:
+            options["number"] += 1
 
 
 def find_backup_offers(file: RoutingFile) -> dict[str, str]:

@@ -180,13 +180,17 @@ def parse_number_field(written: str) -> float:
 def set_steps(route: Document, first: list[str], later: list[str]) -> None:
     """Set a route's steps. If the first step has become empty, the second one takes its place.
 
-    An empty name in `later` is a step that is left out, together with its own wait if it has one.
+    An empty name in `later` is a step that is left out, together with its own wait and options if it has any.
     """
     steps = [first, *([name] if name else [] for name in later)]
     kept = [place for place, step in enumerate(steps) if step]
     if not kept or not (first or route.get("notify", True)):
         kept.insert(0, 0)
     route.update(notify=steps[kept[0]], then=[steps[place][0] for place in kept[1:]])
+    if "steps" in route:
+        numbers = {place + 1: number for number, place in enumerate(kept, 1)}
+        remaining = (options for options in route["steps"] if options["number"] in numbers)
+        route["steps"] = [{**options, "number": numbers[options["number"]]} for options in remaining]
     if isinstance(waits := route.get("take_within_minutes"), list):
         waits = [waits[place] for place in kept]
         route["take_within_minutes"] = waits if len(set(waits)) > 1 else waits[0]
