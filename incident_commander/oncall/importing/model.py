@@ -147,6 +147,7 @@ class ImportedSchedule(Value):
     Attributes:
         ical: The URL of the calendar that holds the shifts, if there are no rotations. It is not fetched.
         final_shifts: The old tool's own result for the period of the comparison, or None if it could not provide one.
+        unread: What could not be read. If an earlier import brought that part, it stays as it is.
     """
 
     id: str
@@ -157,6 +158,7 @@ class ImportedSchedule(Value):
     ical: str = ""
     ical_overrides: str = ""
     final_shifts: tuple[ImportedShift, ...] | None = None
+    unread: Literal["nothing", "overrides", "everything"] = "nothing"
 
 
 class ImportedTarget(Value):

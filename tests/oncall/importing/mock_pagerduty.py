@@ -77,6 +77,7 @@ def pagerduty(people=3, *, layers=None, time_zone="UTC", service=None) -> MockAp
         "/services": paged("services", [checkout | (service or {})]),
         "/event_orchestrations": paged("orchestrations", []),
         "/event_orchestrations/services/V1": {"orchestration_path": {"sets": [{"id": "start", "rules": []}]}},
+        "/webhook_subscriptions": paged("webhook_subscriptions", []),
         "/rulesets": paged("rulesets", []),
         "/maintenance_windows": paged("maintenance_windows", []),
     }

@@ -1,15 +1,19 @@
 """An optional part of an account that cannot be read becomes a finding, and the rest is imported."""
 
+from datetime import timedelta
+
 import pytest
 
 from incident_commander.oncall.importing import client
+from incident_commander.oncall.importing.conversion.overrides import plan_overrides
+from incident_commander.oncall.importing.conversion.plan import plan_import
 from incident_commander.oncall.importing.sources.opsgenie import SOURCE as OPSGENIE
 from incident_commander.oncall.importing.sources.pagerduty import SOURCE as PAGERDUTY
 
 from .grafana_oncall_api import GrafanaOnCall
 from .mock_api import NOW, Reply, imported, problems
 from .mock_opsgenie import opsgenie
-from .mock_pagerduty import paged, pagerduty
+from .mock_pagerduty import paged, pagerduty, user
 from .test_unexpected_values import mutes
 
 ANA = {"id": "U", "username": "ana", "email": "ana@example.com"}
@@ -56,6 +60,19 @@ async def test_one_object_that_cannot_be_read_is_named_and_mutes_nothing(source,
     organisation = await imported(source, api)
     assert "could not be read" in problems(organisation, subject)
     assert mutes(organisation) == []
+
+
+@pytest.mark.parametrize("path", ["/schedules/S1", "/schedules/S1/overrides"])
+async def test_importing_again_keeps_a_schedule_and_overrides_that_cannot_be_read(path):
+    api = pagerduty()
+    override = {"user": user(2), "start": "2027-03-01T09:00:00Z", "end": "2027-03-02T09:00:00Z"}
+    api.paths["/schedules/S1/overrides"] = {"overrides": [override]}
+    first = plan_import(await imported(PAGERDUTY, api), None, NOW)
+    api.paths[path] = Reply({}, 500)
+    second = plan_import(await imported(PAGERDUTY, api), first.routes, NOW, memory=first.memory)
+    assert second.routes == first.routes
+    (saved,) = first.overrides
+    assert plan_overrides("PagerDuty", second, [saved], [saved.id], NOW).overrides == (saved,)
 
 
 async def test_one_ruleset_fails_without_the_others():
@@ -112,7 +129,7 @@ async def test_a_chain_whose_step_was_lost_is_no_mute():
         ("EXRULE:FREQ=DAILY", "not supported"),
     ],
 )
-async def test_an_unusable_recurrence_puts_nobody_on_call(recurrence, reason):
+async def test_an_unusable_recurrence_keeps_only_the_listed_shifts(recurrence, reason):
     event = {
         "id": "E",
         "start_time": {"date_time": "2020-01-06T09:00:00Z", "time_zone": "UTC"},
@@ -123,7 +140,10 @@ async def test_an_unusable_recurrence_puts_nobody_on_call(recurrence, reason):
     }
     api = pagerduty()
     api.paths["/v3/schedules"] = paged("schedules", [{"id": "S9"}])
-    api.paths["/v3/schedules/S9"] = {"schedule": {"id": "S9", "rotations": [{"id": "R", "events": [event]}]}}
+    shift = {"start_time": "2027-02-08T09:00:00Z", "end_time": "2027-02-08T10:00:00Z", "member": {"user_id": "U0"}}
+    schedule = {"id": "S9", "rotations": [{"id": "R", "events": [event]}]}
+    api.paths["/v3/schedules/S9"] = {"schedule": schedule | {"final_schedule": {"computed_shift_assignments": [shift]}}}
     organisation = await imported(PAGERDUTY, api)
     assert reason in problems(organisation, "S9")
-    assert organisation.schedules[1].rotations == ()
+    (layer,) = organisation.schedules[1].rotations
+    assert (layer.turns, layer.ends_at - layer.first_turn_at) == ((("U0",),), timedelta(hours=1))

@@ -2,6 +2,7 @@
 
 import json
 from collections.abc import Iterator
+from datetime import timedelta
 from pathlib import Path
 
 import pytest
@@ -13,6 +14,7 @@ from incident_commander.oncall.duty import calendars
 from incident_commander.oncall.duty.roster import OnCall
 from incident_commander.oncall.routes.routing_file import load_routing
 from incident_commander.server.cli.checks.notifications import check_notifications
+from incident_commander.web.views.on_call.export import export_shift_calendar
 from tests.telemetry.json_server import Reply, json_server
 
 from .on_call_sites import Site, site
@@ -35,6 +37,15 @@ def schedule(there: Site, path: str = "/s3cret.ics") -> str:
 async def state(on_call: OnCall) -> tuple[tuple[str, ...], str]:
     await on_call.refresh()
     return on_call.people_of("shop", get_utc_now()), " ".join(on_call.problems("shop", get_utc_now()))
+
+
+async def test_a_calendar_is_read_for_the_whole_export(tmp_path: Path, there: Site) -> None:
+    late = get_utc_now() + timedelta(days=88)
+    there.calendar = ics(event("ben", f"DTSTART:{late:%Y%m%dT%H}0000Z", "DURATION:PT2H"))
+    on_call = on_call_of(tmp_path, schedule(there))
+    await on_call.refresh()
+    assert on_call.people_of("shop", late) == ("ben",)
+    assert f"DTSTART:{late:%Y%m%dT%H}".encode() in export_shift_calendar(on_call, "shop", "", get_utc_now())
 
 
 async def test_a_redirect_is_followed(tmp_path: Path, there: Site) -> None:

@@ -1,8 +1,12 @@
 """`notify test` sends a real page, and `notify explain` says who would get one."""
 
+from datetime import UTC, datetime, timedelta
+
 import pytest
 
 from tests.loopback.receiver import receiving
+from tests.oncall.schedules.on_call_sites import site
+from tests.oncall.schedules.teams import event, ics, routes_file
 
 from .test_mistakes import run
 
@@ -38,6 +42,17 @@ def test_a_test_page_goes_to_every_channel_of_a_person_and_a_failure_is_the_exit
     assert (done.returncode, [line.split()[0] for line in done.stdout.splitlines()]) == (1, ["delivered", "failed"])
     assert notify.receiver.posted("/ana")[0]["message"].startswith("Grace sent this page")
     assert notify("test", "ben").returncode == 0
+
+
+@pytest.mark.full
+@pytest.mark.parametrize(("days", "says"), [(60, "ben"), (120, "is read only 90 days ahead")])
+def test_explain_names_who_is_in_a_calendar_or_says_that_it_is_not_known_yet(tmp_path, days, says):
+    at = (datetime.now(UTC) + timedelta(days=days)).isoformat()
+    with site() as there:
+        there.calendar = ics(event("ben", "DTSTART:20260101T000000Z", "DURATION:P1D", "RRULE:FREQ=DAILY"))
+        routes_file(tmp_path, f'[schedules.shop]\nical = "{there.url}/s3cret.ics"\n')
+        done = run(tmp_path, "notify", "explain", "severity=critical", "--at", at, IC_NOTIFY_FILE="notify.toml")
+    assert says in done.stdout
 
 
 def test_explain_follows_an_alert_through_quiet_hours_and_up_the_chain(notify):

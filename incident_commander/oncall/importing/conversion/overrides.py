@@ -36,27 +36,27 @@ def plan_overrides(
         last_ids: The overrides of the last import. Those that have been removed since then are not added again.
     """
     earlier = [each for each in stored if is_imported(each) and each.ends_at > now]
-    of_other_tools = _of_other_tools(tool, plan, earlier)
+    kept = _list_kept(tool, plan, earlier)
     added_here = [each for each in stored if not is_imported(each)]
-    room = count_free_override_slots([*of_other_tools, *added_here], now)
+    room = count_free_override_slots([*kept, *added_here], now)
 
     removed_ids = _removed_here(plan, earlier, last_ids)
-    wanted = [each for each in plan.overrides if each.id not in removed_ids]
+    wanted = [each for each in plan.overrides if each.id not in removed_ids and each not in kept]
     left_out = sorted(wanted, key=lambda each: each.starts_at)[room:]
     left_out_ids = {each.id for each in left_out}
     return OverridePlan(
-        overrides=(*of_other_tools, *(each for each in wanted if each.id not in left_out_ids)),
+        overrides=(*kept, *(each for each in wanted if each.id not in left_out_ids)),
         findings=_findings(left_out),
         removed_here=tuple(each for each in plan.overrides if each.id in removed_ids),
     )
 
 
-def _of_other_tools(tool: str, plan: ImportPlan, earlier: Sequence[Override]) -> list[Override]:
-    """Return the imported overrides of the schedules that do not belong to this import."""
+def _list_kept(tool: str, plan: ImportPlan, earlier: Sequence[Override]) -> list[Override]:
+    """Return the imported overrides of the schedules that do not belong to this import, or were not read."""
     schedules = plan.routes.get("schedules", {})
     others = {name for name, each in schedules.items() if not each.get(ORIGIN, "").startswith(f"{tool} ")}
     others -= set(plan.schedules.values())
-    return [each for each in earlier if each.schedule in others]
+    return [each for each in earlier if each.schedule in others | plan.partly_read]
 
 
 def _removed_here(plan: ImportPlan, earlier: Sequence[Override], last_ids: Collection[str]) -> set[str]:

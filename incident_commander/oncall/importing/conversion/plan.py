@@ -42,6 +42,7 @@ class ImportPlan:
             Both include the entries that were removed here, and that are therefore not in `routes`.
         overwrites: A sentence for each local change that would be lost, and each own route that would get other alerts.
         unedited: The old tool's version of each schedule whose local edit is kept.
+        partly_read: The schedules whose overrides could not be read, and which keep those of the last import.
         memory: What the next import needs to know about this one, apart from its overrides.
     """
 
@@ -52,6 +53,7 @@ class ImportPlan:
     schedules: Mapping[str, str]
     overwrites: tuple[str, ...]
     unedited: Mapping[str, Document]
+    partly_read: frozenset[str]
     memory: ImportMemory
 
     def routing_file(self) -> RoutingFile:
@@ -101,6 +103,7 @@ def plan_import(
         for each in _relevant_findings(organisation)
         if merge.origin("person", each.left_out) not in imported_before
     )
+    unread_ids = {schedule.id for schedule in organisation.schedules if schedule.unread != "nothing"}
     return ImportPlan(
         routes=_validate_document(merge.document),
         overrides=tuple(targets.overrides),
@@ -109,6 +112,7 @@ def plan_import(
         schedules=targets.schedules,
         overwrites=tuple(dict.fromkeys(merge.overwrites)),
         unedited={name: each for name, each in merge.edited.items() if name in merge.section("schedules")},
+        partly_read=frozenset(name for old_id, name in targets.schedules.items() if old_id in unread_ids),
         memory=ImportMemory(entries=merge.versions.entries, routes=order),
     )
 

@@ -31,7 +31,10 @@ class Targets:
         self.schedules: dict[str, str] = {}
         self.overrides: list[Override] = []
         for schedule in self._old_schedules.values():  # first, so that they keep a name that a team shares
-            self._add_schedule(schedule, now)
+            if schedule.unread == "everything":
+                self._keep_schedule(schedule)
+            else:
+                self._add_schedule(schedule, now)
         for team in organisation.teams:
             self._add_team(team)
 
@@ -66,6 +69,13 @@ class Targets:
         name = self._merge.name_for("teams", origin, wanted, "Team")
         self._merge.put("teams", name, {"members": members, ORIGIN: origin})
         return name
+
+    def _keep_schedule(self, schedule: ImportedSchedule) -> None:
+        origin = self._merge.origin("schedule", schedule.id)
+        if name := self._merge.earlier_name("schedules", origin):
+            self.schedules[schedule.id] = name
+            self._merge.claim(name, origin)
+            self._merge.versions.carry_over(origin)
 
     def _add_schedule(self, schedule: ImportedSchedule, now: datetime) -> None:
         merge, origin = self._merge, self._merge.origin("schedule", schedule.id)
@@ -104,7 +114,9 @@ class Targets:
         as_layers = tuple(
             each for each in schedule.overrides if len(each.people) > 1 or not people & self._people.keys()
         )
-        fields = schedule.updated({"overrides": as_layers}).model_dump(mode="json", exclude={"name", "final_shifts"})
+        fields = schedule.updated({"overrides": as_layers}).model_dump(
+            mode="json", exclude={"name", "final_shifts", "unread"}
+        )
         return [fields, sorted(people - self._people.keys())]
 
     def _saved_calendars(self, schedule: ImportedSchedule, before: Document, after: Document) -> Document:

@@ -12,11 +12,10 @@ from .source import ImportProgress, ReportProgress
 
 MAX_PAGES = 1000
 """The maximum number of pages in one list, which ends a list that would otherwise never end."""
-_LEFT_OUT = "It was left out."
-_READ_AGAIN = (
-    "If you use it, check that the key may read it, and import again before you save. "
-    "Saving without it also removes what an earlier import took from it."
-)
+_LEFT_OUT = "It was left out, and saving removes anything that an earlier import took from it."
+_READ_AGAIN = "If you use it, check that the key may read it, and import again before you save."
+KEEPS_EARLIER_IMPORT = "It was left out, but what an earlier import took from it stays."
+"""The effect of a schedule, or of its overrides, that could not be read."""
 TAKES_OTHER_ROUTES = "Its alerts take a later route, or else the last route."
 """The effect of routing rules that could not be read."""
 

@@ -9,6 +9,7 @@ from incident_commander.oncall.importing.client import Client, Parameters
 from incident_commander.oncall.importing.model import ImportFinding
 
 from ..pagination import (
+    KEEPS_EARLIER_IMPORT,
     MAX_PAGES,
     TAKES_OTHER_ROUTES,
     ImportStage,
@@ -44,7 +45,7 @@ class OpsgenieAccount:
     teams: dict[str, shapes.OpsgenieTeam] = field(default_factory=dict)
     routing_rules: dict[str, list[shapes.RoutingRule]] = field(default_factory=dict)
     schedules: list[shapes.OpsgenieSchedule] = field(default_factory=list)
-    overrides: dict[str, list[shapes.OpsgenieOverride]] = field(default_factory=dict)
+    overrides: dict[str, list[shapes.OpsgenieOverride] | None] = field(default_factory=dict)
     timelines: dict[str, shapes.OpsgenieTimeline | None] = field(default_factory=dict)
     forwardings: list[shapes.OpsgenieForwarding] = field(default_factory=list)
     escalations: dict[str, shapes.OpsgenieEscalation] = field(default_factory=dict)
@@ -126,8 +127,11 @@ class OpsgenieFetcher:
 
     async def _schedule(self, schedule: shapes.OpsgenieSchedule) -> None:
         path = f"v2/schedules/{quote_path_segment(schedule.id)}"
-        self.account.overrides[schedule.id] = await read_optional_list(
-            self._list(shapes.OpsgenieOverride, f"{path}/overrides"), f"Overrides of {schedule.name}", self.findings
+        self.account.overrides[schedule.id] = await read_optional_part(
+            self._list(shapes.OpsgenieOverride, f"{path}/overrides"),
+            f"Overrides of {schedule.name}",
+            self.findings,
+            KEEPS_EARLIER_IMPORT,
         )
         start = f"{self.now.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}"
         period: Parameters = {"date": start, "interval": _TIMELINE_DAYS, "intervalUnit": "days"}

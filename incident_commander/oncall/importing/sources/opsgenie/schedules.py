@@ -62,6 +62,7 @@ class _ScheduleReader:
             rotations=tuple(rotations),
             overrides=(*overrides, *self._forwardings(people)),
             final_shifts=self._final_shifts(),
+            unread="overrides" if self.account.overrides[self.stored.id] is None else "nothing",
         )
 
     def _current_rotations(self) -> Iterator[tuple[str, shapes.OpsgenieRotation]]:
@@ -109,7 +110,7 @@ class _ScheduleReader:
         return ()
 
     def _overrides(self, rotations: dict[str, shapes.OpsgenieRotation]) -> Iterator[ImportedOverride]:
-        for each in self.account.overrides[self.stored.id]:
+        for each in self.account.overrides[self.stored.id] or ():
             ids = {rotation.id for rotation in each.rotations}
             names = tuple(name for name, rotation in rotations.items() if rotation.id in ids)
             if each.end_date <= self.now:

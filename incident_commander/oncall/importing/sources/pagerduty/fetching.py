@@ -1,5 +1,6 @@
 """Fetches the configuration of a PagerDuty account."""
 
+from collections.abc import Awaitable
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 
@@ -9,6 +10,7 @@ from incident_commander.oncall.importing.client import Client, Parameters
 from incident_commander.oncall.importing.model import ImportFinding
 
 from ..pagination import (
+    KEEPS_EARLIER_IMPORT,
     MAX_PAGES,
     TAKES_OTHER_ROUTES,
     ImportStage,
@@ -35,7 +37,8 @@ class PagerDutyAccount:
     """What was read from PagerDuty.
 
     Attributes:
-        overrides: The overrides by the ID of their schedule.
+        overrides: The overrides by the ID of their schedule, or None if they could not be read.
+        unread_schedules: The schedules that are listed, but could not be read, by their ID.
         shift_based: Each shift-based schedule with its overrides.
         routers: Each event orchestration with its router.
         event_rules: The rules that change events, by the ID of their orchestration or service, if they could be read.
@@ -44,8 +47,9 @@ class PagerDutyAccount:
     users: list[shapes.PagerDutyUser] = field(default_factory=list)
     teams: list[PagerDutyReference] = field(default_factory=list)
     schedules: list[shapes.PagerDutySchedule] = field(default_factory=list)
-    overrides: dict[str, list[shapes.PagerDutyScheduleEntry]] = field(default_factory=dict)
-    shift_based: list[tuple[shapes.ShiftSchedule, list[shapes.ShiftOverride]]] = field(default_factory=list)
+    overrides: dict[str, list[shapes.PagerDutyScheduleEntry] | None] = field(default_factory=dict)
+    unread_schedules: dict[str, PagerDutyReference] = field(default_factory=dict)
+    shift_based: list[tuple[shapes.ShiftSchedule, list[shapes.ShiftOverride] | None]] = field(default_factory=list)
     policies: list[shapes.EscalationPolicy] = field(default_factory=list)
     services: list[shapes.PagerDutyService] = field(default_factory=list)
     routers: list[tuple[shapes.Orchestration, shapes.Path]] = field(default_factory=list)
@@ -86,8 +90,9 @@ class PagerDutyFetcher:
         account.policies = policies or await self._list(shapes.EscalationPolicy, "escalation_policies")
         account.services = await self._list(shapes.PagerDutyService, "services", {"include[]": "integrations"})
         await services.read_each(account.services, self._service_rules)
-        account.webhooks = (
-            await read_if_available(self._list(shapes.WebhookSubscription, "webhook_subscriptions")) or []
+        webhooks = self._list(shapes.WebhookSubscription, "webhook_subscriptions")
+        account.webhooks = await read_optional_list(
+            webhooks, "Outgoing webhooks", findings, "They are not listed here."
         )
         await self._event_rules(ImportStage(report, "Reading event rules", 0.9, 1.0))
         return account
@@ -101,12 +106,24 @@ class PagerDutyFetcher:
     async def _schedule(self, listed: PagerDutyReference) -> shapes.PagerDutySchedule | None:
         path = f"schedules/{quote_path_segment(listed.id)}"
         # Without the parameter `time_zone`, restrictions are in the schedule's own zone.
-        request = self._one(shapes.PagerDutySchedule, path, self._period(COMPARED_PERIOD))
-        schedule = await read_optional_part(request, f"Schedule {listed.title}", self.findings)
+        schedule = await self._read_schedule(
+            listed, self._one(shapes.PagerDutySchedule, path, self._period(COMPARED_PERIOD))
+        )
         if schedule:
-            self.account.overrides[listed.id] = await read_optional_list(
-                self._overrides(f"{path}/overrides"), f"Overrides of {schedule.title}", self.findings
+            self.account.overrides[listed.id] = await read_optional_part(
+                self._overrides(f"{path}/overrides"),
+                f"Overrides of {schedule.title}",
+                self.findings,
+                KEEPS_EARLIER_IMPORT,
             )
+        return schedule
+
+    async def _read_schedule(self, listed: PagerDutyReference, request: Awaitable[ShapeT | None]) -> ShapeT | None:
+        schedule = await read_optional_part(request, f"Schedule {listed.title}", self.findings, KEEPS_EARLIER_IMPORT)
+        if schedule is None:
+            self.account.unread_schedules[listed.id] = listed
+        else:  # both lists can have the same schedule
+            self.account.unread_schedules.pop(listed.id, None)
         return schedule
 
     async def _overrides(self, path: str) -> list[shapes.PagerDutyScheduleEntry]:
@@ -115,7 +132,7 @@ class PagerDutyFetcher:
 
     async def _shift_based_schedules(
         self, stage: ImportStage
-    ) -> list[tuple[shapes.ShiftSchedule, list[shapes.ShiftOverride]]]:
+    ) -> list[tuple[shapes.ShiftSchedule, list[shapes.ShiftOverride] | None]]:
         listed = await self._list(PagerDutyReference, "v3/schedules")
         layered = self.account.overrides.keys()
         schedules = await stage.read_each([each for each in listed if each.id not in layered], self._shift_based)
@@ -123,16 +140,17 @@ class PagerDutyFetcher:
 
     async def _shift_based(
         self, listed: PagerDutyReference
-    ) -> tuple[shapes.ShiftSchedule, list[shapes.ShiftOverride]] | None:
+    ) -> tuple[shapes.ShiftSchedule, list[shapes.ShiftOverride] | None] | None:
         path = f"v3/schedules/{quote_path_segment(listed.id)}"
         computed = {**self._period(COMPARED_PERIOD), "overflow": "true", "include[]": "final_schedule"}
-        request = self._one(shapes.ShiftSchedule, path, computed)
-        schedule = await read_optional_part(request, f"Schedule {listed.title}", self.findings)
+        schedule = await self._read_schedule(listed, self._one(shapes.ShiftSchedule, path, computed))
         if schedule is None:
             return None
         untruncated = {**self._period(OVERRIDES_PERIOD), "overflow": "true"}
         overrides = self._list(shapes.ShiftOverride, f"{path}/overrides", untruncated)
-        return schedule, await read_optional_list(overrides, f"Overrides of {schedule.title}", self.findings)
+        return schedule, await read_optional_part(
+            overrides, f"Overrides of {schedule.title}", self.findings, KEEPS_EARLIER_IMPORT
+        )
 
     async def _rulesets(self) -> list[tuple[shapes.Ruleset, list[shapes.RulesetRule]]]:
         rulesets = []

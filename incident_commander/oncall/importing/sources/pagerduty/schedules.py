@@ -28,7 +28,8 @@ def convert_pagerduty_schedules(
             name=each.title,
             time_zone=each.time_zone,
             rotations=_rotations(each, now),
-            overrides=_overrides(account.overrides[each.id], now),
+            overrides=_overrides(account.overrides[each.id] or [], now),
+            unread="overrides" if account.overrides[each.id] is None else "nothing",
             final_shifts=_final_shifts(each.final_schedule, now) if each.final_schedule else None,
         )
         for each in account.schedules
@@ -36,7 +37,11 @@ def convert_pagerduty_schedules(
     shift_based = (
         convert_shift_based_schedule(each, overrides, now, findings) for each, overrides in account.shift_based
     )
-    return (*layered, *shift_based)
+    unread = (
+        ImportedSchedule(id=listed.id, name=listed.title, time_zone="UTC", unread="everything")
+        for listed in account.unread_schedules.values()
+    )
+    return (*layered, *shift_based, *unread)
 
 
 def _rotations(schedule: shapes.PagerDutySchedule, now: datetime) -> tuple[ImportedRotation, ...]:

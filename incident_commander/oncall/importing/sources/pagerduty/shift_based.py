@@ -29,7 +29,7 @@ _RULE_PART = re.compile(
 
 def convert_shift_based_schedule(
     stored: shapes.ShiftSchedule,
-    overrides: Sequence[shapes.ShiftOverride],
+    overrides: Sequence[shapes.ShiftOverride] | None,
     now: datetime,
     findings: list[ImportFinding],
 ) -> ImportedSchedule:
@@ -39,6 +39,7 @@ def convert_shift_based_schedule(
         findings.append(ImportFinding(kind="schedule", subject=stored.title, problem=problem, advice=advice))
 
     rotations: list[ImportedRotation] = []
+    in_unusable_events: set[str] = set()
     names: dict[str, list[str]] = {}
     for number, (owner, event) in enumerate(_current_events(stored, now), 1):
         name = f"{event.title} ({number})"  # overrides refer to it, so it must be unique
@@ -49,7 +50,12 @@ def convert_shift_based_schedule(
         try:
             listed = convert_recurrence(event, name, now)
         except UnusableRecurrence as reason:
-            note(f"The event {event.title} was left out, because {reason}.", "Add a layer for it on the On call page.")
+            in_unusable_events.update(event.assignment_strategy.everybody)
+            note(
+                f"The event {event.title} could not be converted, because {reason}. Its people have only the next "
+                "shifts that PagerDuty lists.",
+                "Add a layer for it on the On call page.",
+            )
             continue
         rotations += listed.rotations
         if listed.last_day:
@@ -61,6 +67,8 @@ def convert_shift_based_schedule(
     staffed = [each for each in assignments if each.member.user_id]
     if custom := [_single(each) for each in staffed if each.source.type.startswith("custom_shift")]:
         note(f"Only the custom shifts of the next {COMPARED_PERIOD.days} days were imported.", "Add any later ones.")
+    listed_shifts = [shift for shift in staffed if shift.member.user_id in in_unusable_events]
+    custom += map(_single, sorted(listed_shifts, key=lambda shift: shift.start_time))
     shifts = (
         ImportedShift(person=each.member.user_id, starts_at=each.start_time, ends_at=each.end_time) for each in staffed
     )
@@ -69,7 +77,10 @@ def convert_shift_based_schedule(
         name=stored.title,
         time_zone=stored.time_zone,
         rotations=(*rotations, *custom),
-        overrides=tuple(_override(each, names[each.rotation_id]) for each in overrides if each.rotation_id in names),
+        overrides=tuple(
+            _override(each, names[each.rotation_id]) for each in overrides or () if each.rotation_id in names
+        ),
+        unread="overrides" if overrides is None else "nothing",
         final_shifts=clip_shifts(shifts, now, now + COMPARED_PERIOD) if stored.final_schedule else None,
     )
 
