@@ -24,7 +24,7 @@ from .route_findings import report_saved_routes
 from .route_order import merge_routes
 from .rules import RuleConverter
 from .targets import Targets
-from .widening import distrust_mutes
+from .widening import remove_doubtful_mutes
 
 _LAST_ROUTE = "All other alerts"
 _HIDDEN_URL = "https://saved.invalid/"
@@ -84,7 +84,7 @@ def plan_import(
     """
     if not organisation.people:
         raise RoutingError(f"{organisation.tool} returned no users; check that the API key has permission to read them")
-    organisation = distrust_mutes(organisation)
+    organisation = remove_doubtful_mutes(organisation)
     merge = Merge(organisation.tool, _validate_document(current) if current else {}, accounts, memory or ImportMemory())
     imported_before = {each.get(ORIGIN) for each in merge.section("people").values()}
     people = merge_people(merge, list({each.id: each for each in organisation.people}.values()), accounts, same_people)

@@ -22,7 +22,7 @@ class Routed:
     timeline: EscalationTimeline
 
 
-def distrust_mutes(organisation: Organisation) -> Organisation:
+def remove_doubtful_mutes(organisation: Organisation) -> Organisation:
     """Return an organisation without certain mutes if a rule or a step was lost, because that one may have paged."""
     if not any(finding.loses_routing for finding in organisation.findings):
         return organisation
