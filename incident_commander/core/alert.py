@@ -52,6 +52,9 @@ NAMING_LABELS = (FORMER_SERVICE, DISCOVERED_SERVICE, REPLACED_SERVICE)
 FORMER_PLACES = "former_places"
 """The label with the environment that an earlier version read, followed by its other names, separated by commas."""
 
+SENT_PAYLOAD = "sent_payload"
+"""The annotation with the JSON body that the alert arrived in, for routes to match. It can describe other alerts."""
+
 _NUMBERS = re.compile(r"\d+(?:[.,]\d+)*")
 
 
@@ -179,7 +182,7 @@ class Alert(Value):
 
         The numbers are masked because alert rules often include the current value, which changes every minute.
         """
-        return {name: _NUMBERS.sub("#", text) for name, text in self.annotations.items()}
+        return {name: _NUMBERS.sub("#", text) for name, text in self.annotations.items() if name != SENT_PAYLOAD}
 
 
 def is_worse(one: Severity, other: Severity) -> bool:

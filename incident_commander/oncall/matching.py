@@ -32,6 +32,7 @@ from incident_commander.core.oncall.matchers import LabelMatcher, compile_full_m
 from incident_commander.core.privacy.redaction import restore_fields, restore_redacted_values
 from incident_commander.core.telemetry import PRODUCTION
 
+from .payload_fields import PAYLOAD_PREFIX, parse_payload_field, read_payload_field
 from .sent_fields import INTEGRATION, PREFIXES, read_sent_field, split_annotations_by_team
 
 # The names of the conditions that are not about a single label. A label's name never contains a space.
@@ -146,6 +147,8 @@ class RouteCriteria:
             names = tuple(dict.fromkeys((*self.services, *self.original.services, *self.established_services)))
             by_machine = label == SERVICE_OR_MACHINE and (not names or self._had_no_service)
             return (*names, *(self.values("node") if by_machine else ()))
+        if label.startswith(PAYLOAD_PREFIX):
+            return read_payload_field(label, self.labels, self.annotations)
         if label.startswith(PREFIXES):
             return self._sent(label) or read_sent_field(label, self.name, self.labels, self.annotations)
         return (*self._sent(label), *filter(None, self._understood(_usual_name(label))))
@@ -244,6 +247,8 @@ class Matcher:
         )
 
     def _fits(self, pattern: str, value: str) -> bool:
+        if self.label.startswith(PAYLOAD_PREFIX):
+            return self._fits_exactly(pattern, value)
         if self.syntax == "strict wildcard":
             return fnmatchcase(value, pattern)
         if self.syntax == "expression":
@@ -283,6 +288,8 @@ def is_about_services(matcher: Matcher) -> bool:
 def normalise_matcher(matcher: Matcher) -> tuple[str, frozenset[str], bool, bool]:
     """Return a value that is the same for two matchers that differ only in synonyms and letter case."""
     is_expression = matcher.syntax == "expression"
+    if matcher.label.startswith(PAYLOAD_PREFIX):
+        return matcher.label, frozenset(matcher.patterns), matcher.negated, is_expression
     patterns = (each if is_expression else _normalise_label_value(matcher.label, each) for each in matcher.patterns)
     return _usual_name(matcher.label), frozenset(patterns), matcher.negated, is_expression
 
@@ -301,6 +308,12 @@ def find_matcher_mistakes(matcher: Matcher, remedy: str = "use the matcher {}") 
     Args:
         remedy: How to recommend a matcher, with a placeholder for it.
     """
+    if matcher.label.startswith(PAYLOAD_PREFIX):
+        try:
+            parse_payload_field(matcher.label)
+        except ValueError as error:
+            return [str(error)]
+        return []
     label = {SERVICES: "service", SERVICE_OR_MACHINE: "service", ENVIRONMENTS: "env"}.get(matcher.label, matcher.label)
     return [
         f"{pattern!r} {advice}" for pattern in matcher.patterns if (advice := _advice(matcher, label, pattern, remedy))

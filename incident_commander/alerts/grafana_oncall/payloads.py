@@ -34,6 +34,7 @@ from ..sources.generic import parse_generic
 from ..sources.sns import SnsEnvelope, read_notification
 from ..words.severity import determine_severity, is_assumed
 from .integrations import Integration
+from .sent_payload import add_sent_payload
 
 ALERTMANAGER_TYPES = ("alertmanager", "grafana_alerting", "grafana")
 """The types whose payloads have a list of `alerts`, in Alertmanager's format."""
@@ -83,21 +84,22 @@ def parse_integration_payload(integration: Integration, body: JsonValue, receive
         TooManyAlerts: The payload has more alerts than are allowed in one request.
     """
     payload: JsonObject = body if isinstance(body, dict) else {"message": body}
-    if parsed := _read_known_format(integration, payload, received_at):
-        return _assign_alerts(integration, parsed, _read_field(payload, "groupKey"))
-    return _assign_alerts(integration, _read_fields(integration, payload, received_at))
+    known = _read_known_format(integration, payload, received_at)
+    parsed = add_sent_payload(known or _read_fields(integration, payload, received_at), body, integration.type)
+    return _assign_alerts(integration, parsed, _read_field(payload, "groupKey") if known else "")
 
 
 def parse_integration_notification(integration: Integration, envelope: SnsEnvelope, received_at: datetime) -> Parsed:
     """Return the alerts in a verified notification from Amazon SNS. Any message is an alert, even plain text."""
-    with suppress(BadAlert):
-        if (parsed := read_notification(envelope, received_at)).alerts:
-            return _assign_alerts(integration, parsed)
     try:
         body = json.loads(envelope.message)
     except (ValueError, RecursionError):
         body = envelope.message
-    return parse_integration_payload(integration, body, received_at)
+    payload = body if isinstance(body, dict) else {"message": body}
+    with suppress(BadAlert):
+        if (parsed := read_notification(envelope, received_at)).alerts:
+            return _assign_alerts(integration, add_sent_payload(parsed, payload, integration.type))
+    return parse_integration_payload(integration, payload, received_at)
 
 
 def mark_integration_alert(integration: Integration, alert: Alert) -> Alert:

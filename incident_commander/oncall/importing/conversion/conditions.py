@@ -2,6 +2,7 @@
 
 from incident_commander.core.oncall.matchers import MAX_MATCHERS, LabelMatcher, parse_matchers
 from incident_commander.core.utilities.hours import DAYS, parse_weekly_hours
+from incident_commander.oncall.payload_fields import PAYLOAD_PREFIX
 from incident_commander.oncall.routes.documents import Document
 
 from ..model import ImportedCondition, ImportedRule, WeeklyWindow
@@ -51,6 +52,8 @@ def _matcher(condition: ImportedCondition) -> LabelMatcher:
 
 
 def _case_sensitive(condition: ImportedCondition) -> LabelMatcher:
+    if condition.label.startswith(PAYLOAD_PREFIX):  # A payload's fields never ignore case.
+        return _matcher(condition)
     if condition.value.lower() == condition.value.upper() or condition.value.startswith("(?i)"):
         return _matcher(condition)
     pattern = condition.value if condition.operator.endswith("~") else escape_re2_literal(condition.value)

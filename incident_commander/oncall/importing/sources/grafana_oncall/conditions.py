@@ -1,130 +1,121 @@
-"""Reads the common forms of Grafana OnCall's routing templates and regular expressions as conditions on labels."""
+"""Converts the template or regular expression of a route in Grafana OnCall to conditions on the alert's payload."""
 
-import ast
 import re
-from itertools import product
+from typing import NamedTuple
 
+from incident_commander.alerts.grafana_oncall.sent_payload import GROUPED_TYPES
+from incident_commander.core.oncall.matchers import LabelMatcher
 from incident_commander.oncall.importing.model import ImportedCondition
+from incident_commander.oncall.payload_fields import MAX_FILTERS, PayloadField
 
 from ..conditions import Alternative, build_one_of_condition, build_pattern_condition, escape_re2_literal
+from .expressions.logic import UNKNOWN, Check, Formula, Term
+from .expressions.operations import OPAQUE, Operations
+from .expressions.patterns import translate_pattern
+from .expressions.templates import TemplateReader
 
 MAX_ALTERNATIVES = 20
-MAX_TEMPLATE_CHARACTERS = 2000
+"""How many routes one route may become before they are too many to review."""
+MAX_EXPRESSION_CHARACTERS = 2000
+"""Grafana OnCall stores at most 1,024 characters, so this leaves room for a later version."""
 
-_EXPRESSION = re.compile(r"\s*\{\{-?(?P<expression>[^\\#]*?)-?\}\}\s*")
-"""A template with a single expression. Without escapes and comments, Python's parser reads it as Jinja's does."""
-_LABEL_HOLDERS = ("payload.commonLabels", "payload.groupLabels", "payload.labels", "payload.alerts.0.labels")
-_WORDS = r"[A-Za-z0-9_/ -]+"
-_PAIR = re.compile(
-    rf"""(?:\.\*)? " (?P<label>[A-Za-z_][A-Za-z0-9_]*) " : (?:\ |\\s)[*+?]?
-    " (?: (?P<value>{_WORDS}) | \((?:\?:)?(?P<values>{_WORDS}(?:\|{_WORDS})*)\) ) " (?:\.\*)?""",
-    re.VERBOSE,
+_NEVER_MATCHES = "Its template is never true, so the route was left out."
+_ASSUMED_LABELS = (
+    "Its template reads `labels`, whose definitions Grafana OnCall's API does not show. The route assumes that each "
+    "one is the alert's label of the same name."
 )
-"""A search for a key and its value in the payload's JSON, such as `"severity": "(critical|high)"`."""
-_NOT_LABELS = frozenset((
-    "status", "state", "receiver", "version", "title", "message", "summary", "description", "fingerprint", "groupKey",
-    "runbook", "runbook_url", "valueString",
-))  # fmt: skip
-"""The fields of Alertmanager's and Grafana's payloads, and the usual annotations."""
-_SIMPLE_PATTERN = re.compile(r"(?P<start>\^?)(?P<body>(?:[A-Za-z0-9_/ -]|\.[*+]?|\([A-Za-z0-9_/ |-]+\))+)(?P<end>\$?)")
-"""A regular expression that means the same to Python and to RE2."""
+_LEGACY_FIELDS = (
+    "Its template reads `payload.labels` or `payload.annotations`, which only a legacy integration has. The route will "
+    "match only if you change them to `commonLabels` and `commonAnnotations`."
+)
+_NAME_AND_TEXT = re.compile(
+    r"""(?:\.|["'])(?P<name>[A-Za-z_]\w*)["'\])\s\\]*(?:\|[\w\s|]*)?(?:==|:)[\s\\s*]*?["'](?P<text>[\w ./-]+)["'\\]"""
+)
+_FIELD = re.compile(r"\bpayload((?:\.\w+\b(?!\())+)")
+_QUOTED = re.compile(r"""(["'])(.*?)\1""")
 
 
-def parse_routing_regex(pattern: str, *, has_labels: bool) -> Alternative:
-    """Read a regular expression that Grafana OnCall searches for in the JSON of the whole payload.
+class RouteExpression(NamedTuple):
+    """A converted expression.
 
-    Args:
-        has_labels: Whether the payload has Alertmanager's format, in which a key is very likely a label.
+    Attributes:
+        suggestion: Matchers that probably mean the same as an expression that was not fully understood.
+        caveat: What the report must say about the conversion, if anything.
     """
+
+    alternatives: list[Alternative]
+    suggestion: str = ""
+    caveat: str = ""
+
+
+def parse_routing_regex(pattern: str) -> RouteExpression:
+    """Convert a regular expression that Grafana OnCall searches for in the JSON of the whole payload."""
     if pattern in (".*", ".+", "."):
-        return Alternative()
-    pair = _PAIR.fullmatch(pattern.replace('\\"', '"'))
-    if not has_labels or pair is None or pair["label"] in _NOT_LABELS:
-        return Alternative(unknown=(pattern,))
-    value = pair["value"] or pair["values"]
-    return Alternative((ImportedCondition(label=pair["label"], operator="=" if pair["value"] else "=~", value=value),))
-
-
-def parse_routing_template(template: str) -> list[Alternative]:
-    """Read a Jinja template. It is parsed, but never evaluated."""
-    not_understood = [Alternative(unknown=(template.strip(),))]
-    found = _EXPRESSION.fullmatch(template) if len(template) <= MAX_TEMPLATE_CHARACTERS else None
-    if found is None:
-        return not_understood
+        return RouteExpression([Alternative()])
     try:
-        return _alternatives(ast.parse(f"({found['expression']})", mode="eval").body)
-    except (SyntaxError, ValueError, RecursionError, MemoryError):
-        return not_understood
+        _require_short(pattern)
+        parts = translate_pattern(pattern, from_start=False, is_json=True)
+    except (ValueError, RecursionError):
+        return _convert_formula(((UNKNOWN,),), pattern)
+    checks = tuple(Check(PayloadField(), expression, is_pattern=True, holds=holds) for expression, holds in parts)
+    return _convert_formula((checks,), pattern)
 
 
-def _alternatives(node: ast.expr) -> list[Alternative]:
-    """Return an expression as alternatives. Raises ValueError if there are too many."""
-    if not isinstance(node, ast.BoolOp):
-        condition = _condition(node)
-        return [Alternative((condition,)) if condition else Alternative(unknown=(ast.unparse(node),))]
-    first, *others = map(_alternatives, node.values)
-    for other in others:
-        if isinstance(node.op, ast.Or):
-            first = first + other
-        else:
-            first = [Alternative(a.conditions + b.conditions, a.unknown + b.unknown) for a, b in product(first, other)]
-        if len(first) > MAX_ALTERNATIVES:
-            raise ValueError("too many alternatives")
-    return first
+def parse_routing_template(template: str, integration_type: str) -> RouteExpression:
+    """Convert a Jinja template. It is parsed, but never rendered."""
+    is_group = integration_type in GROUPED_TYPES
+    reader = TemplateReader(Operations(is_group), labels=PayloadField(("commonLabels",)) if is_group else OPAQUE)
+    try:
+        _require_short(template)
+        formula = reader.read(template)
+    except (ValueError, OverflowError, RecursionError):
+        formula = ((UNKNOWN,),)
+    is_doubt_lost = not reader.is_understood and not any(UNKNOWN in term for term in formula)
+    if is_doubt_lost or len(formula) > MAX_ALTERNATIVES:
+        formula = ((UNKNOWN,),)
+    converted = _convert_formula(formula, template.strip())
+    roots = {check.field.path[:1] for term in formula for check in term}
+    if not formula:
+        return converted._replace(caveat=_NEVER_MATCHES)
+    if is_group and "labels" in reader.names:
+        return converted._replace(caveat=_ASSUMED_LABELS)
+    if is_group and roots & {("labels",), ("annotations",)}:
+        return converted._replace(caveat=_LEGACY_FIELDS)
+    return converted
 
 
-def _condition(node: ast.expr) -> ImportedCondition | None:
-    match node:
-        case ast.Compare(left, [ast.Eq() | ast.NotEq() as operator], [ast.Constant(str(value))]) if value:
-            label = _label(left)
-            return build_one_of_condition(label, [value], negated=isinstance(operator, ast.NotEq)) if label else None
-        case ast.Compare(left, [ast.In() | ast.NotIn() as operator], [right]):
-            return _membership(left, right, is_member=isinstance(operator, ast.In))
-        case ast.BinOp(left, ast.BitOr(), ast.Call(ast.Name(function), [ast.Constant(str(pattern))], [])):
-            return _search(_label(left), function, pattern)
-    return None
+def _require_short(expression: str) -> None:
+    if len(expression) > MAX_EXPRESSION_CHARACTERS:
+        raise ValueError("the expression is too long")
 
 
-def _membership(left: ast.expr, right: ast.expr, *, is_member: bool) -> ImportedCondition | None:
-    if isinstance(right, ast.List | ast.Tuple):
-        label, texts = _label(left), [_text(each) for each in right.elts]
-        return build_one_of_condition(label, texts, negated=not is_member) if label and texts and all(texts) else None
-    label, text = _label(right), _text(left)
-    return (
-        build_pattern_condition(label, f".*{escape_re2_literal(text)}.*", negated=not is_member)
-        if label and text
-        else None
-    )
+def _convert_formula(formula: Formula, expression: str) -> RouteExpression:
+    alternatives = [_convert_term(term, expression) for term in formula]
+    is_exact = not any(alternative.unknown for alternative in alternatives)
+    return RouteExpression(alternatives, "" if is_exact else _suggest_matchers(expression[:MAX_EXPRESSION_CHARACTERS]))
 
 
-def _search(label: str, function: str, pattern: str) -> ImportedCondition | None:
-    parts = _SIMPLE_PATTERN.fullmatch(pattern)
-    if not label or parts is None or function not in ("regex_match", "regex_search"):
+def _convert_term(term: Term, expression: str) -> Alternative:
+    conditions = [_convert_check(check) for check in term]
+    return Alternative(tuple(filter(None, conditions)), (expression,) if None in conditions else ())
+
+
+def _convert_check(check: Check) -> ImportedCondition | None:
+    if check == UNKNOWN or len(check.field.filters) > MAX_FILTERS:
         return None
-    before = "" if parts["start"] or function == "regex_match" else ".*"
-    return build_pattern_condition(label, f"{before}{parts['body']}{'' if parts['end'] else '.*'}")
+    if check.is_pattern:
+        return build_pattern_condition(str(check.field), check.value, negated=not check.holds)
+    return build_one_of_condition(str(check.field), [check.value], negated=not check.holds)
 
 
-def _label(node: ast.expr) -> str:
-    """Return the name of the alert's label that an expression reads, or an empty string."""
-    *holder, name = _path(node)
-    return name if ".".join(holder) in _LABEL_HOLDERS else ""
-
-
-def _path(node: ast.expr) -> list[str]:
-    match node:
-        case ast.Name(name):
-            return [name]
-        case ast.Attribute(parent, name):
-            return [*_path(parent), name]
-        case ast.Subscript(parent, ast.Constant(key)):
-            return [*_path(parent), str(key)]
-        case ast.Call(ast.Attribute(parent, "get"), [ast.Constant(str(key)), *defaults], []) if all(
-            ast.unparse(each) in ("{}", "''") for each in defaults
-        ):
-            return [*_path(parent), key]
-    return [""]
-
-
-def _text(node: ast.expr) -> str:
-    return node.value if isinstance(node, ast.Constant) and isinstance(node.value, str) else ""
+def _suggest_matchers(expression: str) -> str:
+    """Guess a matcher from the names and texts in an expression that was not understood."""
+    if pair := _NAME_AND_TEXT.search(expression):
+        return str(LabelMatcher(pair["name"], "=", pair["text"]))
+    field = _FIELD.search(expression)
+    label = str(PayloadField(tuple(field[1].split(".")[1:]) if field else ()))
+    texts = " ".join(text for _, text in _QUOTED.findall(expression)) if "{" in expression else expression
+    words = re.findall(r"(?<!\\)\b\w[\w-]+", texts)
+    if words:
+        return str(LabelMatcher(label, "=~", f".*{escape_re2_literal(words[-1])}.*"))
+    return str(LabelMatcher(label, "!=", "")) if field else ""

@@ -9,10 +9,9 @@ from incident_commander.oncall.sent_fields import INTEGRATION
 
 from ..conditions import UNKNOWN_ESCALATION, UNREADABLE, Alternative
 from . import shapes
-from .conditions import parse_routing_regex, parse_routing_template
+from .conditions import RouteExpression, parse_routing_regex, parse_routing_template
 
 _BY_HAND = ("direct_paging", "manual", "maintenance")
-_WITH_LABELS = ("alertmanager", "grafana_alerting")
 
 
 def convert_grafana_routes(
@@ -68,13 +67,18 @@ def _rules(
             )
             findings.append(_finding(integration, problem, "Check who the last route pages on the On call page."))
             continue
-        for each in _alternatives(integration, route):
+        expression = _convert_expression(integration, route)
+        if expression.caveat:
+            advice = "Check the route on the On call page."
+            findings.append(model.ImportFinding(kind="rule", subject=name, problem=expression.caveat, advice=advice))
+        for each in expression.alternatives:
             yield model.ImportedRule(
                 name=name,
                 id=route.id,
                 scope=scope,
                 conditions=each.conditions,
                 unknown_conditions=each.unknown,
+                suggested_matchers=dict.fromkeys(each.unknown, expression.suggestion) if expression.suggestion else {},
                 escalation=escalation,
             )
 
@@ -90,16 +94,17 @@ def _build_scope(
     return (model.ImportedCondition(label=INTEGRATION_LABEL, operator="=", value=integration.title),)
 
 
-def _alternatives(integration: shapes.GrafanaIntegration, route: shapes.GrafanaRoute) -> list[Alternative]:
+def _convert_expression(integration: shapes.GrafanaIntegration, route: shapes.GrafanaRoute) -> RouteExpression:
     if route.is_the_last_route:
-        return [Alternative()]
+        return RouteExpression([Alternative()])
     if route.unread:
-        return [UNREADABLE]
+        return RouteExpression([UNREADABLE])
     if not route.routing_regex or route.routing_type == "labels":
-        return [Alternative(unknown=("labels of the integration, which Grafana OnCall's API does not show",))]
+        hidden = "labels of the integration, which Grafana OnCall's API does not show"
+        return RouteExpression([Alternative(unknown=(hidden,))])
     if route.routing_type == "jinja2":
-        return parse_routing_template(route.routing_regex)
-    return [parse_routing_regex(route.routing_regex, has_labels=integration.type in _WITH_LABELS)]
+        return parse_routing_template(route.routing_regex, integration.type)
+    return parse_routing_regex(route.routing_regex)
 
 
 def _finding(integration: shapes.GrafanaIntegration, problem: str, advice: str) -> model.ImportFinding:
