@@ -177,12 +177,17 @@ class Alert(Value):
         return get_environment_traits(self.practice_run)
 
     @property
+    def own_annotations(self) -> dict[str, str]:
+        """The annotations that describe only this alert. Use these to show or search it."""
+        return {name: text for name, text in self.annotations.items() if name != SENT_PAYLOAD}
+
+    @property
     def wording(self) -> dict[str, str]:
         """The annotations with their numbers masked.
 
         The numbers are masked because alert rules often include the current value, which changes every minute.
         """
-        return {name: _NUMBERS.sub("#", text) for name, text in self.annotations.items() if name != SENT_PAYLOAD}
+        return {name: _NUMBERS.sub("#", text) for name, text in self.own_annotations.items()}
 
 
 def is_worse(one: Severity, other: Severity) -> bool:

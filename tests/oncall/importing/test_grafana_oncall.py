@@ -222,7 +222,7 @@ async def test_a_chain_keeps_its_waits_and_reports_what_it_leaves_out():
         (
             "jinja2",
             '{{ payload.alerts[0].labels.job | regex_search("^db-(a|b)") }}',
-            ["payload:alerts.0.labels.job=~.*^db-(a|b).*"],
+            ["payload:alerts.0.labels.job=~db-(a|b).*"],
         ),
         (
             "jinja2",

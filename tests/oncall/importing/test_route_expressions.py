@@ -45,6 +45,7 @@ PATTERNS = [
 PAYLOAD_PATTERNS = [
     '"severity": "critical"', r"\"severity\" *: *\"critical\"", r'"(env|level)":\s*"prod(uction)?"', '"env":"prod"',
     '(?i)"SEVERITY": "critical"', '"env": "db-.*"', '.*"env": "prod".*"severity": "page".*', '"numFiring": [2-9]',
+    '(?=.*"(page|true)")(?=.*prod)', "^.*prod",
     "^((?!prod).)*$", '^(?=.*"page")(?!.*db-1).*', '{"team": "[^"]+"}', r"\\u00e9", "ana@example", r"\}$", *PATTERNS,
 ]  # fmt: skip
 FRAMES = [

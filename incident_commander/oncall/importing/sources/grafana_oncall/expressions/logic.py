@@ -106,6 +106,8 @@ def _implies(known: Check, check: Check) -> bool:
     if known == check or UNKNOWN.field in (known.field, check.field):
         return known == check
     path = check.field.path
+    if path and known == Check(PayloadField(path).then("type"), ""):  # The field is missing.
+        return check.passes({})
     if known.holds and not known.is_pattern:
         if known.field == check.field:
             return check._replace(field=PayloadField()).passes(known.value)

@@ -15,8 +15,10 @@ _TOKEN = re.compile(
 _MEMBER = re.compile(r"\\x[0-9a-fA-F]{2}|\\u[0-9a-fA-F]{4}|\\.|.", re.DOTALL)
 _REPETITION = re.compile(r"([*+?]|\{[\d,]+\})([?+]?)")
 _SAME_ESCAPES = "dDsSwWbBAafnrtvxu"
-_WITHOUT = re.compile(r"\^\((?:\?:)?\(\?!(?P<excluded>.*)\)\.\)\*\$")
+_WITHOUT = re.compile(r"\^\((?:\?:)?\(\?!(?P<excluded>[^()]*)\)\.\)\*\$")
 """The usual way to say that a text does not contain something: `^((?!word).)*$`."""
+_WITH_ALL = re.compile(r"(?:\(\?=\.\*(?:[^()|\\\[]|\\.|\([^()\\\[]*\))*+\))++(?:\.\*)?")
+"""The usual way to say that a text contains several things: `(?=.*one)(?=.*other)`."""
 
 
 def translate_pattern(pattern: str, *, from_start: bool, is_json: bool) -> list[tuple[str, bool]]:
@@ -35,6 +37,8 @@ def translate_pattern(pattern: str, *, from_start: bool, is_json: bool) -> list[
         flags, pattern = flags + leading[1], pattern[leading.end() :]
     if is_json and (without := _WITHOUT.fullmatch(pattern)) and not re.fullmatch(without["excluded"], ""):
         pattern = f"^(?!.*(?:{without['excluded']}))"
+    if is_json and _WITH_ALL.fullmatch(pattern):
+        from_start = True
     tokens = _TOKEN.findall(pattern)
     lookaheads, rest = _split_lookaheads(tokens, from_start=from_start, is_one_line=is_json or "m" not in flags)
     if not lookaheads:
@@ -86,6 +90,8 @@ def _has_alternatives(tokens: list[str]) -> bool:
 
 
 def _translate(tokens: list[str], flags: str, *, from_start: bool, is_json: bool) -> str:
+    if tokens[:1] == ["^"] and "m" not in flags and not _has_alternatives(tokens):
+        return _translate(tokens[1:], flags, from_start=True, is_json=is_json)
     body = "".join(map(_translate_token, tokens))
     if "$" in tokens and not is_json and "m" not in flags:
         body = "".join(_translate_in_lines(tokens, place) for place in range(len(tokens)))
