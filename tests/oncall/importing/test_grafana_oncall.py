@@ -230,6 +230,7 @@ async def test_a_chain_keeps_its_waits_and_reports_what_it_leaves_out():
             ["payload:commonLabels.a=~.*x.*", "payload:commonLabels.b!=y ?"],
         ),
         ("jinja2", '{{ not payload.commonLabels.team == "data" }}', ["payload:commonLabels.team!=data"]),
+        ("jinja2", '{{ payload.level == "P1" or payload.level == "P.2" }}', [r"payload:level=~P1|P\.2"]),
         ("jinja2", '{{ labels.team == "data" }}', ["payload:commonLabels.team=data"]),
         ("jinja2", "{% if payload.commonLabels.x %}True{% endif %}", ["payload:commonLabels.x!="]),
         ("regex", r"\"severity\": \"critical\"", ['payload:=~.*"severity": "critical".*']),

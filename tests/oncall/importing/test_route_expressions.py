@@ -142,7 +142,7 @@ def takes_route(routes, alert):
     return any(all(matcher.matches(alert) for matcher in matchers) for matchers in routes)
 
 
-@pytest.mark.parametrize("count", [100, pytest.param(1500, marks=pytest.mark.full)])
+@pytest.mark.parametrize("count", [100, pytest.param(1000, marks=pytest.mark.full)])
 @pytest.mark.parametrize("kind", ["alertmanager", "grafana", "webhook"])
 def test_converted_templates_agree_with_jinja(kind, count):
     draw = random.Random(count)

@@ -9,7 +9,7 @@ from incident_commander.oncall.importing.model import ImportedCondition
 from incident_commander.oncall.payload_fields import MAX_FILTERS, PayloadField
 
 from ..conditions import Alternative, build_one_of_condition, build_pattern_condition, escape_re2_literal
-from .expressions.logic import UNKNOWN, Check, Formula, Term
+from .expressions.logic import UNKNOWN, Check, Formula, Term, combine_values
 from .expressions.operations import OPAQUE, Operations
 from .expressions.patterns import translate_pattern
 from .expressions.templates import TemplateReader
@@ -67,7 +67,7 @@ def parse_routing_template(template: str, integration_type: str) -> RouteExpress
     reader = TemplateReader(Operations(is_group), labels=PayloadField(("commonLabels",)) if is_group else OPAQUE)
     try:
         _require_short(template)
-        formula = reader.read(template)
+        formula = combine_values(reader.read(template))
     except (ValueError, OverflowError, RecursionError):
         formula = ((UNKNOWN,),)
     is_doubt_lost = not reader.is_understood and not any(UNKNOWN in term for term in formula)

@@ -9,6 +9,8 @@ from typing import NamedTuple
 from incident_commander.core.oncall.matchers import compile_full_match
 from incident_commander.oncall.payload_fields import PayloadField
 
+from ...conditions import escape_re2_literal
+
 MAX_TERMS = 64
 """How many alternatives a part of a template may have. Their number can double with each operator."""
 
@@ -59,6 +61,22 @@ def join_all(*formulas: Formula) -> Formula:
 def join_any(*formulas: Formula) -> Formula:
     """Return the formula that holds if any of these does. Raises ValueError if it has too many terms."""
     return _simplify(term for formula in formulas for term in formula)
+
+
+def combine_values(formula: Formula) -> Formula:
+    """Return a formula in which the terms that differ only in the value of their last check are one term."""
+    groups: dict[object, list[Term]] = {}
+    for term in formula:
+        is_equality = bool(term) and term[-1].holds and not term[-1].is_pattern
+        groups.setdefault((term[:-1], term[-1].field) if is_equality else term, []).append(term)
+    combined = []
+    for first, *others in groups.values():
+        if others:
+            pattern = "|".join(escape_re2_literal(term[-1].value) for term in (first, *others))
+            combined.append((*first[:-1], Check(first[-1].field, pattern, is_pattern=True)))
+        else:
+            combined.append(first)
+    return tuple(combined)
 
 
 def _simplify(terms: Iterable[Term]) -> Formula:
