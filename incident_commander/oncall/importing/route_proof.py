@@ -136,8 +136,20 @@ class _Replay:
             return _Result("lost" if there else "same", tuple(sorted(there)), (), ())
         if there is None or not recent.alerts:
             return None
+        first, here, routes = self._find_people_here(recent)
+        # An acknowledgement may have ended the old escalation, so its later steps are missing from a record of it.
+        expected = here if recent.notified is None else first
+        outcome: Outcome = "same"
+        if there - here:
+            outcome = "lost"
+        elif expected - there:
+            outcome = "extra"
+        return _Result(outcome, tuple(sorted(there)), tuple(sorted(expected | (here & there))), routes)
+
+    def _find_people_here(self, recent: RecentAlert) -> tuple[set[str], set[str], tuple[str, ...]]:
+        """Return the people of the first steps, the people of all steps, and the routes that an alert takes."""
         first: set[str] = set()
-        here: set[str] = set()
+        later: set[str] = set()
         routes: dict[str, None] = {}
         for criteria in map(RouteCriteria.of, recent.alerts):
             for route in self.routing.routes_for(criteria, recent.at):
@@ -146,16 +158,8 @@ class _Replay:
                 if escalates or criteria.severity != "low":
                     first |= self._expand(route.notify, recent.at)
                 if escalates:
-                    here |= self._expand(route.then, recent.at)
-        here = set(filter(self._can_be_paged, here | first))
-        # An acknowledgement may have ended the old escalation, so its later steps are missing from a record of it.
-        expected = here if recent.notified is None else here & first
-        outcome: Outcome = "same"
-        if there - here:
-            outcome = "lost"
-        elif expected - there:
-            outcome = "extra"
-        return _Result(outcome, tuple(sorted(there)), tuple(sorted(expected | (here & there))), tuple(routes))
+                    later |= self._expand(route.then, recent.at)
+        return set(filter(self._can_be_paged, first)), set(filter(self._can_be_paged, first | later)), tuple(routes)
 
     def _find_people_there(self, recent: RecentAlert) -> set[str] | None:
         if recent.notified is not None:

@@ -1,5 +1,7 @@
 """`notify import` and `notify undo`."""
 
+import re
+
 import pytest
 from typer.testing import CliRunner
 
@@ -49,6 +51,18 @@ def test_a_pair_of_people_is_confirmed_with_an_option(api):
     run(api, "--save", "--yes")
     code, output = run(api, "--same-person", "Person 0=Person 1")
     assert (code, "Person 1 cannot be the same person as two users" in output) == (2, True)
+
+
+def test_a_question_is_answered_with_an_option(api):
+    router = {"sets": [{"id": "start", "rules": []}], "catch_all": {"actions": {"route_to": "unrouted"}}}
+    api.paths["/event_orchestrations"] = {"orchestrations": [{"id": "E1", "name": "Shop"}]}
+    api.paths["/event_orchestrations/E1"] = {"orchestration": {"id": "E1", "name": "Shop"}}
+    api.paths["/event_orchestrations/E1/router"] = {"orchestration_path": router}
+    output = run(api)[1]
+    assert "The routes are unproven, because" in output
+    question = re.search(r"--matcher '?(\w+)=", output)[1]
+    assert 'Your answer: team="shop"' in run(api, "--matcher", f'{question}=team="shop"')[1]
+    assert (run(api, "--matcher", question)[0], run(api, "--matcher", f"{question}=shop")[0]) == (2, 2)
 
 
 def test_a_change_in_who_is_on_call_now_needs_a_confirmation(api):
