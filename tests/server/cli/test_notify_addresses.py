@@ -18,8 +18,8 @@ pytestmark = pytest.mark.usefixtures("processes")
 
 ROUTES = """
 people.ana = { notify = [], then = [{ after_minutes = 2, notify = ["ana@example.com", "+1 415 555 0123"] }] }
-people.ben.notify = "ben@example.com"
-routes = [{ notify = "ana" }]
+people.ben.notify = ["ben@example.com", "call:"]
+routes = [{ notify = "ana", page_again_after_minutes = 30 }]
 """
 
 
@@ -35,10 +35,12 @@ async def test_explain_test_and_doctor_use_the_connected_server_and_warn_of_the_
             rows = await asyncio.to_thread(check_notifications, team.commander.settings, test="connect")
             # Connecting logs in once, and so does doctor, however many addresses there are.
             assert (smtp.logins, rows[-1].name, rows[-1].state) == (2, "phone and email", "degraded")
+            assert "ben needs a phone number." in rows[-1].detail
 
             explained = run(tmp_path, "notify", "explain", "service=shop", "severity=critical", **settings).stdout
             assert "Texts to ana are skipped, because Twilio is not connected." in explained
             assert "at once ana: email" in " ".join(explained.split())
+            assert "If alerts still fire 30 min after an acknowledgement, the steps start again." in explained
 
             tested = run(tmp_path, "notify", "test", "ana", **settings).stdout
             assert tested == "delivered  ana: email\nfailed     ana: SMS: Twilio is not connected\n"

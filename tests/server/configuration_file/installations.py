@@ -24,6 +24,8 @@ FILES = {
         [people.ana]
         notify = "json://127.0.0.1:9/canary-ana"
         then = [{ after_minutes = 5, notify = "call:+1 415 555 0123" }]
+        urgent.notify = ["call:", "json://127.0.0.1:9/canary-siren"]
+        urgent.then = [{ after_minutes = 1, notify = "json://127.0.0.1:9/canary-horn" }]
         [people."Ben Öz"]
         notify = ["json://127.0.0.1:9/canary-ben", "ben@example.com"]
         [channels]
@@ -36,6 +38,7 @@ FILES = {
         [schedules.other]
         ical = "https://127.0.0.1:9/canary.ics"
         [[routes]]
+        page_again_after_minutes = 30
         services = "pay*"
         notify = "Ben Öz"
         then = "everybody"
