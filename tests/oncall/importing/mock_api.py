@@ -77,11 +77,11 @@ def serving(api: MockApi) -> Iterator[MockApi]:
             server.shutdown()
 
 
-async def imported(source, api, *, key=KEY, report=lambda _: None):
+async def imported(source, api, *, key=KEY, report=lambda _: None, now=NOW):
     """Return the organisation that an importer reads from a mock."""
     with serving(api):
         async with open_import_client(source.title, api.address, source.headers(key)) as client:
-            return await source.read(client, NOW, report)
+            return await source.read(client, now, report)
 
 
 def problems(organisation, subject):
