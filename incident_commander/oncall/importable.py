@@ -24,6 +24,7 @@ class Importable(Value):
             ("link_by_name", True),
             ("steps", ()),
             ("page_any_severity", False),
+            ("exact_times", False),
             ("urgent", None),
             ("page_again_after_minutes", None),
         )

@@ -137,7 +137,11 @@ def _round_due_at(
         return progress.now
     if not repeats or progress.next_at is not None:
         return None
-    return _next_round_at(progress, pages, wait)
+    after_last_page = _next_round_at(progress, pages, wait)
+    if not chain.has_exact_times or after_last_page is None:
+        return after_last_page
+    deliveries = (page.delivered_at for page in pages if page.step == last_step and page.delivered_at)
+    return min((after_last_page, *(delivered + wait for delivered in deliveries)))
 
 
 def _can_advance(

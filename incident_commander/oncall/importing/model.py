@@ -203,6 +203,7 @@ class ImportedEscalation(Value):
         repeats_after: The wait between the last step and a repetition.
         is_complete: Whether every step was understood. If not, a finding explains it, and it never becomes a mute.
         pages_any_severity: Whether the steps are the same for alerts of every severity.
+        has_exact_times: Whether steps and repetitions keep their times, whoever the earlier steps have paged.
     """
 
     id: str
@@ -212,6 +213,7 @@ class ImportedEscalation(Value):
     repeats_after: timedelta | None = None
     is_complete: bool = True
     pages_any_severity: bool = False
+    has_exact_times: bool = False
 
 
 class ImportedCondition(Value):

@@ -74,6 +74,8 @@ class Route(Importable):
             its last number is the wait before the steps repeat.
         steps: The options of those steps that wait, take turns or choose people's rules.
         page_any_severity: Whether medium and low alerts page, escalate and repeat as critical and high ones do.
+        exact_times: Whether a step pages even if the first step has paged the same people, and the wait before a
+            repetition counts from the last step, not from people's later contacts.
         repeat: How many times the chain is repeated, or true to repeat it until somebody acknowledges. The default is
             true, unless the route notifies only shared channels and has no `then`.
         page_again_after_minutes: How long an acknowledgement lasts. If alerts still fire then, the steps start again.
@@ -98,6 +100,7 @@ class Route(Importable):
     page_risks_outside: HoursList | None = None
     steps: tuple[StepOptions, ...] = Field(default=(), exclude_if=lambda steps: not steps)
     page_any_severity: bool = Field(default=False, exclude_if=lambda pages: not pages)
+    exact_times: bool = Field(default=False, exclude_if=lambda is_exact: not is_exact)
 
     def __repr_args__(self) -> Iterator[tuple[str | None, Any]]:
         # Workers compare a digest of this text to find out whether they would page the same people.
@@ -110,9 +113,10 @@ class Route(Importable):
     @cached_property
     def key(self) -> str:
         """The escalation chain's key, which is stable across reloads. Routes with the same steps share a key."""
-        if not self.steps and not self.page_any_severity:
+        if not (self.steps or self.page_any_severity or self.exact_times):
             return json.dumps([self.notify, self.then])
-        options = hashlib.sha256(repr((self.step_options, self.page_any_severity)).encode()).hexdigest()[:12]
+        settings = (self.step_options, self.page_any_severity, self.exact_times)
+        options = hashlib.sha256(repr(settings).encode()).hexdigest()[:12]
         return json.dumps([self.notify, self.then, [options]])
 
     @cached_property

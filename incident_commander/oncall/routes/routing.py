@@ -45,6 +45,7 @@ class Chain:
         options: The options of each step, or nothing if no step may hold the alerts back.
         alert_times: When the alerts were received, in order, if a step may hold them back.
         began_at: When the first of those alerts began, from which the first step's wait is counted.
+        has_exact_times: Whether the wait before a repetition counts from the last step, not from the last page.
     """
 
     steps: tuple[Step, ...]
@@ -56,6 +57,7 @@ class Chain:
     options: tuple[StepOptions, ...] = ()
     alert_times: tuple[datetime, ...] = ()
     began_at: datetime | None = None
+    has_exact_times: bool = False
 
     def __post_init__(self) -> None:
         # A step pages by one set of rules. Where none was chosen, as in a handover or the fallback, it is urgent.
@@ -214,9 +216,12 @@ class Routing:
             first += next(filter(_has_person, later), ())
         waits_until = None if _has_person(first) else min(shifts.values(), default=None)
         first_step = _apply_rules(tuple(dict.fromkeys(first)), route, 0, severity)
-        steps = (first_step, *(() if waits_until or _adds_nothing(step, first_step) else step for step in later))
+        if not route.exact_times:
+            later = [() if _adds_nothing(step, first_step) else step for step in later]
+        steps = (first_step, *(() if waits_until else step for step in later))
         waits = tuple(timedelta(minutes=each) for each in route.wait_minutes)
-        return Chain(steps, waits, self._rounds(route), waits_until, self._is_unstaffed(route, now))
+        is_unstaffed = self._is_unstaffed(route, now)
+        return Chain(steps, waits, self._rounds(route), waits_until, is_unstaffed, has_exact_times=route.exact_times)
 
     def members(self, *names: str) -> tuple[str, ...]:
         """Return the people, schedules and channels with these names, with each team replaced by its members."""

@@ -91,8 +91,9 @@ class TurnTaking:
                 tried = had.get(index, ())
                 previous = tried[-1] if tried else (self._name_last(turns).get(self._key(index)))
                 waiting = self._list_available(members, previous or last.get(self._key(index), ""))
-                # A later step drops the people whom the first one pages, so it prefers somebody else.
-                waiting.sort(key=lambda member: earlier.issuperset(self.routing.names_of(member, self.now)))
+                if not self.route.exact_times:
+                    # A later step drops the people whom the first one pages, so it prefers somebody else.
+                    waiting.sort(key=lambda member: earlier.issuperset(self.routing.names_of(member, self.now)))
                 turns[index] = self._pass_on(index, tried, waiting, pages)
                 members = list(turns[index][-1:])
             for member in members:

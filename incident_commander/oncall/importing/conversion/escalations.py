@@ -39,6 +39,7 @@ class EscalationTimeline:
     name: str = ""
     options: Mapping[float, Document] = field(default_factory=dict)
     pages_any_severity: bool = False
+    has_exact_times: bool = False
 
 
 def combine_timelines(timelines: Iterable[EscalationTimeline]) -> EscalationTimeline:
@@ -109,7 +110,14 @@ def build_escalation_timeline(
     repeats_after = escalation.repeats_after / _MINUTE if repeats and escalation.repeats_after is not None else None
     timed = {minutes: step.targets for minutes, step in zip(times, steps, strict=True)}
     return EscalationTimeline(
-        timed, repeats, repeats_after, escalation.id, escalation.name, options, escalation.pages_any_severity
+        timed,
+        repeats,
+        repeats_after,
+        escalation.id,
+        escalation.name,
+        options,
+        pages_any_severity=escalation.pages_any_severity,
+        has_exact_times=escalation.has_exact_times,
     )
 
 
@@ -194,4 +202,5 @@ def build_route_steps(timeline: EscalationTimeline, targets: Targets, route_id: 
         "repeat": timeline.repeats,
         "steps": [{"number": number} | options for number, options in numbered if options],
         "page_any_severity": timeline.pages_any_severity,
+        "exact_times": timeline.has_exact_times,
     }

@@ -121,6 +121,7 @@ class _ChainReader:
             repeats_after=self.last_wait if self.last_wait or waits_first else None,
             is_complete=not self.problems,
             pages_any_severity=True,
+            has_exact_times=True,
         )
 
     def _build_step(self, policy: shapes.GrafanaEscalationStep) -> model.ImportedStep:

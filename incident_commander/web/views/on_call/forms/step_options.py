@@ -33,7 +33,10 @@ def build_step_options_form(draft: RoutesDraft, subject: str) -> Form:
     route: Document = draft.routes["routes"][int(subject) - 1]
     written = {options["number"]: options for options in route.get("steps", ())}
     names = [", ".join(route["notify"]) or "nobody", *route.get("then", ())]
-    fields = [_build_checkbox("page_any_severity", "Page and escalate at any severity", route.get("page_any_severity"))]
+    fields = [
+        _build_checkbox("page_any_severity", "Page and escalate at any severity", route.get("page_any_severity")),
+        _build_checkbox("exact_times", "Page every step on time, even the same people again", route.get("exact_times")),
+    ]
     for number, name in enumerate(names, 1):
         fields += (build_heading_field(f"Step {number}: {name}"), *_build_fields(number, written.get(number, {})))
 
@@ -41,6 +44,7 @@ def build_step_options_form(draft: RoutesDraft, subject: str) -> Form:
         steps = (_read_options(answers, number) for number in range(1, len(names) + 1))
         route["steps"] = [options for options in steps if len(options) > 1]
         route["page_any_severity"] = bool(answers["page_any_severity"])
+        route["exact_times"] = bool(answers["exact_times"])
 
     return Form(f"Step options of route {subject}", fields, apply)
 
