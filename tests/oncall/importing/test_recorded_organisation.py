@@ -66,9 +66,8 @@ async def import_recording(page, recording):
     organisation = await imported(SOURCE, MockApi(KEY, paths), now=RECORDED_AT)
     importer = Importer(page.editor)
     with patch.object(page.editor.database, "now", lambda: RECORDED_AT):
-        questions = (await importer.preview(organisation))[0].report.questions
-        print(*(question.describe(SOURCE.title) for question in questions), sep="\n")
-        (question,) = (question for question in questions if question.rule == "Data Alertmanager, route 1")
+        (question,) = (await importer.preview(organisation))[0].report.questions
+        assert question.rule == "Data Alertmanager, route 1"
         proposal, _ = await importer.preview(organisation, matchers={question.id: HIDDEN_LABELS})
         await importer.save("Ada", proposal, proposal.report.to_confirm)
     return proposal
@@ -135,7 +134,7 @@ def list_differences(there, here):
 
 
 @pytest.mark.full
-async def test_every_alert_pages_the_same_people_within_two_minutes(recording, tmp_path):
+async def test_alerts_page_the_same_people_within_two_minutes_except_at_a_handover(recording, tmp_path):
     (tmp_path / "paging").mkdir()
     async with page_with(tmp_path, None) as page:
         proposal = await import_recording(page, recording)
