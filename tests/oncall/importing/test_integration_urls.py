@@ -80,6 +80,16 @@ def test_a_label_cannot_choose_a_route_that_waits_for_more_alerts():
     assert route.covers(RouteCriteria("critical", annotations={"oncall_integration": "Data"}), get_utc_now())
 
 
+async def test_an_only_integration_mutes_only_its_own_alerts():
+    api = GrafanaOnCall(
+        escalation_chains=[{"id": "F", "name": "Empty"}],
+        integrations=[{"id": "I", "name": "Staging", "type": "alertmanager", "link": PATHS["Staging"]}],
+        routes=[{"id": "R", "integration_id": "I", "is_the_last_route": True, "escalation_chain_id": "F"}],
+    )
+    (rule,) = (await api.read(get_utc_now())).rules
+    assert [(condition.label, condition.value) for condition in rule.scope] == [("oncall:integration", "Staging")]
+
+
 async def test_integrations_with_one_name_are_told_apart():
     organisation = await read_organisation(name="production")
     assert [rule.scope[0].value for rule in organisation.rules] == ["Production (Production)", "production (Staging)"]

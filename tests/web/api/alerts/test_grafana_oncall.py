@@ -2,15 +2,20 @@
 
 import hashlib
 import logging
+from dataclasses import replace
 from datetime import timedelta
+from unittest.mock import AsyncMock
 
 import pytest
 
+from incident_commander.alerts import Intake
 from incident_commander.alerts.grafana_oncall.integrations import Integration, store_integrations
+from incident_commander.alerts.grouping.upkeep import report_stopped_heartbeats
 from incident_commander.alerts.heartbeats import find_stopped_heartbeats
 from incident_commander.core.base import get_utc_now
 from tests.alerts.alarms import message
 from tests.alerts.sources.sns_sender import envelope
+from tests.alerts.worlds import Worlds
 
 from ..aws_doors import aws_doors
 from ..served import CHECKOUT, assert_refused, webhook
@@ -139,6 +144,18 @@ async def test_a_url_that_an_alert_quotes_is_stored_without_its_token(served):
     alert = await read_alert(served, *await post(served, path, {"message": f"Cannot reach https://example.com{path}"}))
     assert "Cannot reach" in alert.name
     assert TOKEN not in alert.model_dump_json()
+
+
+async def test_missed_pings_open_an_incident_that_the_next_ping_resolves(served):
+    path = await add_integration(served, "webhook", heartbeat_minutes=5) + "heartbeat/"
+    (await served.client.get(path)).raise_for_status()
+    live = await Intake(served.database, Worlds(), AsyncMock()).live_context()
+    (incident_id,) = await report_stopped_heartbeats(served.database, replace(live, now=live.now + timedelta(hours=1)))
+    (await served.client.get(path)).raise_for_status()
+    async with served.database.read() as unit:
+        (stored,) = await unit.alerts.stored_of_incident(incident_id)
+    assert (stored.alert.name, stored.alert.status) == ("Heartbeat Shop has stopped", "resolved")
+    assert stored.alert.annotations["oncall_integration"] == "Shop"
 
 
 async def test_a_heartbeat_is_monitored_from_its_first_ping_until_its_integration_is_removed(served):

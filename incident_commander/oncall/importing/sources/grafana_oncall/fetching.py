@@ -80,6 +80,7 @@ async def read(client: Client, start: datetime, report: ReportProgress) -> model
     def assemble() -> model.Organisation:
         people = select_pageable_users(users, policies, final_shifts.values(), findings)
         known = {each.id for each in people}
+        escalations = convert_escalation_chains(chains, policies, users, findings)
         return model.Organisation(
             tool=TITLE,
             compared_from=start,
@@ -90,8 +91,8 @@ async def read(client: Client, start: datetime, report: ReportProgress) -> model
                 convert_grafana_schedule(each, shifts, swaps, final_shifts[each.id], known, start, findings)
                 for each in schedules
             ),
-            escalations=convert_escalation_chains(chains, policies, users, findings),
-            rules=convert_grafana_routes(integrations, with_urls, routes, findings),
+            escalations=escalations,
+            rules=convert_grafana_routes(integrations, with_urls, routes, escalations, findings),
             integrations=with_urls,
             history=history,
             findings=tuple(dict.fromkeys(findings)),

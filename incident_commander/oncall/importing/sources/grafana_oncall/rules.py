@@ -1,6 +1,6 @@
 """Converts Grafana OnCall's routes."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from incident_commander.alerts.grafana_oncall.integrations import Integration
 from incident_commander.core.alert import INTEGRATION_LABEL
@@ -18,16 +18,20 @@ def convert_grafana_routes(
     integrations: Sequence[shapes.GrafanaIntegration],
     imported: Mapping[str, Integration],
     routes: Sequence[shapes.GrafanaRoute],
+    escalations: Sequence[model.ImportedEscalation],
     findings: list[model.ImportFinding],
 ) -> tuple[model.ImportedRule, ...]:
     """Return the routes of all integrations as one list of rules. `imported` has those with a URL, by ID."""
     senders = [integration for integration in integrations if is_sender(integration)]
+    empty_chains = {chain.id for chain in escalations if chain.is_complete and not chain.steps}
     in_order = sorted(routes, key=lambda each: (each.is_the_last_route, each.position))
     rules: list[model.ImportedRule] = []
     for integration in integrations:
         own = [each for each in in_order if each.integration_id == integration.id]
         if integration in senders:
-            rules += _rules(integration, imported.get(integration.id), own, findings, is_alone=len(senders) == 1)
+            rules += _rules(
+                integration, imported.get(integration.id), own, empty_chains, findings, is_alone=len(senders) == 1
+            )
         elif any(each.escalation_chain_id for each in own):
             problem = "The routes for direct paging were not imported."
             advice = "To page somebody manually, select “Declare an incident” or “Add a responder”."
@@ -44,6 +48,7 @@ def _rules(
     integration: shapes.GrafanaIntegration,
     imported: Integration | None,
     routes: Sequence[shapes.GrafanaRoute],
+    empty_chains: Collection[str],
     findings: list[model.ImportFinding],
     *,
     is_alone: bool,
@@ -60,7 +65,9 @@ def _rules(
     for number, route in enumerate(routes, 1):
         name = f"{integration.title}, {'default route' if route.is_the_last_route else f'route {number}'}"
         escalation = UNKNOWN_ESCALATION if "escalation_chain_id" in route.unread else route.escalation_chain_id
-        scope = _build_scope(integration, imported, is_alone=is_alone, mutes=not escalation)
+        scope = _build_scope(
+            integration, imported, is_alone=is_alone, mutes=not escalation or escalation in empty_chains
+        )
         if not scope and route.is_the_last_route and not escalation:
             problem = (
                 "Its default route pages nobody. It was left out, because it would mute the alerts of every sender."
