@@ -164,7 +164,6 @@ def _escalate(
     now: datetime,
 ) -> Escalation | None:
     """Add a route's due pages to `plan`. Return the route's escalation, or None if it has not started."""
-    severity = routed.lead.condition.severity
     if not routed.is_notified:
         return running
     attended = _attended_until(history, routed)
@@ -185,14 +184,7 @@ def _escalate(
         plan.wait_until(starts_at)
         return running
     else:
-        escalation = Escalation(
-            started_at=now,
-            sequence=max(history.sequence, attended + 1),
-            severity=severity,
-            alerts=(*(running.alerts if running else ()), *_identify_causes(routed))[-ALERTS_REMEMBERED:],
-            earlier_channels=running.channels if running else (),
-            skips_waits=routed.route.can_hold and not chain.options and routed.handover is None,
-        )
+        escalation = _start_escalation(routed, chain, running, max(history.sequence, attended + 1), now)
     progress = _channels_to_page(incident, history, routed, chain, always, escalation, now)
     plan.wait_until(progress.next_at)
     if progress.hold is not None:
@@ -210,6 +202,19 @@ def _escalate(
     for step in chain.steps[1:]:
         plan.audience += (name for name in list_first_channels(step) if name in paged)
     return escalation if escalation.pages else None
+
+
+def _start_escalation(
+    routed: RouteAlerts, chain: Chain, running: Escalation | None, sequence: int, now: datetime
+) -> Escalation:
+    return Escalation(
+        started_at=now,
+        sequence=sequence,
+        severity=routed.lead.condition.severity,
+        alerts=(*(running.alerts if running else ()), *_identify_causes(routed))[-ALERTS_REMEMBERED:],
+        earlier_channels=running.channels if running else (),
+        skips_waits=routed.route.can_hold and not chain.options and routed.handover is None,
+    )
 
 
 def _why(change: Change | None, routed: RouteAlerts, chain: Chain) -> Change:

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Hashable, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
+from types import MappingProxyType
 
 from incident_commander.alerts.grouping.events import build_alert_payload
 from incident_commander.alerts.naming.identity import identify_from_labels
@@ -60,7 +61,11 @@ class RoutingPeriod:
 
 
 def simulate_alert_paging(
-    alert: Alert, routing: Routing, silences: Sequence[Silence], began_at: datetime, last_turns: LastTurns | None = None
+    alert: Alert,
+    routing: Routing,
+    silences: Sequence[Silence],
+    began_at: datetime,
+    last_turns: LastTurns = MappingProxyType({}),
 ) -> tuple[Condition, list[RoutingPeriod]]:
     """Simulate the paging of an alert, and return the alert's condition and the periods with their pages.
 
@@ -70,7 +75,7 @@ def simulate_alert_paging(
     (condition,) = history.firing
     known = NotifiedState(phase="needs_person", severity=alert.severity)
     periods: list[RoutingPeriod] = []
-    now, turns = began_at, dict(last_turns or {})
+    now, turns = began_at, dict(last_turns)
 
     def conditions(at: datetime) -> tuple[tuple[Route, ...], Silence | None, Hashable]:
         own = (

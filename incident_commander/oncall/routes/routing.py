@@ -213,7 +213,7 @@ class Routing:
             found = self.recipients_of(name, now) or self._stand_ins(name, first, later, now)
             first += found or (each for each in self.by_name.values() if each.is_person and each.is_reachable)
         if 0 in turns and not _has_person(first):
-            first += next(filter(_has_person, later), ())
+            first += next((step for step in later if _has_person(step)), ())
         waits_until = None if _has_person(first) else min(shifts.values(), default=None)
         first_step = _apply_rules(tuple(dict.fromkeys(first)), route, 0, severity)
         if not route.exact_times:

@@ -43,7 +43,7 @@ def find_step_hold(
 
 def find_start_of_hours(hours: Sequence[WeeklyHours], at: datetime) -> datetime:
     """Return the first moment from `at` on that is within any of these hours."""
-    starts = []
+    starts: list[datetime] = []
     for period in hours:
         if at in period:
             return at

@@ -97,6 +97,15 @@ class StepOptions(Model):
     def time_passes(self, seconds):
         self.run(self.team.wait(seconds))
 
+    @precondition(lambda self: self.outages)
+    @rule(data=st.data())
+    def a_sender_keeps_repeating(self, data):
+        key = data.draw(st.sampled_from(sorted(self.outages)))
+        for _ in range(3):
+            self.run(self.team.fire(key, self.outages[key].severity, key, cluster=key))
+            self.outages[key].deliveries += 1
+            self.runner.run(self.team.wait(600))
+
     @rule()
     def restart(self):
         self.team.start()
