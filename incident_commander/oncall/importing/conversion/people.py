@@ -7,7 +7,7 @@ from datetime import timedelta
 from itertools import pairwise
 
 from incident_commander.core.texts.messages import format_shortened_list
-from incident_commander.oncall.channels.addresses import BadAddress, build_contact_entry, written_address
+from incident_commander.oncall.channels.addresses import BadAddress, ContactAddress, build_contact_entry
 from incident_commander.oncall.routes.documents import Document
 from incident_commander.oncall.routes.route import MAX_WAIT_MINUTES
 
@@ -173,7 +173,7 @@ def _timed_addresses(
             pushed_at.append(minutes)
             continue
         if contact.method != "email" and not contact.address:
-            without_number.append((minutes, written_address(contact.method, "")))
+            without_number.append((minutes, ContactAddress(contact.method, "").written))
             remarks["number"].append(name)
             continue
         try:
