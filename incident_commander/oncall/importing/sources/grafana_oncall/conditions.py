@@ -9,9 +9,9 @@ from incident_commander.oncall.importing.model import ImportedCondition
 from incident_commander.oncall.payload_fields import MAX_FILTERS, PayloadField
 
 from ..conditions import Alternative, build_one_of_condition, build_pattern_condition, escape_re2_literal
-from .expressions.logic import UNKNOWN, Check, Formula, Term, combine_values
-from .expressions.operations import OPAQUE, Operations
-from .expressions.patterns import translate_pattern
+from .expressions.logic import UNKNOWN, FieldCheck, Formula, Term, combine_values
+from .expressions.operations import OPAQUE, JinjaOperations
+from .expressions.patterns import convert_python_pattern
 from .expressions.templates import TemplateReader
 
 MAX_ALTERNATIVES = 20
@@ -54,17 +54,17 @@ def parse_routing_regex(pattern: str) -> RouteExpression:
         return RouteExpression([Alternative()])
     try:
         _require_short(pattern)
-        parts = translate_pattern(pattern, from_start=False, is_json=True)
+        parts = convert_python_pattern(pattern, from_start=False, is_json=True)
     except (ValueError, RecursionError):
         return _convert_formula(((UNKNOWN,),), pattern)
-    checks = tuple(Check(PayloadField(), expression, is_pattern=True, holds=holds) for expression, holds in parts)
+    checks = tuple(FieldCheck(PayloadField(), expression, is_pattern=True, holds=holds) for expression, holds in parts)
     return _convert_formula((checks,), pattern)
 
 
 def parse_routing_template(template: str, integration_type: str) -> RouteExpression:
     """Convert a Jinja template. It is parsed, but never rendered."""
     is_group = integration_type in GROUPED_TYPES
-    reader = TemplateReader(Operations(is_group), labels=PayloadField(("commonLabels",)) if is_group else OPAQUE)
+    reader = TemplateReader(JinjaOperations(is_group), labels=PayloadField(("commonLabels",)) if is_group else OPAQUE)
     try:
         _require_short(template)
         formula = combine_values(reader.read(template))
@@ -100,7 +100,7 @@ def _convert_term(term: Term, expression: str) -> Alternative:
     return Alternative(tuple(filter(None, conditions)), (expression,) if None in conditions else ())
 
 
-def _convert_check(check: Check) -> ImportedCondition | None:
+def _convert_check(check: FieldCheck) -> ImportedCondition | None:
     if check == UNKNOWN or len(check.field.filters) > MAX_FILTERS:
         return None
     if check.is_pattern:

@@ -75,9 +75,7 @@ def _rules(
             findings.append(_finding(integration, problem, "Check who the last route pages on the On call page."))
             continue
         expression = _convert_expression(integration, route)
-        if expression.caveat:
-            advice = "Check the route on the On call page."
-            findings.append(model.ImportFinding(kind="rule", subject=name, problem=expression.caveat, advice=advice))
+        findings += _report_caveat(name, expression)
         for each in expression.alternatives:
             yield model.ImportedRule(
                 name=name,
@@ -85,7 +83,7 @@ def _rules(
                 scope=scope,
                 conditions=each.conditions,
                 unknown_conditions=each.unknown,
-                suggested_matchers=dict.fromkeys(each.unknown, expression.suggestion) if expression.suggestion else {},
+                suggested_matchers=dict.fromkeys(each.unknown, expression.suggestion),
                 escalation=escalation,
             )
 
@@ -112,6 +110,12 @@ def _convert_expression(integration: shapes.GrafanaIntegration, route: shapes.Gr
     if route.routing_type == "jinja2":
         return parse_routing_template(route.routing_regex, integration.type)
     return parse_routing_regex(route.routing_regex)
+
+
+def _report_caveat(name: str, expression: RouteExpression) -> Iterator[model.ImportFinding]:
+    if expression.caveat:
+        advice = "Check the route on the On call page."
+        yield model.ImportFinding(kind="rule", subject=name, problem=expression.caveat, advice=advice)
 
 
 def _finding(integration: shapes.GrafanaIntegration, problem: str, advice: str) -> model.ImportFinding:

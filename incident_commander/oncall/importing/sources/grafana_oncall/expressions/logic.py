@@ -15,7 +15,7 @@ MAX_TERMS = 64
 """How many alternatives a part of a template may have. Their number can double with each operator."""
 
 
-class Check(NamedTuple):
+class FieldCheck(NamedTuple):
     """The condition that a field's value is a text or matches a pattern, or that it does not if `holds` is false."""
 
     field: PayloadField
@@ -24,7 +24,7 @@ class Check(NamedTuple):
     holds: bool = True
 
     @property
-    def opposite(self) -> "Check":
+    def opposite(self) -> "FieldCheck":
         return self._replace(holds=not self.holds)
 
     def passes(self, payload: object) -> bool:
@@ -34,10 +34,10 @@ class Check(NamedTuple):
         return (value == self.value) == self.holds
 
 
-UNKNOWN = Check(PayloadField(filters=(("unknown", ""),)), "")
+UNKNOWN = FieldCheck(PayloadField(filters=(("unknown", ""),)), "")
 """Stands for any condition that was not understood, and also for its opposite."""
 
-Term = tuple[Check, ...]
+Term = tuple[FieldCheck, ...]
 """Checks that must all pass."""
 Formula = tuple[Term, ...]
 """Terms of which one must hold."""
@@ -45,7 +45,7 @@ ALWAYS: Formula = ((),)
 NEVER: Formula = ()
 
 
-def require_check(check: Check) -> Formula:
+def require_check(check: FieldCheck) -> Formula:
     """Return the formula that holds if a check passes."""
     return ((check,),)
 
@@ -73,7 +73,7 @@ def combine_values(formula: Formula) -> Formula:
     for first, *others in groups.values():
         if others:
             pattern = "|".join(escape_re2_literal(term[-1].value) for term in (first, *others))
-            combined.append((*first[:-1], Check(first[-1].field, pattern, is_pattern=True)))
+            combined.append((*first[:-1], FieldCheck(first[-1].field, pattern, is_pattern=True)))
         else:
             combined.append(first)
     return tuple(combined)
@@ -114,17 +114,17 @@ def _simplify_term(term: Term) -> Term | None:
     return tuple(kept)
 
 
-def _follows_from(check: Check, term: Iterable[Check]) -> bool:
+def _follows_from(check: FieldCheck, term: Iterable[FieldCheck]) -> bool:
     return any(_implies(known, check) for known in term)
 
 
 @lru_cache(maxsize=4096)
-def _implies(known: Check, check: Check) -> bool:
+def _implies(known: FieldCheck, check: FieldCheck) -> bool:
     """Return True only if every payload that passes `known` passes `check`."""
     if known == check or UNKNOWN.field in (known.field, check.field):
         return known == check
     path = check.field.path
-    if path and known == Check(PayloadField(path).then("type"), ""):  # The field is missing.
+    if path and known == FieldCheck(PayloadField(path).then("type"), ""):  # The field is missing.
         return check.passes({})
     if known.holds and not known.is_pattern:
         if known.field == check.field:
@@ -137,7 +137,7 @@ def _implies(known: Check, check: Check) -> bool:
     below = known.field.path[len(path) :]
     if below and not below[0].lstrip("-").isdecimal():
         return check._replace(field=PayloadField()).passes("object")
-    return check == Check(check.field, "", holds=False)
+    return check == FieldCheck(check.field, "", holds=False)
 
 
 def is_plain_text(text: str) -> bool:

@@ -13,8 +13,8 @@ from typing import Any, NamedTuple, TypeAlias
 from incident_commander.oncall.payload_fields import MISSING, PayloadField
 
 from ...conditions import escape_re2_literal
-from .logic import ALWAYS, NEVER, UNKNOWN, Check, Formula, is_plain_text, join_all, join_any, require_check
-from .patterns import translate_pattern
+from .logic import ALWAYS, NEVER, UNKNOWN, FieldCheck, Formula, is_plain_text, join_all, join_any, require_check
+from .patterns import convert_python_pattern
 
 Operand: TypeAlias = Any
 """A `PayloadField`, a constant, `MISSING` or `OPAQUE`."""
@@ -24,7 +24,7 @@ OPAQUE: Operand = object()
 
 _FALSE_VALUES = r'|null|false|0|-?0\.0|""|\[\]|\{\}'
 _LABEL_HOLDER = r"commonLabels|groupLabels|commonAnnotations|alerts\.0\.labels"
-_TEXT_FILTERS = {"lower": "lower", "upper": "upper", "trim": "trim", "string": "string"}
+_TEXT_FILTERS = ("lower", "upper", "trim", "string")
 _FALLIBLE_FILTERS = {"length": "length", "count": "length", "int": "int", "float": "float", "tojson": "tojson"}
 _TEXT_METHODS = {"lower": "lower", "upper": "upper", "strip": "trim"}
 _TYPE_TESTS = {"string": "string", "mapping": "object", "none": "null", "boolean": "boolean"}
@@ -32,18 +32,18 @@ _ORDERS = {">": ("above", True), "<": ("below", True), "<=": ("above", False), "
 _MIRRORED = {">": "<", "<": ">", "<=": ">=", ">=": "<=", "==": "==", "!=": "!="}
 
 
-class Case(NamedTuple):
+class Possibility(NamedTuple):
     """A possible value, and when an expression has it."""
 
     when: Formula
     value: Operand
 
 
-Cases = list[Case]
+Possibilities = list[Possibility]
 
 
 @dataclass(frozen=True, slots=True)
-class Operations:
+class JinjaOperations:
     """The operations on the payloads of one integration. Each raises ValueError for what it does not understand.
 
     Attributes:
@@ -52,28 +52,28 @@ class Operations:
 
     is_group: bool
 
-    def test_truth(self, value: Operand) -> Cases:
+    def test_truth(self, value: Operand) -> Possibilities:
         """Return whether a value counts as true in `if`, `and`, `or` and `not`."""
         if value is OPAQUE:
-            return [Case(require_check(UNKNOWN), True), Case(require_check(UNKNOWN), False)]
+            return [Possibility(require_check(UNKNOWN), True), Possibility(require_check(UNKNOWN), False)]
         if not isinstance(value, PayloadField):
-            return [Case(ALWAYS, value is not MISSING and bool(value))]
+            return [Possibility(ALWAYS, value is not MISSING and bool(value))]
         if self._is_text_or_missing(value):
-            return _decide(Check(value, "", holds=False))
-        return _decide(Check(value.then("json"), _FALSE_VALUES, is_pattern=True, holds=False))
+            return _decide(FieldCheck(value, "", holds=False))
+        return _decide(FieldCheck(value.then("json"), _FALSE_VALUES, is_pattern=True, holds=False))
 
-    def get_member(self, holder: Operand, key: Operand) -> Cases:
+    def get_member(self, holder: Operand, key: Operand) -> Possibilities:
         """Return `holder[key]`."""
         if holder is MISSING:
             return []
         if holder in ({}, [], None):
-            return [Case(ALWAYS, MISSING)]
+            return [Possibility(ALWAYS, MISSING)]
         is_key = type(key) is int or (isinstance(key, str) and key and not key.lstrip("-").isdecimal())
         if not isinstance(holder, PayloadField) or holder.filters or not is_key or self._is_text_or_missing(holder):
             raise ValueError("only the members of objects and lists can be read")
-        return [Case(self._has_type(holder, "", holds=False), PayloadField((*holder.path, str(key))))]
+        return [Possibility(self._has_type(holder, "", holds=False), PayloadField((*holder.path, str(key))))]
 
-    def compare(self, operator: str, left: Operand, right: Operand) -> Cases:
+    def compare(self, operator: str, left: Operand, right: Operand) -> Possibilities:
         """Return the result of a comparison, or of `in`."""
         if operator == "in":
             return self._test_membership(left, right)
@@ -81,51 +81,45 @@ class Operations:
             operator, left, right = _MIRRORED[operator], right, left
         if operator in ("==", "!="):
             equal = self._test_membership(left, [right])
-            return equal if operator == "==" else [Case(case.when, not case.value) for case in equal]
+            return equal if operator == "==" else [Possibility(case.when, not case.value) for case in equal]
         if type(right) not in (int, float):
             raise ValueError("only numbers can be ordered")
         name, expected = _ORDERS[operator]
         if not isinstance(left, PayloadField):
             is_beyond = PayloadField().then(name, str(right)).read(left)
-            return [Case(ALWAYS, json.loads(is_beyond) == expected)] if is_beyond else []
-        return [Case(case.when, case.value == expected) for case in _read_flag(left.then(name, str(right)))]
+            return [Possibility(ALWAYS, json.loads(is_beyond) == expected)] if is_beyond else []
+        return [Possibility(case.when, case.value == expected) for case in _read_flag(left.then(name, str(right)))]
 
-    def apply_filter(self, name: str, value: Operand, *arguments: Operand) -> Cases:
+    def apply_filter(self, name: str, value: Operand, *arguments: Operand) -> Possibilities:
         """Return `value | name(arguments)`."""
         match name, arguments:
             case "default" | "d", ([] | [_] | [_, bool()]):
                 is_kept = self.test_truth(value) if any(arguments[1:]) else self.apply_test("defined", value)
                 default = arguments[0] if arguments else ""
-                return [Case(case.when, value if case.value else default) for case in is_kept]
+                return [Possibility(case.when, value if case.value else default) for case in is_kept]
             case "regex_match" | "regex_search", [str(pattern)]:
                 return self._search(value, pattern, from_start=name == "regex_match")
             case "json_dumps", [] if isinstance(value, PayloadField):
                 is_defined = self.apply_test("defined", value)
-                return [Case(case.when, value.then("json") if case.value else None) for case in is_defined]
-            case _, [] if name in _TEXT_FILTERS:
-                return [Case(ALWAYS, value.then(name) if isinstance(value, PayloadField) else _filter(name, value))]
-            case _, [] if name in _FALLIBLE_FILTERS and isinstance(value, PayloadField):
-                result = value.then(_FALLIBLE_FILTERS[name])
-                return [Case(self._has_type(result, "", holds=False), result)]
-            case _, [] if name in _FALLIBLE_FILTERS:
-                text = _filter(_FALLIBLE_FILTERS[name], value)
-                return [Case(ALWAYS, text if name == "tojson" else json.loads(text))] if text else []
+                return [Possibility(case.when, value.then("json") if case.value else None) for case in is_defined]
+            case _, [] if name in _TEXT_FILTERS or name in _FALLIBLE_FILTERS:
+                return self._convert(name, value)
         raise ValueError(f"the filter {name} is not supported")
 
-    def apply_test(self, name: str, value: Operand, *arguments: Operand) -> Cases:
+    def apply_test(self, name: str, value: Operand, *arguments: Operand) -> Possibilities:
         """Return `value is name(arguments)`."""
         match name, arguments:
             case "defined" | "undefined", []:
                 return self._test_type(value, "", holds=name == "undefined")
             case "true" | "false", [] if isinstance(value, PayloadField):
-                return _decide(Check(value.then("json"), name))
+                return _decide(FieldCheck(value.then("json"), name))
             case "eq" | "equalto" | "ne" | "in", [other]:
                 return self.compare({"ne": "!=", "in": "in"}.get(name, "=="), value, other)
             case _, [] if name in _TYPE_TESTS:
                 return self._test_type(value, _TYPE_TESTS[name])
         raise ValueError(f"the test {name} is not supported")
 
-    def call_method(self, name: str, value: Operand, *arguments: Operand) -> Cases:
+    def call_method(self, name: str, value: Operand, *arguments: Operand) -> Possibilities:
         """Return `value.name(arguments)`."""
         match name, arguments:
             case "get", [str(key), *default] if len(default) <= 1:
@@ -140,49 +134,65 @@ class Operations:
                 return _restrict(self._has_type(value, "string"), self.apply_filter(_TEXT_METHODS[name], value))
         raise ValueError(f"the method {name} is not supported")
 
-    def _get(self, holder: Operand, key: str, default: Operand) -> Cases:
+    def _convert(self, name: str, value: Operand) -> Possibilities:
+        """Apply a filter that matchers have too."""
+        if name in _TEXT_FILTERS:
+            return [Possibility(ALWAYS, value.then(name) if isinstance(value, PayloadField) else _filter(name, value))]
+        if isinstance(value, PayloadField):
+            result = value.then(_FALLIBLE_FILTERS[name])
+            return [Possibility(self._has_type(result, "", holds=False), result)]
+        if not (text := _filter(_FALLIBLE_FILTERS[name], value)):
+            return []
+        return [Possibility(ALWAYS, text if name == "tojson" else json.loads(text))]
+
+    def _get(self, holder: Operand, key: str, default: Operand) -> Possibilities:
         results = []
         for _, member in self.get_member(holder, key):
             results += self.apply_filter("default", member, default)
         return results
 
-    def _test_membership(self, item: Operand, container: Operand) -> Cases:
+    def _test_membership(self, item: Operand, container: Operand) -> Possibilities:
         if isinstance(container, PayloadField) and isinstance(item, str):
-            if self._is_text_or_missing(container) and item:
-                return _decide(Check(container, f".*{escape_re2_literal(item)}.*", is_pattern=True))
-            return _read_flag(container.then("has", item))
+            return self._test_contents(container, item)
         if isinstance(item, PayloadField) and isinstance(container, str):
             return _read_flag(item.then("within", container))
         if isinstance(container, str) and isinstance(item, str):
-            return [Case(ALWAYS, item in container)]
+            return [Possibility(ALWAYS, item in container)]
         if isinstance(item, str) and container in (None, MISSING, {}):
-            return [] if container is None else [Case(ALWAYS, False)]
+            return [] if container is None else [Possibility(ALWAYS, False)]
         if not isinstance(container, list) or any(isinstance(option, PayloadField) for option in container):
             raise ValueError("a field can be compared only with constants")
         if isinstance(item, PayloadField) and container:
             return _decide(_build_equality(item, container))
-        return [Case(ALWAYS, item in container)]
+        return [Possibility(ALWAYS, item in container)]
 
-    def _search(self, value: Operand, pattern: str, *, from_start: bool) -> Cases:
+    def _test_contents(self, container: PayloadField, text: str) -> Possibilities:
+        if self._is_text_or_missing(container) and text:
+            return _decide(FieldCheck(container, f".*{escape_re2_literal(text)}.*", is_pattern=True))
+        return _read_flag(container.then("has", text))
+
+    def _search(self, value: Operand, pattern: str, *, from_start: bool) -> Possibilities:
         """Return whether a text matches a pattern. The result for any other value is None."""
         field = value if isinstance(value, PayloadField) else PayloadField()
-        parts = translate_pattern(pattern, from_start=from_start, is_json=False)
-        checks = [Check(field, expression, is_pattern=True, holds=holds) for expression, holds in parts]
+        parts = convert_python_pattern(pattern, from_start=from_start, is_json=False)
+        checks = [FieldCheck(field, expression, is_pattern=True, holds=holds) for expression, holds in parts]
         matches_empty = all(check._replace(field=PayloadField()).passes("") for check in checks)
         if not isinstance(value, PayloadField):
-            return [Case(ALWAYS, all(check.passes(value) for check in checks) if isinstance(value, str) else None)]
+            return [
+                Possibility(ALWAYS, all(check.passes(value) for check in checks) if isinstance(value, str) else None)
+            ]
         is_text = self._has_type(value, "string")
         is_implied = self._is_text_or_missing(value) and not matches_empty
         return [
-            Case(join_all(ALWAYS if is_implied else is_text, (tuple(checks),)), True),
-            Case(join_all(is_text, join_any(*(require_check(check.opposite) for check in checks))), False),
-            Case(self._has_type(value, "string", holds=False), None),
+            Possibility(join_all(ALWAYS if is_implied else is_text, (tuple(checks),)), True),
+            Possibility(join_all(is_text, join_any(*(require_check(check.opposite) for check in checks))), False),
+            Possibility(self._has_type(value, "string", holds=False), None),
         ]
 
-    def _test_type(self, value: Operand, name: str, *, holds: bool = True) -> Cases:
+    def _test_type(self, value: Operand, name: str, *, holds: bool = True) -> Possibilities:
         return [
-            Case(self._has_type(value, name, holds=holds), True),
-            Case(self._has_type(value, name, holds=not holds), False),
+            Possibility(self._has_type(value, name, holds=holds), True),
+            Possibility(self._has_type(value, name, holds=not holds), False),
         ]
 
     def _has_type(self, value: Operand, name: str, *, holds: bool = True) -> Formula:
@@ -192,7 +202,7 @@ class Operations:
             return ALWAYS if (known == name) == holds else NEVER
         if name == "string" and self._is_text_or_missing(value):
             name, holds = "", not holds
-        return require_check(Check(value.then("type"), name, holds=holds))
+        return require_check(FieldCheck(value.then("type"), name, holds=holds))
 
     def _find_known_type(self, field: PayloadField) -> str | None:
         if field.filters:
@@ -208,31 +218,34 @@ class Operations:
         return self.is_group and bool(re.fullmatch(_LABEL_HOLDER, ".".join(field.path[:-1])))
 
 
-def _decide(check: Check) -> Cases:
-    return [Case(require_check(check), True), Case(require_check(check.opposite), False)]
+def _decide(check: FieldCheck) -> Possibilities:
+    return [Possibility(require_check(check), True), Possibility(require_check(check.opposite), False)]
 
 
-def _read_flag(field: PayloadField) -> Cases:
-    return [Case(require_check(Check(field, "true")), True), Case(require_check(Check(field, "false")), False)]
+def _read_flag(field: PayloadField) -> Possibilities:
+    return [
+        Possibility(require_check(FieldCheck(field, "true")), True),
+        Possibility(require_check(FieldCheck(field, "false")), False),
+    ]
 
 
-def _restrict(when: Formula, cases: Cases) -> Cases:
-    return [Case(join_all(when, case.when), case.value) for case in cases]
+def _restrict(when: Formula, cases: Possibilities) -> Possibilities:
+    return [Possibility(join_all(when, case.when), case.value) for case in cases]
 
 
 def _filter(name: str, constant: Operand) -> str:
     return PayloadField().then(name).read(constant)
 
 
-def _build_equality(field: PayloadField, options: Sequence[Operand]) -> Check:
+def _build_equality(field: PayloadField, options: Sequence[Operand]) -> FieldCheck:
     """Return the check that a field equals one of some constants, as Python compares them."""
     texts = list(options)
     if not all(isinstance(option, str) and is_plain_text(option) for option in options):
         field = field.then("json")
         texts = [text for option in options for text in _spell_as_json(option)]
     if len(texts) == 1:
-        return Check(field, texts[0])
-    return Check(field, "|".join(map(escape_re2_literal, dict.fromkeys(texts))), is_pattern=True)
+        return FieldCheck(field, texts[0])
+    return FieldCheck(field, "|".join(map(escape_re2_literal, dict.fromkeys(texts))), is_pattern=True)
 
 
 def _spell_as_json(constant: Operand) -> list[str]:

@@ -21,7 +21,7 @@ _WITH_ALL = re.compile(r"(?:\(\?=\.\*(?:[^()|\\\[]|\\.|\([^()\\\[]*\))*+\))++(?:
 """The usual way to say that a text contains several things: `(?=.*one)(?=.*other)`."""
 
 
-def translate_pattern(pattern: str, *, from_start: bool, is_json: bool) -> list[tuple[str, bool]]:
+def convert_python_pattern(pattern: str, *, from_start: bool, is_json: bool) -> list[tuple[str, bool]]:
     """Return expressions for a whole text, each with whether it must match, that together mean what a search does.
 
     Args:

@@ -19,15 +19,15 @@ _ARITHMETIC = ("+", "-", "*", "/", "%", "~")
 _ENDS_OF_TEST = ("else", "or", "and")
 
 
-class Node(NamedTuple):
+class SyntaxNode(NamedTuple):
     """A part of a template. `value` is a constant, or the name of a variable, attribute, filter, test or operator."""
 
     kind: str
     value: Any = None
-    parts: tuple["Node", ...] = ()
+    parts: tuple["SyntaxNode", ...] = ()
 
 
-def parse_template(template: str) -> tuple[Node, ...]:
+def parse_template(template: str) -> tuple[SyntaxNode, ...]:
     """Return a template's statements. Raises ValueError if it is invalid, or uses any other part of the grammar."""
     parser = _Parser(list(_split_tokens(template)))
     statements = parser.read_statements()
@@ -71,20 +71,20 @@ class _Parser:
         if self._next() != token:
             raise ValueError(f"{token!r} is missing")
 
-    def read_statements(self) -> tuple[Node, ...]:
-        statements: list[Node] = []
+    def read_statements(self) -> tuple[SyntaxNode, ...]:
+        statements: list[SyntaxNode] = []
         while True:
             if self._accept("text"):
-                statements.append(Node("output", parts=(Node("constant", self._next()),)))
+                statements.append(SyntaxNode("output", parts=(SyntaxNode("constant", self._next()),)))
             elif self._accept("{{"):
-                statements.append(Node("output", parts=(self._expression(),)))
+                statements.append(SyntaxNode("output", parts=(self._expression(),)))
                 self.expect("}}")
             elif self._accept("{%", "if"):
                 statements.append(self._if_block())
             elif self._accept("{%", "set"):
                 name = self._name()
                 self.expect("=")
-                statements.append(Node("set", name, (self._expression(),)))
+                statements.append(SyntaxNode("set", name, (self._expression(),)))
                 self.expect("%}")
             else:
                 return tuple(statements)
@@ -106,102 +106,110 @@ class _Parser:
             raise ValueError(f"{name!r} is not a name")
         return name
 
-    def _block(self) -> Node:
+    def _block(self) -> SyntaxNode:
         self._accept(":")
         self.expect("%}")
-        return Node("block", parts=self.read_statements())
+        return SyntaxNode("block", parts=self.read_statements())
 
-    def _if_block(self) -> Node:
+    def _if_block(self) -> SyntaxNode:
         test, body = self._or(), self._block()
         if self._accept("{%", "elif"):
-            return Node("if", parts=(test, body, Node("block", parts=(self._if_block(),))))
-        otherwise = self._block() if self._accept("{%", "else") else Node("block")
+            return SyntaxNode("if", parts=(test, body, SyntaxNode("block", parts=(self._if_block(),))))
+        otherwise = self._block() if self._accept("{%", "else") else SyntaxNode("block")
         for token in ("{%", "endif", "%}"):
             self.expect(token)
-        return Node("if", parts=(test, body, otherwise))
+        return SyntaxNode("if", parts=(test, body, otherwise))
 
-    def _expression(self) -> Node:
+    def _expression(self) -> SyntaxNode:
         node = self._or()
         while self._accept("if"):
             test = self._or()
-            node = Node("choice", parts=(test, node, self._expression() if self._accept("else") else Node("undefined")))
+            node = SyntaxNode(
+                "choice", parts=(test, node, self._expression() if self._accept("else") else SyntaxNode("undefined"))
+            )
         return node
 
-    def _chain(self, operator: str, read_operand: Callable[[], Node]) -> Node:
+    def _chain(self, operator: str, read_operand: Callable[[], SyntaxNode]) -> SyntaxNode:
         node = read_operand()
-        return Node(operator, parts=(node, self._chain(operator, read_operand))) if self._accept(operator) else node
+        return (
+            SyntaxNode(operator, parts=(node, self._chain(operator, read_operand))) if self._accept(operator) else node
+        )
 
-    def _or(self) -> Node:
+    def _or(self) -> SyntaxNode:
         return self._chain("or", lambda: self._chain("and", self._not))
 
-    def _not(self) -> Node:
-        return Node("not", parts=(self._not(),)) if self._accept("not") else self._comparison()
+    def _not(self) -> SyntaxNode:
+        return SyntaxNode("not", parts=(self._not(),)) if self._accept("not") else self._comparison()
 
-    def _comparison(self) -> Node:
+    def _comparison(self) -> SyntaxNode:
         left = self._arithmetic()
         if self._accept("not", "in"):
-            return Node("not", parts=(Node("compare", "in", (left, self._arithmetic())),))
-        return Node("compare", self._next(), (left, self._arithmetic())) if self._peek() in _COMPARISONS else left
+            return SyntaxNode("not", parts=(SyntaxNode("compare", "in", (left, self._arithmetic())),))
+        return SyntaxNode("compare", self._next(), (left, self._arithmetic())) if self._peek() in _COMPARISONS else left
 
-    def _arithmetic(self) -> Node:
+    def _arithmetic(self) -> SyntaxNode:
         node = self._filtered()
         while self._peek() in _ARITHMETIC:
-            node = Node("arithmetic", self._next(), (node, self._filtered()))
+            node = SyntaxNode("arithmetic", self._next(), (node, self._filtered()))
         return node
 
-    def _filtered(self) -> Node:
+    def _filtered(self) -> SyntaxNode:
         node = self._postfix()
         while True:
             if self._accept("|"):
-                node = Node("filter", self._name(), (node, *(self._items(")") if self._accept("(") else ())))
+                node = SyntaxNode("filter", self._name(), (node, *(self._items(")") if self._accept("(") else ())))
             elif self._accept("is", "not"):
-                node = Node("not", parts=(self._test(node),))
+                node = SyntaxNode("not", parts=(self._test(node),))
             elif self._accept("is"):
                 node = self._test(node)
             else:
                 return node
 
-    def _test(self, subject: Node) -> Node:
+    def _test(self, subject: SyntaxNode) -> SyntaxNode:
         name = self._name()
         if self._accept("("):
-            return Node("test", name, (subject, *self._items(")")))
+            return SyntaxNode("test", name, (subject, *self._items(")")))
         has_argument = re.match(r"""[\w'"\[]""", self._peek()) and self._peek() not in _ENDS_OF_TEST
-        return Node("test", name, (subject, self._postfix()) if has_argument else (subject,))
+        return SyntaxNode("test", name, (subject, self._postfix()) if has_argument else (subject,))
 
-    def _postfix(self) -> Node:
+    def _postfix(self) -> SyntaxNode:
         node = self._primary()
         while True:
             if self._accept("["):
-                node = Node("item", parts=(node, self._expression()))
+                node = SyntaxNode("item", parts=(node, self._expression()))
                 self.expect("]")
             elif not self._accept("."):
                 return node
             elif self._peek().isdecimal():
-                node = Node("item", parts=(node, self._primary()))
+                node = SyntaxNode("item", parts=(node, self._primary()))
             else:
                 name = self._name()
                 is_call = self._accept("(")
-                node = Node("method", name, (node, *self._items(")"))) if is_call else Node("attribute", name, (node,))
+                node = (
+                    SyntaxNode("method", name, (node, *self._items(")")))
+                    if is_call
+                    else SyntaxNode("attribute", name, (node,))
+                )
 
-    def _primary(self) -> Node:
+    def _primary(self) -> SyntaxNode:
         token = self._next()
         if token == "(":
             node = self._expression()
             if self._accept(","):
-                return Node("list", parts=(node, *self._items(")")))
+                return SyntaxNode("list", parts=(node, *self._items(")")))
             self.expect(")")
             return node
         if token == "[":
-            return Node("list", parts=self._items("]"))
+            return SyntaxNode("list", parts=self._items("]"))
         if token.isidentifier() and token not in _CONSTANTS:
-            return Node("call", token, self._items(")")) if self._accept("(") else Node("name", token)
-        return Node("constant", _read_constant(token + self._next() if token == "-" else token))
+            return SyntaxNode("call", token, self._items(")")) if self._accept("(") else SyntaxNode("name", token)
+        return SyntaxNode("constant", _read_constant(token + self._next() if token == "-" else token))
 
-    def _items(self, end: str) -> tuple[Node, ...]:
-        items: list[Node] = []
+    def _items(self, end: str) -> tuple[SyntaxNode, ...]:
+        items: list[SyntaxNode] = []
         while not self._accept(end):
             item = self._expression()
-            items.append(Node("keyword", item.value, (self._expression(),)) if self._accept("=") else item)
+            items.append(SyntaxNode("keyword", item.value, (self._expression(),)) if self._accept("=") else item)
             if self._peek() != end:
                 self.expect(",")
         return tuple(items)

@@ -7,9 +7,9 @@ from typing import NamedTuple
 
 from incident_commander.oncall.payload_fields import MISSING, PayloadField
 
-from .logic import ALWAYS, MAX_TERMS, NEVER, UNKNOWN, Check, Formula, join_all, join_any, require_check
-from .operations import OPAQUE, Case, Cases, Operand, Operations
-from .syntax import Node, parse_template
+from .logic import ALWAYS, MAX_TERMS, NEVER, UNKNOWN, FieldCheck, Formula, join_all, join_any, require_check
+from .operations import OPAQUE, JinjaOperations, Operand, Possibilities, Possibility
+from .syntax import SyntaxNode, parse_template
 
 _TRUE_OUTPUTS = ("1", "true", "ok")
 """What a template must print for its route to match, apart from letter case and surrounding white space."""
@@ -31,7 +31,7 @@ class TemplateReader:
         is_understood: Whether every part of the template was understood.
     """
 
-    def __init__(self, operations: Operations, labels: Operand) -> None:
+    def __init__(self, operations: JinjaOperations, labels: Operand) -> None:
         self.names: set[str] = set()
         self.is_understood = True
         self._operations = operations
@@ -42,14 +42,14 @@ class TemplateReader:
         branches = self._run(parse_template(template), [_Branch(ALWAYS, self._variables)])
         return join_any(*(join_all(branch.when, _test_output(branch.output)) for branch in branches))
 
-    def _run(self, statements: Sequence[Node], branches: list[_Branch]) -> list[_Branch]:
+    def _run(self, statements: Sequence[SyntaxNode], branches: list[_Branch]) -> list[_Branch]:
         for statement in statements:
             branches = [result for branch in branches for result in self._execute(statement, branch)]
             if len(branches) > MAX_TERMS:
                 raise ValueError("the template has too many branches")
         return branches
 
-    def _execute(self, statement: Node, branch: _Branch) -> list[_Branch]:
+    def _execute(self, statement: SyntaxNode, branch: _Branch) -> list[_Branch]:
         evaluate = self._test if statement.kind == "if" else self._evaluate
         results: list[_Branch] = []
         for when, value in evaluate(statement.parts[0], branch.variables):
@@ -64,18 +64,18 @@ class TemplateReader:
                 results.append(taken._replace(output=(*branch.output, value)))
         return results
 
-    def _test(self, node: Node, variables: Variables) -> Cases:
+    def _test(self, node: SyntaxNode, variables: Variables) -> Possibilities:
         return _merge(_continue(self._evaluate(node, variables), self._operations.test_truth))
 
-    def _evaluate(self, node: Node, variables: Variables) -> Cases:
+    def _evaluate(self, node: SyntaxNode, variables: Variables) -> Possibilities:
         match node.kind:
             case "constant" | "undefined":
-                return [Case(ALWAYS, node.value if node.kind == "constant" else MISSING)]
+                return [Possibility(ALWAYS, node.value if node.kind == "constant" else MISSING)]
             case "name":
                 self.names.add(node.value)
-                return [Case(ALWAYS, variables.get(node.value, MISSING))]
+                return [Possibility(ALWAYS, variables.get(node.value, MISSING))]
             case "not":
-                return [Case(when, not value) for when, value in self._test(node.parts[0], variables)]
+                return [Possibility(when, not value) for when, value in self._test(node.parts[0], variables)]
             case "and" | "or":
                 return self._evaluate_logical(node, variables)
             case "choice":
@@ -84,20 +84,20 @@ class TemplateReader:
                 return _merge(_continue(self._test(test, variables), results.__getitem__))
         return self._evaluate_operation(node, variables)
 
-    def _evaluate_logical(self, node: Node, variables: Variables) -> Cases:
+    def _evaluate_logical(self, node: SyntaxNode, variables: Variables) -> Possibilities:
         """Return the left operand where it decides the result, and the right one elsewhere."""
         left, right = (self._evaluate(part, variables) for part in node.parts)
-        results: Cases = []
+        results: Possibilities = []
         for when, value in left:
-            outcomes = {node.kind == "or": [Case(ALWAYS, value)], node.kind != "or": right}
+            outcomes = {node.kind == "or": [Possibility(ALWAYS, value)], node.kind != "or": right}
             if value is OPAQUE and node.kind == "and":
-                outcomes[False] = [Case(ALWAYS, False)]  # No false value prints as a true one.
-            truth = [Case(join_all(when, case.when), case.value) for case in self._operations.test_truth(value)]
+                outcomes[False] = [Possibility(ALWAYS, False)]  # No false value prints as a true one.
+            truth = [Possibility(join_all(when, case.when), case.value) for case in self._operations.test_truth(value)]
             results += _continue(truth, outcomes.__getitem__)
         return _merge(results)
 
-    def _evaluate_operation(self, node: Node, variables: Variables) -> Cases:
-        results: Cases = []
+    def _evaluate_operation(self, node: SyntaxNode, variables: Variables) -> Possibilities:
+        results: Possibilities = []
         for count, operands in enumerate(product(*(self._evaluate(part, variables) for part in node.parts))):
             if count > MAX_TERMS:
                 raise ValueError("the template has too many branches")
@@ -106,14 +106,14 @@ class TemplateReader:
                 cases = self._apply(node, [operand.value for operand in operands])
             except ValueError:
                 self.is_understood = False
-                cases = [Case(ALWAYS, OPAQUE)]
-            results += (Case(join_all(when, case.when), case.value) for case in cases)
+                cases = [Possibility(ALWAYS, OPAQUE)]
+            results += (Possibility(join_all(when, case.when), case.value) for case in cases)
         return _merge(results)
 
-    def _apply(self, node: Node, values: list[Operand]) -> Cases:
+    def _apply(self, node: SyntaxNode, values: list[Operand]) -> Possibilities:
         operations = self._operations
-        appliers: dict[str, Callable[..., Cases]] = {
-            "list": lambda *items: [Case(ALWAYS, list(items))],
+        appliers: dict[str, Callable[..., Possibilities]] = {
+            "list": lambda *items: [Possibility(ALWAYS, list(items))],
             "item": operations.get_member,
             "compare": partial(operations.compare, node.value),
             "filter": partial(operations.apply_filter, node.value),
@@ -127,19 +127,19 @@ class TemplateReader:
         return appliers[node.kind](*values)
 
 
-def _continue(cases: Cases, find_results: Callable[[Operand], Cases]) -> Cases:
-    results: Cases = []
+def _continue(cases: Possibilities, find_results: Callable[[Operand], Possibilities]) -> Possibilities:
+    results: Possibilities = []
     for when, value in cases:
-        results += (Case(join_all(when, result.when), result.value) for result in find_results(value))
+        results += (Possibility(join_all(when, result.when), result.value) for result in find_results(value))
     return results
 
 
-def _merge(cases: Iterable[Case]) -> Cases:
+def _merge(cases: Iterable[Possibility]) -> Possibilities:
     """Return one case for each value that is possible."""
-    merged: dict[str, Case] = {}
+    merged: dict[str, Possibility] = {}
     for when, value in cases:
-        earlier = merged.get(repr(value), Case(NEVER, value))
-        merged[repr(value)] = Case(join_any(earlier.when, when), value)
+        earlier = merged.get(repr(value), Possibility(NEVER, value))
+        merged[repr(value)] = Possibility(join_any(earlier.when, when), value)
     return [case for case in merged.values() if case.when]
 
 
@@ -151,4 +151,4 @@ def _test_output(output: Sequence[Operand]) -> Formula:
         return ALWAYS if text in _TRUE_OUTPUTS else NEVER
     if text or len(computed) > 1 or computed[0] is OPAQUE:
         return require_check(UNKNOWN)
-    return require_check(Check(computed[0].then("trim").then("lower"), "|".join(_TRUE_OUTPUTS), is_pattern=True))
+    return require_check(FieldCheck(computed[0].then("trim").then("lower"), "|".join(_TRUE_OUTPUTS), is_pattern=True))
