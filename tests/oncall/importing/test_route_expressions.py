@@ -28,7 +28,7 @@ GROUP_FIELDS = [
     "payload.commonLabels.severity", 'payload["commonLabels"]["env"]', "payload.groupLabels.env", "payload.status",
     "payload.alerts[0].labels.severity", "payload.alerts.1.labels.env", "payload.commonAnnotations.summary",
     'payload.get("commonLabels", {}).get("env")', 'payload.commonLabels.get("severity", "page")', "payload.numFiring",
-    "payload.alerts", "payload.commonLabels", "payload.labels.env", "payload.alerts[-1].annotations.summary",
+    "payload.alerts", "payload.commonLabels", "payload.absent.env", "payload.alerts[-1].annotations.summary",
 ]  # fmt: skip
 WEBHOOK_FIELDS = [
     "payload.level", "payload.extra", "payload.extra.team", "payload['a.b:c']", "payload.get('level')", "payload",
@@ -177,6 +177,7 @@ def test_converted_regular_expressions_agree_with_python(kind):
         ('{% for a in payload.alerts %}{{ a.labels.team == "data" }}{% endfor %}', 'team="data"'),
         ("{{ payload.a == payload.b }}", 'payload:a!=""'),
         ("{{ payload.a == 'b' ", 'a="b"'),
+        ("{{ payload.a == payload.b and not payload.c == 'd' }}", 'payload:a!=""'),
         ("{{ " + "(" * 900 + " }}", ""),
     ],
 )
@@ -196,12 +197,18 @@ def test_a_regular_expression_that_matchers_cannot_say_is_reported(pattern):
     ("template", "caveat"),
     [
         ('{{ labels.team == "data" }}', "label of the same name"),
-        ('{{ payload.labels.team == "data" }}', "legacy integration"),
         ('payload.commonLabels.team == "data"', "never true"),
     ],
 )
 def test_a_conversion_that_rests_on_an_assumption_says_so(template, caveat):
     assert caveat in parse_routing_template(template, "alertmanager").caveat
+
+
+@pytest.mark.parametrize("field", ["payload.labels.team", "payload.get('labels', {}).get('team', '')"])
+def test_a_template_that_works_only_in_a_legacy_integration_needs_a_matcher(field):
+    converted = parse_routing_template("{{ FIELD == 'data' }}".replace("FIELD", field), "alertmanager")
+    assert save_routes(converted) is None
+    assert converted.suggestion == 'team="data"'
 
 
 def test_an_alert_without_a_payload_is_matched_by_its_labels():

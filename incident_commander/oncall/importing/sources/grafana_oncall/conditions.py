@@ -24,12 +24,12 @@ _ASSUMED_LABELS = (
     "Its template reads `labels`, whose definitions Grafana OnCall's API does not show. The route assumes that each "
     "one is the alert's label of the same name."
 )
-_LEGACY_FIELDS = (
-    "Its template reads `payload.labels` or `payload.annotations`, which only a legacy integration has. The route will "
-    "match only if you change them to `commonLabels` and `commonAnnotations`."
-)
+_LEGACY_FIELDS = ("labels", "annotations")
+"""The fields that a group's payload has only in a legacy integration. The API does not say which ones are legacy."""
+_NEGATION = re.compile(r"\bnot\b|!=|\(\?!")
 _NAME_AND_TEXT = re.compile(
-    r"""(?:\.|["'])(?P<name>[A-Za-z_]\w*)["'\])\s\\]*(?:\|[\w\s|]*)?(?:==|:)[\s\\s*]*?["'](?P<text>[\w ./-]+)["'\\]"""
+    r"""[."'](?P<name>[A-Za-z_][\w-]*)["'\]),\s\\]*(?:\|[\w\s|]*)?"""  # a field's name, its default and its filters
+    r"""(?:==|:)[\s\\s*]*?["'](?P<text>[\w ./-]+)["'\\]"""
 )
 _FIELD = re.compile(r"\bpayload((?:\.\w+\b(?!\())+)")
 _QUOTED = re.compile(r"""(["'])(.*?)\1""")
@@ -71,17 +71,19 @@ def parse_routing_template(template: str, integration_type: str) -> RouteExpress
     except (ValueError, OverflowError, RecursionError):
         formula = ((UNKNOWN,),)
     is_doubt_lost = not reader.is_understood and not any(UNKNOWN in term for term in formula)
-    if is_doubt_lost or len(formula) > MAX_ALTERNATIVES:
+    if is_doubt_lost or len(formula) > MAX_ALTERNATIVES or (is_group and _reads_legacy_fields(formula)):
         formula = ((UNKNOWN,),)
     converted = _convert_formula(formula, template.strip())
-    roots = {check.field.path[:1] for term in formula for check in term}
     if not formula:
         return converted._replace(caveat=_NEVER_MATCHES)
     if is_group and "labels" in reader.names:
         return converted._replace(caveat=_ASSUMED_LABELS)
-    if is_group and roots & {("labels",), ("annotations",)}:
-        return converted._replace(caveat=_LEGACY_FIELDS)
     return converted
+
+
+def _reads_legacy_fields(formula: Formula) -> bool:
+    paths = (check.field.path for term in formula for check in term)
+    return any(path and path[0] in _LEGACY_FIELDS for path in paths)
 
 
 def _require_short(expression: str) -> None:
@@ -109,13 +111,17 @@ def _convert_check(check: FieldCheck) -> ImportedCondition | None:
 
 
 def _suggest_matchers(expression: str) -> str:
-    """Guess a matcher from the names and texts in an expression that was not understood."""
-    if pair := _NAME_AND_TEXT.search(expression):
+    """Guess a matcher from the names and texts in an expression that was not understood.
+
+    An expression with a negation may exclude the texts that it mentions, so only its first field is used.
+    """
+    is_positive = not _NEGATION.search(expression)
+    if is_positive and (pair := _NAME_AND_TEXT.search(expression)):
         return str(LabelMatcher(pair["name"], "=", pair["text"]))
     field = _FIELD.search(expression)
     label = str(PayloadField(tuple(field[1].split(".")[1:]) if field else ()))
     texts = " ".join(text for _, text in _QUOTED.findall(expression)) if "{" in expression else expression
     words = re.findall(r"(?<!\\)\b\w[\w-]+", texts)
-    if words:
+    if is_positive and words:
         return str(LabelMatcher(label, "=~", f".*{escape_re2_literal(words[-1])}.*"))
     return str(LabelMatcher(label, "!=", "")) if field else ""
