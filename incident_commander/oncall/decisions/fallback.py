@@ -22,7 +22,7 @@ def find_needed_channels(routing: Routing, route: Route, chain: Chain, now: date
     If the route is meant for people, a chat does not count, but a paging service such as PagerDuty does.
     """
     names: list[str] = []
-    for name in (*route.notify, *route.then):
+    for name in route.names:
         names += routing.names_of(name, now)
     is_for_people = any(routing.by_name[name].is_person for name in names)
     recipients = chain.recipients

@@ -194,7 +194,7 @@ def _firing(plan: PagingPlan) -> _Part:
 
 
 def _first_names(routed: RouteAlerts) -> tuple[str, ...]:
-    return (routed.handover.to,) if routed.handover else routed.route.notify or routed.route.then[:1]
+    return (routed.handover.to,) if routed.handover else next(filter(None, routed.route.step_names), ())
 
 
 def _notifies(routed: RouteAlerts) -> bool:

@@ -128,25 +128,25 @@ def _sentences(findings: Iterable[_Finding], outlook: OnCallOutlook, route: Rout
 
 
 def _steps(outlook: OnCallOutlook, route: Route, absences: Sequence[CoveredPeriod], moment: datetime) -> _Steps:
-    def recipients(name: str) -> tuple[str, ...]:
-        people = (each for member in outlook.routing.members(name) for each in outlook.turn_at(member, moment).people)
+    def recipients(step: Sequence[str]) -> tuple[str, ...]:
+        people = (each for member in outlook.routing.members(*step) for each in outlook.turn_at(member, moment).people)
         return _distinct(each for each in people if outlook.routing.by_name[each].is_reachable)
 
-    first = _distinct(each for name in route.notify for each in recipients(name))
-    later = [name for name in route.then if recipients(name)]
+    first = recipients(route.notify)
+    later = [step for step in route.step_names[1:] if recipients(step)]
     if not first and later:  # the next step is paged instead
         first = recipients(later.pop(0))
     absent = {person for each in absences if each.start <= moment < each.end for person in each.people}
     backups: list[tuple[str, ...]] = []
     unavailable: list[str] = []
-    for name in later:
+    for step in later:
         # Somebody whom an override has made the backup has agreed to it, as in a swap.
-        has_agreed = any(outlook.turn_at(member, moment).overridden for member in outlook.routing.members(name))
+        has_agreed = any(outlook.turn_at(member, moment).overridden for member in outlook.routing.members(*step))
         excluded = {*first} if has_agreed else {*first, *absent}
-        if available := tuple(each for each in recipients(name) if each not in excluded):
+        if available := tuple(each for each in recipients(step) if each not in excluded):
             backups.append(available)
         else:
-            unavailable += recipients(name)
+            unavailable += recipients(step)
     doubled = _distinct(each for each in unavailable if each in first)
     return _Steps(first, tuple(backups), doubled, _distinct(each for each in unavailable if each not in first))
 
@@ -164,7 +164,7 @@ def _same_routes(before: Sequence[Route], after: Sequence[Route]) -> Iterator[tu
 
 
 def _names(outlook: OnCallOutlook, route: Route) -> tuple[str, ...]:
-    return outlook.routing.members(*route.notify, *route.then)
+    return outlook.routing.members(*route.names)
 
 
 def _turns(outlook: OnCallOutlook, route: Route) -> list[Turn]:

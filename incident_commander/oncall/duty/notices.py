@@ -131,7 +131,7 @@ def _paged_names(notifications: Notifications, alerts: Iterable[Alert], now: dat
     # A warning that waits for working hours is an open incident too, and an assumed severity finds its later route.
     criteria = (*stated, *(replace(each, assumes_severity=True) for each in stated if each.severity == "medium"))
     routes = (route for each in criteria for route in notifications.routing.routes_for(each, now))
-    return set(notifications.routing.members(*(name for route in routes for name in (*route.notify, *route.then))))
+    return set(notifications.routing.members(*(name for route in routes for name in route.names)))
 
 
 def _handover(

@@ -158,7 +158,7 @@ class _Replay:
                 if escalates or criteria.severity != "low":
                     first |= self._expand(route.notify, recent.at)
                 if escalates:
-                    later |= self._expand(route.then, recent.at)
+                    later |= self._expand(route.names, recent.at)
         return set(filter(self._can_be_paged, first)), set(filter(self._can_be_paged, first | later)), tuple(routes)
 
     def _find_people_there(self, recent: RecentAlert) -> set[str] | None:

@@ -57,6 +57,18 @@ def _waits(value: object) -> object:
     return minutes if isinstance(value, list | tuple) else minutes[0]
 
 
+def _later_steps(value: object) -> object:
+    """Check the steps in `then`. A list with one name becomes that name, so that both have the same key."""
+    steps = wrap_single_string(value)
+    if not isinstance(steps, list | tuple):
+        return steps
+    for step in steps:
+        names = wrap_single_string(step)
+        if not (isinstance(names, list | tuple) and names and all(isinstance(name, str) for name in names)):
+            raise ValueError("write each step as a name, or as a list of names")
+    return tuple(step if isinstance(step, str) or len(step) > 1 else step[0] for step in steps)
+
+
 Names = Annotated[tuple[str, ...], BeforeValidator(wrap_single_string)]
 
 
@@ -69,7 +81,7 @@ class Route(Importable):
         labels: Patterns in the same syntax for any of the alert's labels, by the label's name.
         matchers: Conditions on labels in Alertmanager's syntax.
         notify: The names of the people, teams, channels and schedules to notify. If it is empty, nobody is notified.
-        then: The recipients to notify next, one at a time, until somebody acknowledges the incident.
+        then: The steps that follow until somebody acknowledges the incident. Each is a name, or a list of names.
         take_within_minutes: The wait after each step, from 1 to 1440 minutes. A list gives one wait for each step, and
             its last number is the wait before the steps repeat.
         steps: The options of those steps that wait, take turns or choose people's rules.
@@ -91,7 +103,7 @@ class Route(Importable):
     matchers: Matchers = ()
     hours: HoursList | None = None
     notify: Names
-    then: Names = ()
+    then: Annotated[tuple[str | tuple[str, ...], ...], BeforeValidator(_later_steps)] = ()
     take_within_minutes: Annotated[float | tuple[float, ...], BeforeValidator(_waits)] = DEFAULT_WAIT_MINUTES
     repeat: Annotated[bool | int | None, BeforeValidator(_repeats)] = None
     page_again_after_minutes: float | None = Field(
@@ -128,7 +140,12 @@ class Route(Importable):
     @property
     def step_names(self) -> tuple[tuple[str, ...], ...]:
         """The names in each step."""
-        return (self.notify, *((name,) for name in self.then))
+        return (self.notify, *((step,) if isinstance(step, str) else step for step in self.then))
+
+    @property
+    def names(self) -> tuple[str, ...]:
+        """The names in all steps, in order."""
+        return tuple(name for step in self.step_names for name in step)
 
     @property
     def takes_turns(self) -> bool:
@@ -254,7 +271,7 @@ class Route(Importable):
             if number > 1 + len(self.then):
                 raise ValueError(
                     f"'steps' has options for step {number}, but the route's last step is {1 + len(self.then)}; "
-                    "step 1 is 'notify', and each name in 'then' is another step"
+                    "step 1 is 'notify', and each entry in 'then' is another step"
                 )
             if numbers.count(number) > 1:
                 raise ValueError(f"'steps' has two entries for step {number}; combine them into one")

@@ -249,7 +249,7 @@ class Routing:
         return tuple(each for step in self.file.routes[-1].notify for each in self.recipients_of(step, now))
 
     def _is_unstaffed(self, route: Route, now: datetime) -> bool:
-        named = (self.by_name[each] for name in (*route.notify, *route.then) for each in self.names_of(name, now))
+        named = (self.by_name[each] for name in route.names for each in self.names_of(name, now))
         people = [each for each in named if each.is_person]
         return bool(people) and not any(each.is_reachable for each in people)
 
@@ -330,7 +330,7 @@ class Routing:
         names = [name for name, each in self.by_name.items() if not each.is_reachable and not each.unconnected]
         if not names or self.file is None:
             return ()
-        needed = set(self.members(*(name for route in self.file.routes for name in (*route.notify, *route.then))))
+        needed = set(self.members(*(name for route in self.file.routes for name in route.names)))
         if on_call := self.on_call:
             turns = (turn for name in on_call.schedules for turn in on_call.turns(name, now, now + WEEK))
             needed.update(person for turn in turns for person in turn.people)

@@ -134,7 +134,7 @@ class RoutingFile(Value):
     @cached_property
     def direct_groups(self) -> tuple[frozenset[str], ...]:
         """For each person or team in a step of a route, the people whom it pages without a schedule."""
-        names = dict.fromkeys(name for route in self.routes for name in (*route.notify, *route.then))
+        names = dict.fromkeys(name for route in self.routes for name in route.names)
         groups = (frozenset(member for member in self.members(name) if member in self.people) for name in names)
         return tuple(filter(None, groups))
 
@@ -169,7 +169,7 @@ class RoutingFile(Value):
         check_people(self.schedules, self.people)
         _check_teams(self.teams, known)
         for route in self.routes:
-            for name in (*route.notify, *route.then):
+            for name in route.names:
                 if name not in known:
                     raise _bad_name(
                         name,

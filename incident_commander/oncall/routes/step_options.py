@@ -21,7 +21,7 @@ class StepOptions(Value):
     The steps after it wait too.
 
     Attributes:
-        number: The step: 1 is the route's `notify`, 2 is the first name in its `then`, and so on.
+        number: The step: 1 is the route's `notify`, 2 is the first entry in its `then`, and so on.
         wait_minutes: How long the step waits before it pages, in addition to the wait after the previous step.
         wait_for_hours: The step waits until the time is within one of these hours.
         min_alerts: The step waits until the incident has had this many alerts on the route. Repeats count.

@@ -59,7 +59,7 @@ async def test_simultaneous_steps_that_differ_follow_the_urgent_one_and_turns_go
     file = plan_import(await read([IN_TURNS, BEN_URGENTLY, wait(10), ANA, ANA]), None, NOW).routing_file()
 
     route = file.routes[0]
-    assert [file.members(name) for name in (*route.notify, *route.then)] == [("ben",), ("ana", "ben"), ("ana",)]
+    assert (route.step_names, file.teams) == ((("ben",), ("ana", "ben"), ("ana",)), {})
     assert [(step.rules, step.take_turns) for step in route.step_options] == [
         ("urgent", False),
         ("ordinary", True),

@@ -150,6 +150,6 @@ def test_teams_and_routes_follow_a_rename_and_people_and_schedules_keep_their_na
     )
 
     route = plan.routes["routes"][0]
-    assert (route["name"], route["then"][-1], route["repeat"], plan.overwrites) == ("Store", "Store step 3", 9, ())
-    assert plan.routes["teams"]["Store step 3"]["members"] == ["Store", "Cy"]
+    assert (route["name"], route["then"][-1], route["repeat"], plan.overwrites) == ("Store", ["Store", "Cy"], 9, ())
+    assert list(plan.routes["teams"]) == ["Store"]
     assert all(f"The name in Opsgenie is now {each}." in problems(plan) for each in ("Ana Lopez", "First line"))

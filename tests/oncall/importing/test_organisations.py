@@ -134,7 +134,7 @@ async def test_example_alerts_page_everybody_whom_the_old_tool_pages_first(moved
 def paged_first(route):
     """Return the names in the first step. Simultaneous steps with other rules follow it by one minute."""
     follows_at_once = route.wait_minutes[0] == 1 and len({step.rules for step in route.step_options[:2]}) == 2
-    return (*route.notify, *route.then[:1]) if follows_at_once else route.notify
+    return (*route.notify, *route.step_names[1]) if follows_at_once else route.notify
 
 
 async def received(moved, page, folder):

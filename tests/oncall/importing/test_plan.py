@@ -69,11 +69,11 @@ def test_an_escalation_becomes_steps_with_their_own_waits():
         "name": "Shop",
         "matchers": ['team="shop"'],
         "notify": ["Primary"],
-        "then": ["Primary backup", "Shop step 3"],
+        "then": ["Primary backup", ["Shop", "Cy"]],
         "take_within_minutes": [5, 15, 30],
         "repeat": 2,
     }
-    assert plan.routes["teams"]["Shop step 3"]["members"] == ["Shop", "Cy"]
+    assert list(plan.routes["teams"]) == ["Shop"]
     assert plan.routes["schedules"]["Primary backup"]["backup_of"] == "Primary"
     assert "was deleted" in problems(plan)
     assert "Alerts that match no other route page Primary." in problems(plan)
@@ -100,7 +100,7 @@ def test_an_alert_that_names_no_team_pages_the_first_step_of_every_escalation():
     plan = plan_import(organisation(people=people, escalations=escalations, rules=rules), None, NOW)
 
     last = plan.routes["routes"][-1]
-    assert (last["notify"], last["then"]) == ([each.name for each in people[:10]], ["All other alerts step 2"])
+    assert (last["notify"], last["then"]) == ([each.name for each in people[:10]], [["p10", "p11"]])
     assert [each.affects_paging for each in plan.findings if each.subject == "All other alerts"] == [True]
 
 

@@ -112,7 +112,7 @@ def test_everybody_whom_the_old_tool_might_page_is_paged_and_only_a_certain_mute
                 times = {step.targets[0].id: step.after for step in steps if step.targets[0].id != "deleted"}
                 first = {person for person, after in times.items() if after == min(times.values())}
                 assert first <= set(file.members(*route.notify)), (old, alert)
-                assert times.keys() <= set(file.members(*route.notify, *route.then)), (old, alert)
+                assert times.keys() <= set(file.members(*route.names)), (old, alert)
 
 
 @pytest.mark.parametrize(("team", "is_muted"), [("Lab (old)", True), ("lab (old)", False), ("shop", False)])

@@ -108,7 +108,7 @@ def describe_absence_limits(routing: Routing, absence: Absence, now: datetime) -
 
 def _describe_direct_routes(file: RoutingFile, person: str) -> str:
     """Return a sentence about the routes that page a person without a schedule, or nothing if there are none."""
-    steps = [(*route.notify, *route.then) for route in file.routes]
+    steps = [route.names for route in file.routes]
     direct = {name for name in set().union(*steps) if person in file.members(name)}
     numbers = [str(number) for number, names in enumerate(steps, 1) if not direct.isdisjoint(names)]
     if not numbers:

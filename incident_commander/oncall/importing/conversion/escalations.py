@@ -19,6 +19,7 @@ from .targets import Targets
 MAX_ESCALATIONS_AT_ONCE = 10
 """How many escalations an alert whose owner is not known pages at once. It limits the noise in large accounts."""
 _MINUTE = timedelta(minutes=1)
+_FIRST_STEP = " step 1"
 _CHECK_STEPS = "Check the steps of its routes on the Escalation tab of the On call page."
 
 
@@ -173,21 +174,15 @@ def _describe_end(tool: str, name: str, repeats: int) -> ImportFinding:
 def build_route_steps(timeline: EscalationTimeline, targets: Targets, route_id: str, route_name: str) -> Document:
     """Return the keys of a route that say who is paged, and when.
 
-    The team of a step is named after its escalation, or after the route if that combines several escalations.
+    A first step with a schedule and other targets becomes a team, in which a gap needs no stand-in while others are
+    paged. It is named after its escalation, or after the route if that combines several escalations.
     """
-
-    def one_name(number: int, step: Sequence[ImportedTarget]) -> str:
-        suffix = f" step {number}"
-        title = convert_to_valid_name(timeline.name or route_name)[: MAX_NAME_LENGTH - len(suffix)]
-        return targets.one_name(step, f"{timeline.id or route_id} {number}", title + suffix)
-
     if not timeline.steps:
         return {"notify": []}
-    first, *later = timeline.steps.values()
-    if any(each.kind in ("schedule", "next_on_call") for each in first):
-        notify = [one_name(1, first)]  # in a team, a schedule with a gap needs no stand-in if others are paged
-    else:
-        notify = list(dict.fromkeys(name for each in first for name in targets.names(each)))
+    notify, *later = map(targets.list_step_names, timeline.steps.values())
+    if len(notify) > 1 and any(target.kind in ("schedule", "next_on_call") for target in timeline.steps[0]):
+        title = convert_to_valid_name(timeline.name or route_name)[: MAX_NAME_LENGTH - len(_FIRST_STEP)]
+        notify = [targets.add_step_team(notify, f"{timeline.id or route_id} 1", title + _FIRST_STEP)]
     waits = [end - start for start, end in pairwise(timeline.steps)]
     if timeline.repeats_after_minutes is None:
         waits.append(waits[-1] if waits else DEFAULT_WAIT_MINUTES)
@@ -197,7 +192,7 @@ def build_route_steps(timeline: EscalationTimeline, targets: Targets, route_id: 
     numbered = enumerate(map(timeline.options.get, timeline.steps), 1)
     return {
         "notify": notify,
-        "then": [one_name(number, step) for number, step in enumerate(later, 2)],
+        "then": [names if len(names) > 1 else names[0] for names in later],
         "take_within_minutes": waits if len(set(waits)) > 1 else waits[0],
         "repeat": timeline.repeats,
         "steps": [{"number": number} | options for number, options in numbered if options],

@@ -55,7 +55,7 @@ def _report_rule(merge: Merge, saved: dict[Hashable, Route], rule: ImportedRule,
         return
     teams, of_step = merge.section("teams"), merge.origin("step", "")
     paged: list[str] = []
-    for name in (*route.notify, *route.then):
+    for name in route.names:
         paged += teams[name]["members"] if teams.get(name, {}).get(ORIGIN, "").startswith(of_step) else [name]
     names = format_shortened_list(list(dict.fromkeys(paged)), MAX_NAMED)
     effect = f"This route pages {names} for every alert that reaches it and meets the other conditions."

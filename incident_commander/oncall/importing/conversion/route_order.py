@@ -158,7 +158,7 @@ def _name(route: Route) -> str:
 
 
 def _title(number: str, route: Route) -> str:
-    paged = format_shortened_list(route.notify or route.then, MAX_NAMED) or "nobody"
+    paged = format_shortened_list(route.notify or route.names, MAX_NAMED) or "nobody"
     return f"Route {number} ({_name(route)}), which notifies {paged},"
 
 
@@ -179,7 +179,7 @@ def _last_route(merge: Merge, routes: Sequence[Route]) -> ImportFinding:
     """Say who is paged if a sender does not identify its team, service or integration."""
     teams, of_step = merge.section("teams"), merge.origin("step", "")
     paged: list[str] = []
-    for name in routes[-1].notify or routes[-1].then:
+    for name in routes[-1].notify or routes[-1].names:
         paged += teams[name]["members"] if teams.get(name, {}).get(ORIGIN, "").startswith(of_step) else [name]
     return ImportFinding(
         kind="account",

@@ -47,11 +47,12 @@ class Targets:
             return self._everybody_in(target.id)
         return [name if target.kind == "schedule" else self._backup_of(name, target.id)]
 
-    def one_name(self, targets: Sequence[ImportedTarget], step_id: str, title: str) -> str:
-        """Return one name for the targets of a step. Several targets become a team with this title."""
-        names = list(dict.fromkeys(name for each in targets for name in self.names(each)))
-        if len(names) == 1:
-            return names[0]
+    def list_step_names(self, targets: Sequence[ImportedTarget]) -> list[str]:
+        """Return the names of all targets of a step, each of them once."""
+        return list(dict.fromkeys(name for target in targets for name in self.names(target)))
+
+    def add_step_team(self, names: list[str], step_id: str, title: str) -> str:
+        """Add a team for the names of a step, unless the step already has one, and return the team's name."""
         if step_id not in self._step_teams:
             self._step_teams[step_id] = self._set_team(self._merge.origin("step", step_id), title, names)
         return self._step_teams[step_id]

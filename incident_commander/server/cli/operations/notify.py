@@ -130,7 +130,7 @@ def explain_command(
         return
     for period in periods:
         typer.echo("\n".join(("", *_lines(period, routing, began_at))))
-    named = {name for period in periods for route in period.routes for name in (*route.notify, *route.then)}
+    named = {name for period in periods for route in period.routes for name in route.names}
     for name in sorted(set(routing.members(*named)).intersection(routing.on_call.schedules) if routing.on_call else ()):
         for problem in _list_schedule_problems(routing.on_call, name, began_at) if routing.on_call else ():
             typer.echo(f"\nWarning about the schedule {name}: {problem}")

@@ -80,7 +80,7 @@ def _searched_texts(file: RoutingFile, section: Section) -> Mapping[str, Iterabl
     match section:
         case "routes":
             routes = enumerate(file.routes, 1)
-            return {str(number): (each.name, each.conditions, *each.notify, *each.then) for number, each in routes}
+            return {str(number): (each.name, each.conditions, *each.names) for number, each in routes}
         case "schedules":
             return {
                 name: (name, *(person for layer in each.layers for turn in layer.people for person in turn))

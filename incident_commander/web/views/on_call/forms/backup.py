@@ -45,7 +45,7 @@ def find_backup_offers(file: RoutingFile) -> dict[str, str]:
     backed = {each.backup_of for each in file.schedules.values()}
     needed = backed | {name for route in file.routes for name in route.notify}
     offers: dict[str, str] = {}
-    for name, later in ((first, route.then) for route in file.routes for first in route.notify):
+    for name, later in ((first, route.names[len(route.notify) :]) for route in file.routes for first in route.notify):
         if len(people.get(name, ())) > 1 and name not in backed and not offers.get(name):
             second = (each for each in later if people.get(each) and each not in needed)
             twins = (each for each in second if people[each] == people[name] or (name, each) == _FIRST_PAIR)

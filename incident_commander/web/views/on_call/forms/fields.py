@@ -124,8 +124,7 @@ class RoutesDraft:
         """Remove an entry, and take it out of all teams and routes. A team that has no member left is removed too."""
         del self.section(key)[name]
         for route in self.routes["routes"]:
-            later = ["" if each == name else each for each in route.get("then", ())]
-            set_steps(route, [each for each in route["notify"] if each != name], later)
+            replace_in_steps(route, name)
         teams = self.section("teams")
         for team in teams.values():
             team["members"] = [each for each in team["members"] if each != name]
@@ -177,16 +176,32 @@ def parse_number_field(written: str) -> float:
     return int(value) if value.is_integer() else value
 
 
-def set_steps(route: Document, first: list[str], later: list[str]) -> None:
+def replace_in_steps(route: Document, old: str, *new: str) -> None:
+    """Replace a name in all steps of a route. Without a new name, it is removed."""
+    steps = list_steps(route)
+    for names in steps:
+        for place in reversed(range(len(names))):
+            if names[place] == old:
+                names[place : place + 1] = new
+    set_steps(route, steps)
+
+
+def list_steps(route: Document) -> list[list[str]]:
+    """Return the names in each of a route's steps."""
+    later = ([step] if isinstance(step, str) else step for step in route.get("then", ()))
+    return [list(names) for names in (route.get("notify", ()), *later)]
+
+
+def set_steps(route: Document, steps: list[list[str]]) -> None:
     """Set a route's steps. If the first step has become empty, the second one takes its place.
 
-    An empty name in `later` is a step that is left out, together with its own wait and options if it has any.
+    A step without names is left out, together with its own wait and options if it has any.
     """
-    steps = [first, *([name] if name else [] for name in later)]
     kept = [place for place, step in enumerate(steps) if step]
-    if not kept or not (first or route.get("notify", True)):
+    if not kept or not (steps[0] or route.get("notify", True)):
         kept.insert(0, 0)
-    route.update(notify=steps[kept[0]], then=[steps[place][0] for place in kept[1:]])
+    first, *later = (steps[place] for place in kept)
+    route.update(notify=first, then=[names if len(names) > 1 else names[0] for names in later])
     if "steps" in route:
         numbers = {place + 1: number for number, place in enumerate(kept, 1)}
         remaining = (options for options in route["steps"] if options["number"] in numbers)

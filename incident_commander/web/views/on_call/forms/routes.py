@@ -15,6 +15,7 @@ from .fields import (
     SubmittedValues,
     build_heading_field,
     build_select_field,
+    list_steps,
     parse_number_field,
     set_steps,
     split_list_field,
@@ -34,10 +35,7 @@ def build_route_form(draft: RoutesDraft, subject: str) -> Form:
         build_select_field(f"notify-{place}", "Also in step 1" if place else "Step 1", name, names)
         for place, name in enumerate((*(route.get("notify") or ("",)), ""))
     ]
-    later = [
-        build_select_field(f"then-{place}", f"Step {place}", name, names)
-        for place, name in enumerate((*route.get("then", ()), "", ""), 2)
-    ]
+    later = [_step_fields(number, step, names) for number, step in enumerate((*list_steps(route)[1:], [""], [""]), 2)]
     wait, *later_waits = _wait_fields(route, len(later))
     fields = [
         FormField(name="name", label="Name (optional)", value=route.get("name", ""), example="Payments", wide=True),
@@ -45,7 +43,7 @@ def build_route_form(draft: RoutesDraft, subject: str) -> Form:
         build_heading_field("Who is paged?"),
         *first,
         wait.updated({"wide": len(first) % 2 == 0}),  # so that each later step shares a row with its wait
-        *(field for pair in zip(later, later_waits, strict=True) for field in pair),
+        *(field for step, after in zip(later, later_waits, strict=True) for field in (*step, after)),
         _repeat_field(route),
         FormField(
             name="page_again_after_minutes",
@@ -74,8 +72,7 @@ def build_route_form(draft: RoutesDraft, subject: str) -> Form:
         answers.copy_to(route, page_again_after_minutes=parse_number_field)
         answers.copy_to(route, page_risks_outside=lambda hours: split_list_field(hours, ";"))
         route["take_within_minutes"] = _waits(answers, wait, later_waits)
-        first_names = [answers[each.name] for each in first if answers[each.name]]
-        set_steps(route, first_names, [answers[each.name] for each in later])
+        set_steps(route, [_read_names(answers, step) for step in (first, *later)])
         _check(route, fields)
         if not is_last:
             if subject:
@@ -103,6 +100,18 @@ def build_import_form(draft: RoutesDraft, _: str) -> Form:
 def build_keep_routes_form(_draft: RoutesDraft, _subject: str) -> Form:
     """Return the change that saves the routes as they are, which ends the warning that they may be out of date."""
     return Form("Keep these routes", [], lambda _: None)
+
+
+def _step_fields(number: int, step: list[str], choices: list[tuple[str, str]]) -> list[FormField]:
+    """Return a field for each name in a later step. More names are added in the step options."""
+    fields = [build_select_field(f"then-{number}", f"Step {number}", step[0], choices, wide=len(step) % 2 == 0)]
+    for place, name in enumerate(step[1:], 1):
+        fields.append(build_select_field(f"then-{number}-{place}", f"Also in step {number}", name, choices))
+    return fields
+
+
+def _read_names(answers: SubmittedValues, fields: list[FormField]) -> list[str]:
+    return [answers[field.name] for field in fields if answers[field.name]]
 
 
 def _repeat_field(route: Document) -> FormField:

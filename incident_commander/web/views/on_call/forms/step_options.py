@@ -14,7 +14,9 @@ from .fields import (
     SubmittedValues,
     build_heading_field,
     build_select_field,
+    list_steps,
     parse_number_field,
+    set_steps,
     split_list_field,
 )
 from .schedules import HOURS_EXAMPLE
@@ -32,16 +34,23 @@ def build_step_options_form(draft: RoutesDraft, subject: str) -> Form:
     """Return the form for the steps of the route with a number."""
     route: Document = draft.routes["routes"][int(subject) - 1]
     written = {options["number"]: options for options in route.get("steps", ())}
-    names = [", ".join(route["notify"]) or "nobody", *route.get("then", ())]
+    step_names = list_steps(route)
     fields = [
         _build_checkbox("page_any_severity", "Page and escalate at any severity", route.get("page_any_severity")),
         _build_checkbox("exact_times", "Page every step on time, even the same people again", route.get("exact_times")),
     ]
-    for number, name in enumerate(names, 1):
-        fields += (build_heading_field(f"Step {number}: {name}"), *_build_fields(number, written.get(number, {})))
+    for number, names in enumerate(step_names, 1):
+        fields.append(build_heading_field(f"Step {number}: {', '.join(names) or 'nobody'}"))
+        others = [("", "Nobody"), *((name, name) for name in draft.names() if name not in names)]
+        fields.append(build_select_field(f"also-{number}", "Add to this step", "", others, wide=True))
+        fields += _build_fields(number, written.get(number, {}))
 
     def apply(answers: SubmittedValues) -> None:
-        steps = (_read_options(answers, number) for number in range(1, len(names) + 1))
+        for number, names in enumerate(step_names, 1):
+            if added := answers[f"also-{number}"]:
+                names.append(added)
+        set_steps(route, step_names)
+        steps = (_read_options(answers, number) for number in range(1, len(step_names) + 1))
         route["steps"] = [options for options in steps if len(options) > 1]
         route["page_any_severity"] = bool(answers["page_any_severity"])
         route["exact_times"] = bool(answers["exact_times"])

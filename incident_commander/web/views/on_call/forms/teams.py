@@ -6,6 +6,7 @@ from incident_commander.oncall.routes.documents import Document
 from incident_commander.oncall.routes.editor import MAX_NAME_LENGTH
 from incident_commander.oncall.routes.routing_file import RoutingError
 
+from .fields import replace_in_steps
 from .fields import Form, FormField, RoutesDraft, SubmittedValues
 
 
@@ -53,6 +54,7 @@ def _rename(draft: RoutesDraft, old: str, new: str) -> None:
     teams = draft.section("teams")
     team = teams.pop(old)
     teams[draft.new_name(new)] = team
-    for entry in (*draft.routes["routes"], *teams.values()):
-        for key in entry.keys() & {"notify", "then", "members"}:
-            entry[key] = [new if each == old else each for each in entry[key]]
+    for route in draft.routes["routes"]:
+        replace_in_steps(route, old, new)
+    for other in teams.values():
+        other["members"] = [new if member == old else member for member in other["members"]]
