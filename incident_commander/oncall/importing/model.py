@@ -199,6 +199,7 @@ class ImportedEscalation(Value):
     """The steps that are paged until somebody acknowledges. Without steps, it pages nobody on purpose.
 
     Attributes:
+        unlisted_people: Those whom it also pages, but whom the API does not list, such as `a Slack user group`.
         repeats: How many times the steps are repeated.
         repeats_after: The wait between the last step and a repetition.
         is_complete: Whether every step was understood. If not, a finding explains it, and it never becomes a mute.
@@ -209,6 +210,7 @@ class ImportedEscalation(Value):
     id: str
     name: str
     steps: tuple[ImportedStep, ...]
+    unlisted_people: tuple[str, ...] = ()
     repeats: int = 0
     repeats_after: timedelta | None = None
     is_complete: bool = True
@@ -276,6 +278,7 @@ class RecentAlert(Value):
         sender, rule_id: The IDs of the integration and the rule, if the tool reveals them.
         escalation: The ID of the escalation that it took, or None if it took none.
         escalates: Whether it could go beyond the first step of that escalation.
+        times_sent: How often it was sent, if the tool reveals it.
         notified: The IDs of the users who were notified, for a tool that reveals them instead of the escalation.
     """
 
@@ -287,7 +290,12 @@ class RecentAlert(Value):
     rule_id: str = ""
     escalation: str | None = None
     escalates: bool = True
+    times_sent: int | None = None
     notified: tuple[str, ...] | None = None
+
+    def can_reach(self, min_alerts: int) -> bool:
+        """Return whether it may have been sent often enough for a step that waits for this many alerts."""
+        return self.times_sent is None or self.times_sent >= min_alerts
 
 
 class AlertHistory(Value):

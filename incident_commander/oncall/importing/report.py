@@ -115,7 +115,7 @@ class ImportReport(Value):
         """Return the beginning of the report, which fits on one screen. Lost pages come first."""
         entries = [
             self.routes.verdict,
-            *_bullets(self.routes.describe(self.tool, "lost", "extra")[:MAX_SUMMARY_DIFFERENCES]),
+            *_bullets(self.routes.summarise_differences()[:MAX_SUMMARY_DIFFERENCES]),
             self.proof.verdict,
             *self.list_open_points(),
             ", ".join(f"{heading}: {number:,}" for heading, number in self.counts.items()),

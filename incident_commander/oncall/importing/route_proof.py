@@ -7,15 +7,17 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
+from itertools import chain
 from typing import Literal, NamedTuple
 
-from incident_commander.core.alert import URGENT
+from incident_commander.core.alert import Severity
 from incident_commander.core.base import Value
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.texts.wording import format_count
 from incident_commander.core.utilities.shortening import flatten_text, shorten_text
 
 from ..matching import RouteCriteria
+from ..routes.route import Route
 from ..routes.routing import Routing
 from .model import ImportedTarget, Organisation, RecentAlert
 from .sources.recent_alerts import RECENT_PERIOD
@@ -23,6 +25,8 @@ from .sources.recent_alerts import RECENT_PERIOD
 MAX_TITLE_CHARACTERS = 50
 MAX_NAMED_PEOPLE = 10
 """How many people one sentence lists. The API returns all of them."""
+MAX_SUMMARY_PEOPLE = 3
+"""How many people a sentence of the summary lists, so that it fits on two lines."""
 
 Outcome = Literal["lost", "extra", "same"]
 _OUTCOMES: tuple[Outcome, ...] = ("lost", "extra", "same")
@@ -46,17 +50,21 @@ class AlertComparison(Value):
     here: tuple[str, ...]
     routes: tuple[str, ...]
 
+    def summarise(self, max_names: int = MAX_SUMMARY_PEOPLE) -> str:
+        """Return one sentence with the difference, or with the people who are paged if there is none."""
+        subject = f"“{self.title}”" + (f" and {self.alerts - 1:,} more" if self.alerts > 1 else "")
+        verb, names = {
+            "lost": ("would not page", [name for name in self.there if name not in self.here]),
+            "extra": ("would also page", [name for name in self.here if name not in self.there]),
+            "same": ("would still page", list(self.here)),
+        }[self.outcome]
+        return f"{subject} {verb} {_format_people(names, max_names)}."
+
     def describe(self, tool: str) -> str:
         """Return the result in words, beginning with the difference."""
-        subject = f"“{self.title}”" + (f" and {self.alerts - 1:,} more" if self.alerts > 1 else "")
-        difference = {
-            "lost": f"would not page {_format_people([name for name in self.there if name not in self.here])}",
-            "extra": f"would also page {_format_people([name for name in self.here if name not in self.there])}",
-            "same": f"would page {_format_people(self.here)}, as in {tool}",
-        }[self.outcome]
         sides = f" Paged in {tool}: {_format_people(self.there)}. Paged here: {_format_people(self.here)}."
         route = f"Route: {'; '.join(self.routes)}." if self.routes else "Incident Commander cannot receive it."
-        return f"{subject} {difference}.{'' if self.outcome == 'same' else sides} {route}"
+        return f"{self.summarise(MAX_NAMED_PEOPLE)}{'' if self.outcome == 'same' else sides} {route}"
 
 
 class RouteProof(Value):
@@ -72,6 +80,10 @@ class RouteProof(Value):
     is_complete: bool = False
     comparisons: tuple[AlertComparison, ...] = ()
     unproven_routes: tuple[str, ...] = ()
+
+    def summarise_differences(self) -> list[str]:
+        """Return a short sentence for each difference, with lost pages first."""
+        return [comparison.summarise() for comparison in self.comparisons if comparison.outcome != "same"]
 
     def describe(self, tool: str, *outcomes: Outcome) -> list[str]:
         """Return a text for each comparison with one of these outcomes."""
@@ -154,11 +166,9 @@ class _Replay:
         for criteria in map(RouteCriteria.of, recent.alerts):
             for route in self.routing.routes_for(criteria, recent.at):
                 routes[self.labels[id(route)]] = None
-                escalates = route.page_any_severity or criteria.severity in URGENT
-                if escalates or criteria.severity != "low":
-                    first |= self._expand(route.notify, recent.at)
-                if escalates:
-                    later |= self._expand(route.names, recent.at)
+                steps = _list_reached_steps(route, criteria.severity, recent)
+                first |= self._expand(chain(*steps[:1]), recent.at)
+                later |= self._expand(chain(*steps[1:]), recent.at)
         return set(filter(self._can_be_paged, first)), set(filter(self._can_be_paged, first | later)), tuple(routes)
 
     def _find_people_there(self, recent: RecentAlert) -> set[str] | None:
@@ -169,8 +179,10 @@ class _Replay:
         escalation = next((one for one in self.organisation.escalations if one.id == recent.escalation), None)
         if escalation is None:
             return None
-        people: set[str] = set()
+        people = set(escalation.unlisted_people)
         for step in escalation.steps if recent.escalates else escalation.steps[:1]:
+            if step.threshold and not recent.can_reach(step.threshold.min_alerts):
+                break
             for target in step.targets:
                 people |= self._expand(self._list_names(target), recent.at)
         return people
@@ -204,6 +216,18 @@ class _Replay:
         return recipient is None or recipient.is_reachable or bool(recipient.unconnected)
 
 
+def _list_reached_steps(route: Route, severity: Severity, recent: RecentAlert) -> list[tuple[str, ...]]:
+    """Return the names in each step that an alert reaches if nobody acknowledges it."""
+    if not route.is_notified_at(severity):
+        return []
+    steps = []
+    for names, options in zip(route.step_names, route.step_options, strict=True):
+        if not recent.can_reach(options.min_alerts):
+            break
+        steps.append(names)
+    return steps if route.is_urgent_at(severity) else steps[:1]
+
+
 def _explain_missing_alerts(organisation: Organisation) -> str:
     history = organisation.history
     if history.failure:
@@ -224,5 +248,5 @@ def _describe_outcomes(comparisons: Sequence[AlertComparison]) -> str:
     return f"{subject} would page the same people."
 
 
-def _format_people(names: Sequence[str]) -> str:
-    return format_shortened_list(names, MAX_NAMED_PEOPLE) or "nobody"
+def _format_people(names: Sequence[str], max_names: int = MAX_NAMED_PEOPLE) -> str:
+    return format_shortened_list(names, max_names) or "nobody"

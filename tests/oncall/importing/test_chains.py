@@ -42,7 +42,8 @@ async def read(steps, rules=()):
         ([AT_NIGHT], {"wait_for_hours": ["Mon-Sun 22:00-06:00 UTC"]}, ""),
         ([AT_NIGHT, wait(10)], {"wait_minutes": 10, "wait_for_hours": ["Mon-Sun 22:10-06:10 UTC"]}, ""),
         ([AT_NIGHT | {"notify_if_time_to": None}], {}, ""),
-        ([OVER_THREE], FOUR_ALERTS, "counts only once"),
+        ([OVER_THREE], FOUR_ALERTS, ""),
+        ([{"type": "notify_user_group"}, wait(30)], {}, "Step 1 pages a Slack user group"),
         ([AT_NIGHT, OVER_THREE], FOUR_ALERTS, "Step 1 has a condition that was left out"),
     ],
 )

@@ -120,7 +120,7 @@ async def test_example_alerts_page_everybody_whom_the_old_tool_pages_first(moved
     for number, page in enumerate(moved.mock.expected_pages):
         alert = await received(moved, page, tmp_path / str(number))
         routes = choose_routes(moved.routes.routes, RouteCriteria.of(alert), page.at)
-        here = moved.members(name for route in routes for name in paged_first(route))
+        here = moved.members(name for route in routes for name in paged_first(moved, route))
         there = moved.members(moved.name_of.get(each.lower(), each) for each in page.targets)
         exact += here == there
         if here != there:
@@ -131,10 +131,15 @@ async def test_example_alerts_page_everybody_whom_the_old_tool_pages_first(moved
     assert not missed
 
 
-def paged_first(route):
-    """Return the names in the first step. Simultaneous steps with other rules follow it by one minute."""
-    follows_at_once = route.wait_minutes[0] == 1 and len({step.rules for step in route.step_options[:2]}) == 2
-    return (*route.notify, *route.step_names[1]) if follows_at_once else route.notify
+def paged_first(moved, route):
+    """Return the names in the first step, and those in the second if the import reported that it was split off."""
+    escalations = {rule.escalation for rule in moved.organisation.rules if rule.name == route.name}
+    names = {escalation.name for escalation in moved.organisation.escalations if escalation.id in escalations}
+    split = {finding.subject for finding in moved.plan.findings if "follow each other by one minute" in finding.problem}
+    if names & split and route.wait_minutes[0] == 1:
+        print("The first step of", route.name, "was split.")
+        return (*route.notify, *route.step_names[1])
+    return route.notify
 
 
 async def received(moved, page, folder):

@@ -39,8 +39,9 @@ QUIET_MINUTES = 35
 HIDDEN_LABELS = 'owner="payments"'
 """The answer to the preview's question about the route whose labels the API does not show."""
 AT_A_HANDOVER = "Prod Alertmanager: CertificateExpiring"
-"""This alert is held until 08:00:00, when Ana's shift begins in Grafana OnCall's own final schedule. On its
-simulated clock, the engine paged Ben, whose shift ended at that instant. We page Ana."""
+"""This alert is held until 08:00:00, when Ana's layer begins above Ben's. The engine's `_resolve_schedule` drops a
+shift with `start >= now`, so it overlooks Ana only at that exact microsecond, at which its simulated clock stood
+still. It paged Ben. On a real clock it pages Ana, as we do."""
 METHODS = {"Phone Call": "call", "Sms": "SMS", "Email": "email"}
 """Our channels for those of Grafana OnCall. Any channel can stand for its app and for Slack."""
 
@@ -70,6 +71,7 @@ async def import_recording(page, recording):
         assert question.rule == "Data Alertmanager, route 1"
         proposal, _ = await importer.preview(organisation, matchers={question.id: HIDDEN_LABELS})
         await importer.save("Ada", proposal, proposal.report.to_confirm)
+    assert list(proposal.routes["teams"]) == ["Platform", "Payments", "Data team", "Support", "All other alerts step 1"]
     return proposal
 
 
@@ -139,7 +141,8 @@ async def test_alerts_page_the_same_people_within_two_minutes_except_at_a_handov
     async with page_with(tmp_path, None) as page:
         proposal = await import_recording(page, recording)
         alerts = [await receive(page, recording, sent) for sent in recording["alerts"]]
-        # The engine had already given the first turn of the round robin to an alert that is not in the recording.
+        # The engine starts a round robin with the first user name, as we do, and its API does not show whose turn it
+        # is. It paged the second name, because an alert that is not in the recording had taken the first turn.
         labels = {"alertname": "CardsDeclined", "service": "cards", "team": "payments", "severity": "critical"}
         earlier = await receive(page, recording, {"integration": "Prod Alertmanager", "labels": labels})
     differences = {}

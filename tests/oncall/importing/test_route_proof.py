@@ -99,11 +99,24 @@ async def test_a_lost_page_comes_first_in_a_summary_that_fits_on_one_screen(page
     assert outcomes(report)[0] == ("lost", "Ledger", ("ana",), ("ben",))
     lines = report.summarise().splitlines()
     assert lines[2].startswith("Of 3 recent alerts, 1 would lose a page, 0 would page more people, and 2 would")
-    assert lines[3].startswith("- “Ledger” would not page ana. Paged in Grafana OnCall: ana. Paged here: ben.")
+    assert lines[3] == "- “Ledger” would not page ana."
+    assert "- “Ledger” would not page ana. Paged in Grafana OnCall: ana. Paged here: ben." in report.text()
     assert sum(len(textwrap.wrap(line, 80)) or 1 for line in lines) <= 24
     assert build_import_report_view(report).first_pages == [lines[3].removeprefix("- ")]
     assert [group.problems[0].subjects for group in report.missing] == [("Mailbox",), ("Mailbox",), ("Tickets",)]
     assert {request.method for request in api.requests} == {"GET"}
+
+
+async def test_a_user_group_is_a_lost_page_and_too_few_alerts_page_nobody(page):
+    api = grafana(alert_groups=[alert_group("Ledger", "R1"), alert_group("Load", "R2") | {"alerts_count": 3}])
+    api.lists["routes"][0] |= {"routing_type": "regex", "routing_regex": "Ledger"}
+    count = {"type": "notify_if_num_alerts_in_window", "num_alerts_in_window": 3, "num_minutes_in_window": 30}
+    api.lists["escalation_policies"][:0] = [
+        {"id": "G", "escalation_chain_id": "ana", "type": "notify_user_group"},
+        {"id": "C", "escalation_chain_id": "ben"} | count,
+    ]
+    report = (await preview(page, api)).report
+    assert outcomes(report) == [("lost", "Ledger", ("a Slack user group", "ana"), ("ana",)), ("same", "Load", (), ())]
 
 
 async def test_an_alert_that_arrived_by_email_is_a_lost_page(page):

@@ -33,14 +33,16 @@ def test_the_names_are_paged_in_one_step_and_survive_an_export():
     assert parse_routes_document(routes(["ben"])).routes[0].key == '[["ana"], ["ben"]]'
 
 
-@pytest.mark.parametrize(("step", "message"), [([], "a list of names"), (5, "a list of names"), (["ben", "di"], "'di'")])
+@pytest.mark.parametrize(
+    ("step", "message"), [([], "a list of names"), (5, "a list of names"), (["ben", "di"], "'di'")]
+)
 def test_a_wrong_step_is_refused(step, message):
     with pytest.raises(RoutingError, match=message):
         parse_routes_document(routes(step))
 
 
 def test_the_forms_add_keep_and_remove_a_name():
-    draft = RoutesDraft(DRAFTARGS)
+    draft = RoutesDraft(routes("ben"), [], NOW)
 
     submit(build_step_options_form(draft, "1"), {"also-2": "cy"})
     submit(build_route_form(draft, "1"), {})

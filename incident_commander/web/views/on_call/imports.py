@@ -115,6 +115,7 @@ def build_import_report_view(report: ImportReport) -> ImportReportView:
     """Return a report with at most a few hundred lines, however large the organisation is."""
     unlisted = sum(max(0, len(groups) - MAX_GROUPS) for groups in (report.urgent, report.other))
     differences = report.routes.describe(report.tool, "lost", "extra")
+    summaries = report.routes.summarise_differences()[:MAX_SUMMARY_DIFFERENCES]
     unproven = [f"No recent alert takes route {label}." for label in report.routes.unproven_routes]
     questions = sorted(report.questions, key=lambda question: bool(question.answer))[:MAX_LISTED]
     return ImportReportView(
@@ -127,7 +128,7 @@ def build_import_report_view(report: ImportReport) -> ImportReportView:
         not_compared=truncate_sentence_list(report.proof.not_compared),
         routes_verdict=report.routes.verdict,
         are_routes_proven=report.routes.is_complete,
-        first_pages=[shorten_text(text, MAX_SUMMARY_CHARACTERS) for text in differences[:MAX_SUMMARY_DIFFERENCES]],
+        first_pages=[shorten_text(text, MAX_SUMMARY_CHARACTERS) for text in summaries],
         pages=truncate_sentence_list([*differences, *report.routes.describe(report.tool, "same"), *unproven]),
         open_points=report.list_open_points(),
         questions=[_question_row(question, report.tool) for question in questions],

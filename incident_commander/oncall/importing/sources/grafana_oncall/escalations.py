@@ -12,6 +12,8 @@ from . import shapes
 _DEFAULT_WAIT = timedelta(minutes=5)
 _REPEATS = 5
 """How often Grafana OnCall repeats a chain. It cannot be configured."""
+_STEP_DELAY = timedelta(seconds=5)
+"""How long Grafana OnCall pauses after each step that is not a wait. Over six rounds, this adds up to minutes."""
 _ROUND_ROBIN = "notify_person_next_each_time"
 _IF_TIME = "notify_if_time_from_to"
 _IF_ALERTS = "notify_if_num_alerts_in_window"
@@ -19,9 +21,11 @@ _MIN_WINDOW_MINUTES = 5
 """If both times are equal, Grafana OnCall waits for that moment. A window must be long enough not to be missed."""
 _ADD_A_CHANNEL = "Add the channel on the On call page, and add it to the route."
 _CHECK_THE_ROUTE = "Check the route's steps on the On call page."
+_UNLISTED_PEOPLE = {"notify_user_group": "a Slack user group", "notify_whole_channel": "a Slack channel's members"}
+"""The types of steps that page people whom the API does not list."""
 _UNCONVERTED = {
     "notify_user_group": ("pages a Slack user group, and was left out", "Add the group's members to the route."),
-    "notify_whole_channel": ("notifies a whole Slack channel, and was left out", _ADD_A_CHANNEL),
+    "notify_whole_channel": ("pages a Slack channel's members, and was left out", "Add its members to the route."),
     "trigger_webhook": ("calls an outgoing webhook, and was left out", _ADD_A_CHANNEL),
     "resolve": (
         "resolves the alert. Here, the incident stays open until its alerts are resolved or somebody closes it",
@@ -38,10 +42,6 @@ _AFTER_REPEATS = ("runs only after the chain has been repeated. Here, it is part
 _CONDITION_LEFT_OUT = (
     "has a condition that was left out because of the steps after it, so people can be paged earlier here",
     _CHECK_THE_ROUTE,
-)
-_COUNTS_DIFFERENTLY = (
-    "counts every notification from the sender. Here, an alert that is sent again while it fires counts only once",
-    "If the sender repeats one alert, lower the step's number of alerts on the On call page.",
 )
 _WAIT_BEFORE_COUNT = (
     "counts alerts before a wait. Here, the wait comes first, so people can be paged earlier",
@@ -86,12 +86,14 @@ class _ChainReader:
     Attributes:
         conditions: The conditions since the last step that pages. They become options of the next one.
         last_wait: The wait before the chain repeats, or None if it does not repeat.
+        unlisted: For each description of people whom the API does not list, when they are first paged.
     """
 
     usernames: Mapping[str, str]
     steps: list[model.ImportedStep] = field(default_factory=list)
     problems: list[tuple[int, str, str]] = field(default_factory=list)
     conditions: list[_Condition] = field(default_factory=list)
+    unlisted: dict[str, timedelta] = field(default_factory=dict)
     elapsed: timedelta = timedelta()
     last_wait: timedelta | None = None
 
@@ -103,22 +105,28 @@ class _ChainReader:
                 self.conditions.append(_Condition(number, self.elapsed, policy))
             elif policy.type == "repeat_escalation":
                 self.last_wait = self.elapsed - max((step.after for step in self.steps), default=self.elapsed)
+                self.last_wait += _STEP_DELAY * sum(step.type != "wait" for step in policies[:number])
                 self._leave_out_conditions()
             elif problem := _problem(policy, follows_repeats=self.last_wait is not None):
                 self.problems.append((number, *problem))
+            if policy.type in _UNLISTED_PEOPLE:
+                self.unlisted.setdefault(_UNLISTED_PEOPLE[policy.type], self.elapsed)
             if policy.type == "resolve":
                 break
             if _targets(policy):
                 self.steps.append(self._build_step(policy))
 
     def build_escalation(self, chain: shapes.GrafanaNamedItem) -> model.ImportedEscalation:
-        waits_first = bool(self.steps and self.steps[0].after)
+        steps = list(self.steps)
+        if steps:  # if the first page was left out, the next step takes its time
+            steps[0] = steps[0].updated({"after": min((steps[0].after, *self.unlisted.values()))})
         return model.ImportedEscalation(
             id=chain.id,
             name=chain.title,
-            steps=tuple(self.steps),
+            steps=tuple(steps),
+            unlisted_people=tuple(self.unlisted),
             repeats=0 if self.last_wait is None else _REPEATS,
-            repeats_after=self.last_wait if self.last_wait or waits_first else None,
+            repeats_after=self.last_wait,
             is_complete=not self.problems,
             pages_any_severity=True,
             has_exact_times=True,
@@ -161,7 +169,6 @@ class _ChainReader:
         alerts, minutes = condition.policy.num_alerts_in_window, condition.policy.num_minutes_in_window
         if not alerts or not minutes:
             return None
-        self.problems.append((condition.number, *_COUNTS_DIFFERENTLY))
         if condition.after < self.elapsed:
             self.problems.append((condition.number, *_WAIT_BEFORE_COUNT))
         return model.AlertThreshold(min_alerts=alerts + 1, within=timedelta(minutes=minutes))

@@ -35,6 +35,7 @@ class _AlertGroup(shapes.Item):
     route_id: str = ""
     title: str = ""
     created_at: AwareDatetime
+    alerts_count: int = 0
     last_alert: _LastAlert = _LastAlert()
 
 
@@ -60,6 +61,7 @@ async def read_grafana_alerts(
             alerts=_parse_group(group, senders[group.integration_id], imported.get(group.integration_id)),
             can_arrive=senders[group.integration_id].type != "inbound_email",
             sender=group.integration_id,
+            times_sent=group.alerts_count or None,
             rule_id=group.route_id,
             escalation=chains[group.route_id],
         )

@@ -40,6 +40,7 @@ class _Body(Shape):
 
 
 class _Alert(PagerDutyReference):
+    alert_key: str = ""
     severity: str = ""
     integration: PagerDutyReference = PagerDutyReference(id="")
     body: _Body = _Body()
@@ -79,7 +80,8 @@ def _parse_event(sent: _Alert, key_hash: str, at: datetime) -> list[Alert]:
     common = sent.body.cef_details
     payload: JsonObject = {"summary": sent.title, "severity": sent.severity, "custom_details": sent.body.details}
     payload |= {field: common[name] for name, field in _EVENT_FIELDS.items() if common.get(name)}
-    event: JsonObject = {"routing_key": "0" * 32, "event_action": "trigger", "dedup_key": sent.id, "payload": payload}
+    key = sent.alert_key or sent.id
+    event: JsonObject = {"routing_key": "0" * 32, "event_action": "trigger", "dedup_key": key, "payload": payload}
     try:
         alert = parse_pagerduty(event, at).alert
     except BadAlert:  # the report counts the alerts that could not be checked

@@ -6,8 +6,7 @@ from incident_commander.oncall.routes.documents import Document
 from incident_commander.oncall.routes.editor import MAX_NAME_LENGTH
 from incident_commander.oncall.routes.routing_file import RoutingError
 
-from .fields import replace_in_steps
-from .fields import Form, FormField, RoutesDraft, SubmittedValues
+from .fields import Form, FormField, RoutesDraft, SubmittedValues, replace_in_steps
 
 
 def build_team_form(draft: RoutesDraft, name: str) -> Form:
