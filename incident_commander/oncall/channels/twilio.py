@@ -102,7 +102,9 @@ class TwilioLine:
         fields = {"StatusCallback": message.report_url} if message.report_url else {}
         if not self.is_call:
             return fields | {"Body": "\n".join(filter(None, (*lines, message.link)))}
-        sentences = ("This is Incident Commander", *lines, "Use the link in your messages to acknowledge")
+        sentences = ["This is Incident Commander", *lines]
+        if not message.ending:
+            sentences.append("Use the link in your messages to acknowledge")
         return fields | {"Twiml": build_voice_twiml(" ".join(f"{sentence.rstrip('.')}." for sentence in sentences))}
 
     def fields(self, message: Message, prompt: ReplyPrompt) -> dict[str, str]:

@@ -86,6 +86,11 @@ class Envelope:
         is_by_hand = self.change in ("handed_over", "assigned", "responder")
         return is_by_hand or bool(self.condition and self.condition.is_requested)
 
+    @property
+    def is_mere_update(self) -> bool:
+        """Whether the message is not urgent, pages nobody and names no new alert."""
+        return not (self.urgent or self.has_new_alerts or any(self.channels.values()))
+
 
 def build_envelopes(
     paging: PagingPlan,
@@ -110,10 +115,8 @@ def build_envelopes(
         of_channel[due.channel].channels.setdefault(due.channel, []).append(due.page)
     envelopes = [*_pager_resets(paging, before, history, routing, now), *pages.values()]
     if assignment is not None and update.known is not None:
-        holder = routing.directory.anybody(assignment.to)
-        if names := [
-            name for name in (list_first_channels([holder]) if holder else routing.always) if name not in of_channel
-        ]:
+        channels = _list_assignee_channels(assignment, update.known.severity, routing)
+        if names := [name for name in channels if name not in of_channel]:
             change: Change = "handed_over" if assignment.is_handover else "assigned"
             envelopes.append(Envelope(change, update.known.severity, True, {name: [] for name in names}))
             of_channel |= dict.fromkeys(names, envelopes[-1])
@@ -126,6 +129,14 @@ def build_envelopes(
         urgent = is_urgent(update.change, update.known) and not (just_paged and update.change == "needs_person")
         envelopes.append(Envelope(update.change, update.known.severity, urgent, {name: [] for name in others}))
     return envelopes
+
+
+def _list_assignee_channels(assignment: Assignment, severity: Severity, routing: Routing) -> Sequence[str]:
+    """Return the channels that notify the new holder. An assignment stops the escalation, so it must be noticed."""
+    holder = routing.directory.anybody(assignment.to)
+    if holder is None:
+        return routing.always
+    return list_first_channels([holder.select_rules(urgent=assignment.is_handover or severity in URGENT)])
 
 
 def _envelope_of(due: DuePage, paging: PagingPlan, update: UpdateDecision) -> Envelope:
@@ -169,6 +180,37 @@ def build_conclusion_envelopes(
     waiting = {*paging.audience, *routing.always, *list_channels(escalations)}.difference(list_channels(addressed))
     names = [name for name in known.channels if name in waiting and name in routing.channels]
     return [Envelope("model", known.severity, False, {name: [] for name in names})] if names else []
+
+
+def move_updates_to_ordinary_rules(addressed: Sequence[Envelope], routing: Routing) -> list[Envelope]:
+    """Readdress mere updates from people's urgent rules to their ordinary rules, so that they wake nobody."""
+    notified = set(list_channels(addressed))
+    moved = []
+    for envelope in addressed:
+        if not envelope.is_mere_update or not envelope.channels:
+            moved.append(envelope)
+            continue
+        names: list[str] = []
+        for name in envelope.channels:
+            ordinary = _list_ordinary_replacements(name, routing)
+            names += [other for other in ordinary if other not in notified] if ordinary else [name]
+            notified.update(ordinary)
+        if names:
+            moved.append(replace(envelope, channels={name: [] for name in names}))
+    return moved
+
+
+def _list_ordinary_replacements(name: str, routing: Routing) -> list[str]:
+    """Return the channels that get an update in place of this one, or nothing if it gets the update itself.
+
+    A paging service is neither replaced nor a replacement, because it must follow exactly the incidents that it paged.
+    """
+    channel = routing.channels[name]
+    person = routing.by_name.get(channel.person)
+    if person is None or not person.urgent_contacts or channel.keeps_incidents:
+        return []
+    ordinary = list_first_channels([person])
+    return [] if name in ordinary else [other for other in ordinary if not routing.channels[other].keeps_incidents]
 
 
 def mark_model_quotations(

@@ -29,6 +29,7 @@ from .addressing import (
     build_conclusion_envelopes,
     build_envelopes,
     mark_model_quotations,
+    move_updates_to_ordinary_rules,
     write_notifications,
 )
 from .approvers import find_approvers_to_page
@@ -119,6 +120,7 @@ async def prepare_dispatch(
     update, about_model = _with_conclusion(update, incident, conclusion, paging, addressed, routing)
     addressed += about_model
     addressed += later_alerts.update_paged_people(addressed)
+    addressed = move_updates_to_ordinary_rules(addressed, routing)
     title = await _title(unit, incident, history)
     notifications: list[Notification] = []
     if addressed:

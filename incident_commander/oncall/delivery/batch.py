@@ -149,8 +149,8 @@ def _subject_of_list(listed: Sequence[Notification]) -> str:
 
 
 def _summarise_list(notifications: Sequence[Notification], listed: Sequence[Notification]) -> ListSummary | None:
-    """Return what a text or a call says about the entries in `listed`, or None if none of them is urgent."""
-    if not any(entry.urgent for entry in listed):
+    """Return what a text or a call says about the entries in `listed`, or None if no notification is urgent."""
+    if not any(message.urgent for message in notifications):
         return None
     pressing = {_topic(message) for message in notifications if message.urgent or _is_page(message)}
     subjects = tuple(entry.subject for entry in listed if _topic(entry) in pressing)

@@ -1,6 +1,8 @@
 """The calls and texts of an alert storm are combined, without delaying an escalation or losing a page."""
 
+import asyncio
 from datetime import UTC, datetime, timedelta
+from unittest.mock import patch
 
 import pytest
 
@@ -30,9 +32,9 @@ def paged_to_ben(shop):
     return named(" ".join(sent.message.subject + sent.message.body for sent in shop.attempts if sent.to == "ben"))
 
 
-async def start_storm(phoned, people=CALLED):
+async def start_storm(phoned, people=CALLED, routes=ROUTES):
     """Return a team whose first two incidents have rung, and whose next two have waited for 10 seconds."""
-    shop = await phoned(ROUTES, people)
+    shop = await phoned(routes, people)
     for key in KEYS[:2]:
         await fire(shop, key)
     await shop.wait(5)
@@ -104,6 +106,44 @@ async def test_an_incident_that_ends_while_its_page_waits_is_still_named(phoned)
     assert named(call.words) == ["AlertC", "AlertD"]
     assert "You also have 1 update online." in call.words
     assert "You have acknowledged the incident" in await shop.hears(call.press("1"))
+
+
+async def test_waiting_pages_are_named_even_if_all_their_incidents_have_ended(phoned):
+    shop = await start_storm(phoned)
+    await shop.resolve("AlertC")
+    await shop.resolve("AlertD")
+    await shop.wait(30)
+    (call,) = shop.twilio.sent[2:]
+    assert named(call.words) == ["AlertC", "AlertD"]
+    assert "acknowledge" not in call.words
+
+
+async def test_a_key_press_after_a_restart_covers_neither_a_later_incident_nor_another_teams_alert(phoned):
+    shop = await start_storm(phoned, routes=f'[[routes]]\nlabels.team = "db"\nnotify = "ben"\n{ROUTES}')
+    await shop.fire("AlertO", "critical", "service-alertc", team="db")
+    await shop.wait(30)
+    call = shop.last(ANA)
+    shop.start()
+    await shop.give_roles(ana="responder:service-alertd")
+    await fire(shop, "AlertE")
+    assert "You have acknowledged 2 of 2 incidents." in await shop.hears(call.press("1"))
+    assert [key for key in ("AlertD", "AlertE") if (await shop.incident(key)).taken_by] == ["AlertD"]
+    shop.attempts.clear()
+    await shop.wait(600)
+    assert "AlertO" in paged_to_ben(shop)
+
+
+async def test_a_combined_call_is_made_again_if_the_worker_stops_before_it_has_stored_the_result(phoned):
+    shop = await start_storm(phoned)
+    shop.clock.at += timedelta(seconds=30)
+    with patch("incident_commander.oncall.delivery.courier.record_attempt", side_effect=asyncio.CancelledError):
+        await shop.notifications.courier._start_due()
+        await asyncio.wait(tuple(shop.notifications.courier._sending))
+    shop.start()
+    await shop.settle()
+    assert [named(call.words) for call in shop.twilio.sent[2:]] == [["AlertC", "AlertD"], ["AlertC"], ["AlertD"]]
+    await shop.wait(260)
+    assert paged_to_ben(shop) == KEYS[:4]
 
 
 async def test_without_a_public_url_combined_messages_name_their_incidents_and_long_texts_are_split(phoned):

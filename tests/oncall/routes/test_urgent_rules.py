@@ -3,6 +3,7 @@
 import pytest
 
 from incident_commander.core.access.rights import Rights
+from incident_commander.incidents.people.assignment import assign_incident
 from incident_commander.oncall.channels.addresses import ContactAddress
 from incident_commander.oncall.routes.directory import Directory, PagingAccount
 from incident_commander.oncall.routes.documents import build_routes_document, parse_routes_document, replace_urls
@@ -62,6 +63,30 @@ async def test_a_failure_does_not_wait_for_the_channels_of_the_other_rules(tmp_p
     async with team(tmp_path, route, people=PEOPLE) as shop:
         shop.down = {"mail"}
         assert receivers(await shop.fire("Errors")) == ["ben"]
+
+
+async def test_updates_use_the_ordinary_rules(tmp_path):
+    async with team(tmp_path, '[[routes]]\nnotify = "ana"', people=PEOPLE) as shop:
+        assert receivers(await shop.fire("Errors")) == ["siren"]
+        await shop.acknowledge("Errors")
+        assert receivers(await shop.resolve("Errors") + await shop.wait(600)) == ["mail"]
+
+
+@pytest.mark.parametrize(("severity", "notified"), [("critical", "siren"), ("medium", "mail")])
+async def test_the_severity_chooses_the_rules_that_announce_an_assignment(tmp_path, severity, notified):
+    async with team(tmp_path, '[[routes]]\nnotify = "ben"', people=PEOPLE) as shop:
+        await shop.fire("Errors", severity)
+        await assign_incident(
+            shop.database, shop.notifications.routing, (await shop.incident("Errors")).id, "ana", "ben"
+        )
+        assert receivers(await shop.settle()) == [notified]
+
+
+async def test_a_paging_service_in_urgent_rules_still_hears_of_the_end(tmp_path):
+    people = 'people.ana = { notify = "json://mail.example", urgent.notify = "pagerduty://key@token" }\n'
+    async with team(tmp_path, '[[routes]]\nnotify = "ana"', people=people) as shop:
+        (pager,) = receivers(await shop.fire("Errors"))
+        assert receivers(await shop.resolve("Errors") + await shop.wait(600)) == [pager]
 
 
 def test_a_call_without_a_number_is_listed_and_does_not_delay_the_next_channel():
