@@ -92,6 +92,7 @@ def walk_escalation_chain(
         _page_step(progress, number, step, sent, urgent=urgent)
         wait = chain.waits[number % size]
         due = _next_step_at(step, sent, wait, now, urgent=urgent, asked_at=asked_at)
+        due = _keep_exact_time(chain, due, sent.values(), wait) if urgent else due
         ready_at, options = _find_ready_time(step, sent, wait), []
     return progress
 
@@ -137,11 +138,17 @@ def _round_due_at(
         return progress.now
     if not repeats or progress.next_at is not None:
         return None
-    after_last_page = _next_round_at(progress, pages, wait)
-    if not chain.has_exact_times or after_last_page is None:
-        return after_last_page
-    deliveries = (page.delivered_at for page in pages if page.step == last_step and page.delivered_at)
-    return min((after_last_page, *(delivered + wait for delivered in deliveries)))
+    of_last_step = (page for page in pages if page.step == last_step)
+    return _keep_exact_time(chain, _next_round_at(progress, pages, wait), of_last_step, wait)
+
+
+def _keep_exact_time(
+    chain: Chain, due: datetime | None, pages: Iterable[QueuedPage], wait: timedelta
+) -> datetime | None:
+    """With exact times, count a wait from a step's first delivery, even if a new shift has been paged since."""
+    if not chain.has_exact_times or due is None:
+        return due
+    return min((due, *(page.delivered_at + wait for page in pages if page.delivered_at)))
 
 
 def _can_advance(

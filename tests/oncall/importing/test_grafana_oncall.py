@@ -210,7 +210,7 @@ async def test_a_chain_keeps_its_waits_and_reports_what_it_leaves_out():
 
     [chain] = organisation.escalations
     assert [(each.after.seconds, each.targets[0].kind) for each in chain.steps] == [(0, "schedule"), (600, "team")]
-    assert (chain.repeats, chain.repeats_after, chain.is_complete) == (5, timedelta(minutes=5, seconds=20), False)
+    assert (chain.repeats, chain.repeats_after, chain.is_complete) == (5, timedelta(minutes=5), False)
     assert organisation.findings[0].problem == "Step 4 calls an outgoing webhook, and was left out."
 
 

@@ -101,6 +101,7 @@ class MovedTeam(Team):
         file = parse_routes_document(document)
         routing = Routing((), file, OnCall(file.schedules, file.people, self.file.parent))
         routing.on_call.set_overrides(proposal.after.overrides)
+        await routing.on_call.refresh()
         await routing.replace_accounts((), SENDERS | {"email": ChannelTemplate("email", MAIL_URL)})
         self.notifications = Notifications(self.database, routing, "https://ic.example/ops", timedelta())
 
@@ -159,3 +160,20 @@ async def test_alerts_page_the_same_people_within_two_minutes_except_at_a_handov
     people = {(kind, person) for kind, _, person, _ in differing.pop(AT_A_HANDOVER)}
     assert people == {("lost", "ben.okafor"), ("added", "ana.ruiz")}
     assert not differing
+
+
+@pytest.mark.full
+async def test_a_change_of_shifts_does_not_delay_the_next_step(recording, tmp_path):
+    (tmp_path / "paging").mkdir()
+    labels = {"alertname": "DiskFilling", "service": "disk", "severity": "warning"}
+    async with page_with(tmp_path, None) as page:
+        proposal = await import_recording(page, recording)
+        alert = await receive(page, recording, {"integration": "Prod Alertmanager", "labels": labels})
+    async with team(tmp_path / "paging", None, kind=MovedTeam) as moved:
+        await moved.use(proposal)
+        pages = await moved.leave_unanswered(alert, datetime(2027, 2, 12, 16, 30, tzinfo=UTC), 61)
+    assert [(minute, person) for minute, person, _ in pages] == [
+        (0, "elif.kaya"),
+        (30, "ben.okafor"),
+        (60, "farid.haddad"),
+    ]

@@ -12,8 +12,6 @@ from . import shapes
 _DEFAULT_WAIT = timedelta(minutes=5)
 _REPEATS = 5
 """How often Grafana OnCall repeats a chain. It cannot be configured."""
-_STEP_DELAY = timedelta(seconds=5)
-"""How long Grafana OnCall pauses after each step that is not a wait. Over six rounds, this adds up to minutes."""
 _ROUND_ROBIN = "notify_person_next_each_time"
 _IF_TIME = "notify_if_time_from_to"
 _IF_ALERTS = "notify_if_num_alerts_in_window"
@@ -105,7 +103,6 @@ class _ChainReader:
                 self.conditions.append(_Condition(number, self.elapsed, policy))
             elif policy.type == "repeat_escalation":
                 self.last_wait = self.elapsed - max((step.after for step in self.steps), default=self.elapsed)
-                self.last_wait += _STEP_DELAY * sum(step.type != "wait" for step in policies[:number])
                 self._leave_out_conditions()
             elif problem := _problem(policy, follows_repeats=self.last_wait is not None):
                 self.problems.append((number, *problem))
