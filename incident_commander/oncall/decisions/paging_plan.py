@@ -131,17 +131,22 @@ class PagingPlan:
         condition: Condition,
         steps: int,
         change: Change,
+        *,
+        has_exact_times: bool = False,
     ) -> Escalation:
         """Add the pages that are due but not yet queued, and return the escalation that includes them.
 
         Args:
             key: The key of the escalation.
             steps: The number of steps in one round of its chain.
+            has_exact_times: Whether delivered pages are always kept, because the next step's time counts from them.
         """
         queued = {(page.step, page.channel) for page in escalation.pages}
         new = [page for page in owed if (page.step, page.channel) not in queued]
         # Whoever has gone off call is forgotten, so that they are paged again if they come back.
         wanted, walked = {(page.step, page.channel) for page in owed}, {page.step for page in owed}
+        if has_exact_times:
+            wanted |= {(page.step, page.channel) for page in escalation.pages if page.delivered_at}
         kept = [page for page in escalation.pages if page.step not in walked or (page.step, page.channel) in wanted]
         for page in new:
             of = EscalationStep(route=key, started_at=escalation.started_at, step=page.step)

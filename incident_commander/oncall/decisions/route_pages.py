@@ -196,6 +196,7 @@ def _escalate(
         routed.lead.condition,
         len(chain.steps),
         _why(change, routed, chain),
+        has_exact_times=chain.has_exact_times,
     )
     paged = {page.channel for page in escalation.pages}
     plan.audience += list_first_channels(chain.steps[0])
