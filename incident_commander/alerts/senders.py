@@ -2,7 +2,7 @@
 
 from urllib.parse import urlsplit
 
-from incident_commander.core.alert import Alert
+from incident_commander.core.alert import INTEGRATION_ANNOTATION, Alert
 from incident_commander.core.privacy.redaction import PLACEHOLDER
 
 
@@ -20,6 +20,8 @@ def identify_alert_sender(alert: Alert) -> str:
 
     Prometheus replicas in a high-availability setup count as one sender if they share an address.
     """
+    if integration := alert.annotations.get(INTEGRATION_ANNOTATION):  # its payload must not speak for another sender
+        return f"integration {integration}"
     if account := alert.labels.get("account"):
         return f"{alert.source} {account}"
     if alert.source == "generic":

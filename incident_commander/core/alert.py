@@ -53,7 +53,7 @@ FORMER_PLACES = "former_places"
 """The label with the environment that an earlier version read, followed by its other names, separated by commas."""
 
 SENT_PAYLOAD = "sent_payload"
-"""The annotation with the JSON body that the alert arrived in, for routes to match. It can describe other alerts."""
+"""The key in an alert's `originals` with the JSON body that it arrived in. Only matchers read it."""
 
 _NUMBERS = re.compile(r"\d+(?:[.,]\d+)*")
 
@@ -99,7 +99,8 @@ class Alert(Value):
         has_integration_token: Set if the alert arrived at the URL of an imported integration. It is not stored.
         expires_at: When the alert expires if nobody resolves it. Unlike the expiry at `ends_at`, this expiry is
             postponed until somebody has acknowledged the incident.
-        originals: The value of each placeholder in the alert's masked text. They are stored separately, encrypted.
+        originals: What routes can match but nobody may read: the value of each placeholder in the alert's masked text,
+            and the `SENT_PAYLOAD`. They are stored separately, encrypted.
     """
 
     fingerprint: Fingerprint
@@ -177,17 +178,12 @@ class Alert(Value):
         return get_environment_traits(self.practice_run)
 
     @property
-    def own_annotations(self) -> dict[str, str]:
-        """The annotations that describe only this alert. Use these to show or search it."""
-        return {name: text for name, text in self.annotations.items() if name != SENT_PAYLOAD}
-
-    @property
     def wording(self) -> dict[str, str]:
         """The annotations with their numbers masked.
 
         The numbers are masked because alert rules often include the current value, which changes every minute.
         """
-        return {name: _NUMBERS.sub("#", text) for name, text in self.own_annotations.items()}
+        return {name: _NUMBERS.sub("#", text) for name, text in self.annotations.items()}
 
 
 def is_worse(one: Severity, other: Severity) -> bool:

@@ -24,6 +24,7 @@ from incident_commander.core.alert import (
     INTEGRATION_LABEL,
     NAMING_LABELS,
     REPLACED_SERVICE,
+    SENT_PAYLOAD,
     SEVERITIES,
     Alert,
     Severity,
@@ -52,6 +53,7 @@ class RouteCriteria:
         name: The name of the alert's rule.
         environment: The environment that is stored with the alert.
         assumes_severity: Whether the alert's severity is missing or unknown, so that `severity` is only the default.
+        sent_payload: The JSON body in which the alert arrived at an integration's URL, or an empty string.
     """
 
     severity: Severity
@@ -62,6 +64,7 @@ class RouteCriteria:
     environment: str = ""
     assumes_severity: bool = False
     annotations: Mapping[str, str] = field(default_factory=dict, compare=False, repr=False)
+    sent_payload: str = field(default="", compare=False, repr=False)
 
     @classmethod
     def of(cls, alert: Alert) -> "RouteCriteria":
@@ -83,6 +86,7 @@ class RouteCriteria:
             services=tuple(restore_redacted_values(service, originals) for service in self.services),
             labels=restore_fields(self.labels, originals),
             annotations=restore_fields(self.annotations, originals),
+            sent_payload=originals.get(SENT_PAYLOAD, ""),
         )
 
     def replace_services(self, services: tuple[str, ...]) -> "RouteCriteria":
@@ -148,7 +152,7 @@ class RouteCriteria:
             by_machine = label == SERVICE_OR_MACHINE and (not names or self._had_no_service)
             return (*names, *(self.values("node") if by_machine else ()))
         if label.startswith(PAYLOAD_PREFIX):
-            return read_payload_field(label, self.labels, self.annotations)
+            return read_payload_field(label, self.sent_payload, self.labels, self.annotations)
         if label.startswith(PREFIXES):
             return self._sent(label) or read_sent_field(label, self.name, self.labels, self.annotations)
         return (*self._sent(label), *filter(None, self._understood(_usual_name(label))))

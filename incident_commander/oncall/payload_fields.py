@@ -12,8 +12,6 @@ from functools import lru_cache
 from typing import Any, NamedTuple, TypeAlias
 from urllib.parse import unquote
 
-from incident_commander.core.alert import SENT_PAYLOAD
-
 FieldValue: TypeAlias = Any
 """Any JSON value, or `MISSING`."""
 
@@ -56,14 +54,15 @@ class PayloadField(NamedTuple):
         return value if isinstance(value, str) else json.dumps(value)
 
 
-def read_payload_field(label: str, labels: Mapping[str, str], annotations: Mapping[str, str]) -> tuple[str, ...]:
+def read_payload_field(
+    label: str, sent_payload: str, labels: Mapping[str, str], annotations: Mapping[str, str]
+) -> tuple[str, ...]:
     """Return the value of a field whose label has the `PAYLOAD_PREFIX`, or nothing if it is missing or empty."""
     try:
         field = parse_payload_field(label)
     except ValueError:
         return ()  # `find_matcher_mistakes` reports it
-    payload = _load_payload(annotations.get(SENT_PAYLOAD, ""))
-    value = field.read(_imitate_payload(labels, annotations) if payload is MISSING else payload)
+    value = field.read(_load_payload(sent_payload) if sent_payload else _imitate_payload(labels, annotations))
     return (value,) if value else ()
 
 
@@ -88,7 +87,7 @@ def _escape(text: str) -> str:
 
 @lru_cache(maxsize=64)
 def _load_payload(text: str) -> FieldValue:
-    with suppress(ValueError, RecursionError):  # Another endpoint can store any text under the same name.
+    with suppress(RecursionError):  # the alert must still page, by a route that needs no field
         return json.loads(text)
     return MISSING
 

@@ -34,4 +34,5 @@ def _build_alert(integration: Integration, now: datetime) -> Alert:
         {"name": integration.name, "interval": integration.heartbeat_minutes, "alertTags": tags}
     )
     alert = build_stored_heartbeat_alert(definition, Digest(integration.token_sha256), now)
-    return mark_integration_alert(integration, alert.updated({"fingerprint": integration.heartbeat_fingerprint}))
+    fingerprint = integration.heartbeat_fingerprint
+    return mark_integration_alert(integration, alert.updated({"fingerprint": fingerprint}), fingerprint)

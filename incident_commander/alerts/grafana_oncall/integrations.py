@@ -30,6 +30,7 @@ class Integration(Value):
         group_by: The fields of a payload that identify an alert, such as `check.id`. They replace those of the type.
         resolve_when: The fields and values with which a payload resolves its alert. They replace those of the type.
         heartbeat_minutes: The longest time between two pings. If it is not set, it is learned from the pings.
+        group_related: Whether its alerts are grouped with related ones, instead of by Grafana OnCall's alert groups.
     """
 
     name: str = Field(min_length=1, max_length=MAX_NAME_CHARACTERS, pattern=r"\S")
@@ -38,6 +39,7 @@ class Integration(Value):
     group_by: tuple[str, ...] = ()
     resolve_when: dict[str, str] = {}
     heartbeat_minutes: int | None = Field(default=None, ge=1, le=1_000_000)
+    group_related: bool = False
 
     def compute_fingerprint(self, *identity: str) -> Fingerprint:
         """Return the fingerprint of one of this integration's alerts.

@@ -102,15 +102,18 @@ def parse_integration_notification(integration: Integration, envelope: SnsEnvelo
     return parse_integration_payload(integration, payload, received_at)
 
 
-def mark_integration_alert(integration: Integration, alert: Alert) -> Alert:
-    """Return an alert that says which integration received it, whatever its payload says."""
+def mark_integration_alert(integration: Integration, alert: Alert, group: str) -> Alert:
+    """Return an alert that says which integration received it and in which alert group, whatever its payload says."""
+    annotations = {name: text for name, text in alert.annotations.items() if name != INTEGRATION_GROUP}
+    if not integration.group_related:
+        annotations[INTEGRATION_GROUP] = integration.compute_fingerprint("group", group)
     labels = {name: text for name, text in alert.labels.items() if name != DEMO_RUN_LABEL}
     if labels.get(INTEGRATION_LABEL, integration.name) != integration.name:
         labels[f"exported_{INTEGRATION_LABEL}"] = labels[INTEGRATION_LABEL]  # as Prometheus renames such a label
     return alert.updated(
         {
             "labels": labels | {INTEGRATION_LABEL: integration.name},
-            "annotations": alert.annotations | {INTEGRATION_ANNOTATION: integration.name},
+            "annotations": annotations | {INTEGRATION_ANNOTATION: integration.name},
             "has_integration_token": True,
         }
     )
@@ -121,10 +124,8 @@ def _assign_alerts(integration: Integration, parsed: Parsed, group_key: str = ""
     alerts = []
     for alert in parsed.alerts:
         fingerprint = integration.compute_fingerprint("alert", alert.fingerprint)
-        group = integration.compute_fingerprint("group", _identify_group(integration, alert, group_key))
-        identity = {"fingerprint": fingerprint, "earlier_fingerprints": (), "recognition": None}
-        own = alert.updated({**identity, "annotations": alert.annotations | {INTEGRATION_GROUP: group}})
-        alerts.append(mark_integration_alert(integration, own))
+        own = alert.updated({"fingerprint": fingerprint, "earlier_fingerprints": (), "recognition": None})
+        alerts.append(mark_integration_alert(integration, own, _identify_group(integration, alert, group_key)))
     return replace(parsed, alerts=tuple(alerts), changes=())
 
 

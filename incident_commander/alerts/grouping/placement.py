@@ -23,7 +23,7 @@ from .correlation import COMES_AND_GOES, COMES_AND_GOES_WITHIN, format_time_gap
 from .events import AlertEvents, GroupingContext
 from .matching import Grouping, RuleMatches, identify_alert_subject
 from .merging import explain_outdated_alert, merge_with_stored_alert
-from .recognition import find_other_resolved_alerts, find_stored_fingerprint
+from .recognition import find_other_resolved_alerts, find_route_copies, find_stored_fingerprint, may_have_route_copies
 from .relations import GroupingSubject
 from .start import Onset, compute_incident_start, move_incident_start
 from .titles import build_unique_title
@@ -275,6 +275,8 @@ class AlertPlacement:
         """Resolve the stored alerts that a resolution message refers to."""
         recognition = alert.as_sent.recognition
         others = await find_other_resolved_alerts(self._unit, recognition, known) if recognition else []
+        if may_have_route_copies(alert):
+            others = await find_route_copies(self._unit, alert)
         is_known = any(stored.alert.status == "firing" for stored in known)
         outcomes = [await self._is_over(alert, known)] if is_known or not others else []
         for stored in others:

@@ -14,6 +14,20 @@ from incident_commander.core.store import StoredAlert, Unit
 from ..parsing.labels import compute_family_fingerprint, list_family_prefixes, remove_host_domain
 from ..sources.extra_labels import find_identifying_fields, select_location_fields
 
+SHARED_COPY_DIGITS = 24
+"""How many digits of their fingerprints an alert's copies share. Nobody can find a collision for so many."""
+
+
+def may_have_route_copies(alert: Alert) -> bool:
+    """Return whether a received alert is stored once for each route. `grafana_oncall/rerouting.py` says why."""
+    return alert.has_integration_token and alert.source == "generic"
+
+
+async def find_route_copies(unit: Unit, alert: Alert) -> list[StoredAlert]:
+    """Return the firing copies of an alert that took other routes."""
+    copies = await unit.alerts.firing_with((alert.fingerprint[:SHARED_COPY_DIGITS],))
+    return [stored for stored in copies if stored.alert.fingerprint != alert.fingerprint]
+
 
 async def find_stored_fingerprint(unit: Unit, sent: Recognition) -> Fingerprint:
     """Return the fingerprint under which an alert is stored.

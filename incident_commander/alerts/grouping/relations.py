@@ -121,9 +121,9 @@ def compute_grouping_keys(alert: Alert, about: AlertIdentity, neighbours: Iterab
         return Keys(
             (build_grouping_key("rule", alert.fingerprint, alert.name),), ()
         )  # a test is related to no other alert
-    if INTEGRATION_ANNOTATION in alert.annotations:
+    if INTEGRATION_ANNOTATION in alert.annotations and INTEGRATION_GROUP in alert.annotations:
         # Each of Grafana OnCall's alert groups pages by itself, so each is an incident of its own.
-        group = alert.as_sent.annotations.get(INTEGRATION_GROUP, alert.fingerprint)
+        group = alert.as_sent.annotations[INTEGRATION_GROUP]
         return Keys((build_grouping_key("rule", group, alert.annotations[INTEGRATION_ANNOTATION]),), ())
     if alert.name == "DatasourceError" and "datasource_uid" in alert.labels:
         # Grafana sends one for each rule that queries an unavailable data source.

@@ -11,7 +11,7 @@ from pydantic_core import to_json
 from sqlalchemy import delete, select
 from sqlalchemy.ext.asyncio import AsyncSession
 
-from ..alert import Alert
+from ..alert import INTEGRATION_ANNOTATION, Alert
 from ..base import Fingerprint, JsonObject, Value
 from ..event import EventKind
 from ..privacy.masking import PLACEHOLDER_START, mask_alert, mask_payload, restore_json
@@ -70,7 +70,7 @@ class MaskedValues:
         rows = []
         for fingerprint, originals in current.items():
             known = stored.get(fingerprint, {})
-            if not originals.keys() <= known.keys():
+            if not originals.items() <= known.items():
                 kept = dict(islice(known.items(), MAX_EARLIER_VALUES)) | originals
                 encrypted = self._key.cipher.encrypt(_ORIGINALS.dump_json(kept)).decode("ascii")
                 rows.append({"name": PREFIX + fingerprint, "document": _Stored(encrypted=encrypted).model_dump_json()})
@@ -82,8 +82,8 @@ class MaskedValues:
     async def read(self, documents: Sequence[str]) -> list[Alert]:
         """Read stored alerts like `parse`, and give them their `originals`."""
         alerts = [self.parse(document) for document in documents]
-        was_masked = (PLACEHOLDER_START in document for document in documents)
-        stored = await self.originals_of({alert.fingerprint for alert in compress(alerts, was_masked)})
+        with_originals = compress(alerts, map(may_have_originals, documents))
+        stored = await self.originals_of({alert.fingerprint for alert in with_originals})
         return [
             alert.updated({"originals": stored[alert.fingerprint] | alert.originals})
             if alert.fingerprint in stored
@@ -108,6 +108,11 @@ class MaskedValues:
         except (InvalidToken, ValueError):  # The alert must still page, by the routes that match its masked text.
             _log.error("name=<%s> | the masked values of an alert cannot be decrypted", name)
             return {}
+
+
+def may_have_originals(document: str) -> bool:
+    """Return whether a stored alert or event has a placeholder, or may have arrived with a payload that was kept."""
+    return PLACEHOLDER_START in document or INTEGRATION_ANNOTATION in document
 
 
 @lru_cache(maxsize=400)

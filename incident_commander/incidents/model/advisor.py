@@ -274,6 +274,6 @@ def _observations(suspected: Sequence[Hypothesis], seen: Sequence[Evidence]) -> 
 def _external_text(case: Case) -> Iterator[str]:
     """Yield the text that comes from external sources: alerts and changes."""
     for alert in case.alerts:
-        yield " ".join((f"alert {alert.name} of {alert.service or 'no service'}:", *alert.own_annotations.values()))
+        yield " ".join((f"alert {alert.name} of {alert.service or 'no service'}:", *alert.annotations.values()))
     for change in case.observations.changes:
         yield f"{change.kind} {describe_time_range(change.at, change.latest, datetime.isoformat)}: {change.summary}"

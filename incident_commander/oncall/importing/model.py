@@ -5,9 +5,9 @@ that the tool gave them. A reference can point to an object that does not exist,
 """
 
 from datetime import timedelta
-from typing import Literal
+from typing import Annotated, Literal
 
-from pydantic import Field
+from pydantic import Field, PlainSerializer
 
 from incident_commander.alerts.grafana_oncall.integrations import Integration
 from incident_commander.core.alert import Alert, Severity
@@ -269,6 +269,11 @@ class HeartbeatToImport(Value):
     labels: dict[str, str] = {}
 
 
+def _dump_for_routing(alert: Alert) -> dict[str, object]:
+    """Keep the fields that routes match but that an alert's JSON omits. A preview is computed again from this JSON."""
+    return alert.model_dump(mode="json") | {"originals": alert.originals, "assumes_severity": alert.assumes_severity}
+
+
 class RecentAlert(Value):
     """An alert that the old tool has routed.
 
@@ -284,7 +289,7 @@ class RecentAlert(Value):
 
     title: str
     at: UtcDatetime
-    alerts: tuple[Alert, ...]
+    alerts: tuple[Annotated[Alert, PlainSerializer(_dump_for_routing)], ...]
     can_arrive: bool = True
     sender: str = ""
     rule_id: str = ""

@@ -14,9 +14,9 @@ from incident_commander.core.base import Fingerprint, IncidentId, JsonObject
 from incident_commander.core.event import EventKind
 from incident_commander.core.incident import Incident
 from incident_commander.core.oncall.notification import NotifiedState
-from incident_commander.core.privacy.masking import ORIGINALS, PLACEHOLDER_START
+from incident_commander.core.privacy.masking import ORIGINALS
 
-from ..masked_values import MaskedValues
+from ..masked_values import MaskedValues, may_have_originals
 from ..repository import Repository
 from ..tables import EventRow
 from .incident_list import NOT_A_FIX
@@ -149,7 +149,7 @@ class PagingFacts(Repository):
             except (ValueError, TypeError, AttributeError) as error:
                 log.error("sequence=<%s>, error=<%s> | a ledger event cannot be read", sequence, error)
                 continue
-            if "alert" in payload and (originals or PLACEHOLDER_START in document):
+            if "alert" in payload and (originals or may_have_originals(document)):
                 payload[ORIGINALS] = {**originals}
                 masked_alerts.append((Fingerprint(str(payload.get("fingerprint"))), payload))
         stored = await self._masked.originals_of({fingerprint for fingerprint, _ in masked_alerts})

@@ -74,6 +74,6 @@ def get_indexed_words(session: AsyncSession) -> IndexedWords:
 
 
 def _row(known: IndexedWords, incident_id: IncidentId, alert: Alert) -> dict[str, str]:
-    words = build_index_text(list_searchable_texts(alert.name, alert.service, alert.labels, alert.own_annotations))
+    words = build_index_text(list_searchable_texts(alert.name, alert.service, alert.labels, alert.annotations))
     columns = known.columns(incident_id, words, list_label_words(vars(alert)))
     return {"incident_id": incident_id, "source": alert.fingerprint, **columns}

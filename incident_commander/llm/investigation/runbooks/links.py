@@ -132,7 +132,7 @@ def _check(response: httpx.Response, kind: str) -> None:
 
 def _links(alerts: Sequence[Alert]) -> list[str]:
     ordered = sorted(alerts, key=lambda alert: (alert.status != "firing", SEVERITIES.index(alert.severity)))
-    fields = (each for alert in ordered for each in (alert.own_annotations, alert.labels))
+    fields = (each for alert in ordered for each in (alert.annotations, alert.labels))
     written = (each.get(name, "").strip() for each in fields for name in _FIELDS)
     return [link for link in dict.fromkeys(written) if link.lower().startswith(("http://", "https://"))]
 

@@ -19,6 +19,7 @@ def plan_integrations(organisation: Organisation, earlier: Mapping[str, Integrat
                 "group_by": integration.group_by or own.group_by,
                 "resolve_when": integration.resolve_when or own.resolve_when,
                 "heartbeat_minutes": own.heartbeat_minutes,
+                "group_related": own.group_related,
             }
         )
     return planned

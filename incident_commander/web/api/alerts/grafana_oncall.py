@@ -6,8 +6,10 @@ from functools import partial
 from typing import Annotated
 
 from fastapi import APIRouter, Path, Request, Response
+from pydantic import JsonValue
 from starlette.types import ASGIApp, Receive, Scope, Send
 
+from incident_commander.alerts import Parsed
 from incident_commander.alerts.grafana_oncall.heartbeats import ping_integration_heartbeat
 from incident_commander.alerts.grafana_oncall.integrations import (
     PATH_PREFIX,
@@ -21,6 +23,9 @@ from incident_commander.alerts.grafana_oncall.payloads import (
     parse_integration_notification,
     parse_integration_payload,
 )
+from incident_commander.alerts.grafana_oncall.rerouting import separate_by_route
+from incident_commander.oncall.matching import RouteCriteria
+from incident_commander.oncall.routes.routing import Routing
 
 from ..problems import Problem, Refused
 from ..services import ApiServices
@@ -84,8 +89,7 @@ def build_grafana_oncall_router(services: ApiServices) -> APIRouter:
         if integration.type == SNS_TYPE:
             return await receive_sns_message(request, services, partial(parse_integration_notification, integration))
         request.scope[ACCEPTS_FORMS] = True
-        now = datetime.now(UTC)
-        return await receive_alerts(request, services, lambda body: parse_integration_payload(integration, body, now))
+        return await receive_alerts(request, services, partial(_parse_payload, integration, services.routing))
 
     @router.get("/heartbeat")
     @router.post("/heartbeat")
@@ -96,6 +100,12 @@ def build_grafana_oncall_router(services: ApiServices) -> APIRouter:
         return "Ok."
 
     return router
+
+
+def _parse_payload(integration: Integration, routing: Routing, body: JsonValue) -> Parsed:
+    now = datetime.now(UTC)
+    parsed = parse_integration_payload(integration, body, now)
+    return separate_by_route(integration, parsed, lambda alert: routing.route_for(RouteCriteria.of(alert), now).name)
 
 
 async def _authenticate(request: Request, services: ApiServices) -> tuple[Integration, IntegrationPath]:

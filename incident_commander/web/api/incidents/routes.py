@@ -217,9 +217,7 @@ def build_incidents_router(services: ApiServices) -> APIRouter:
             alerts_firing=counts.firing,
             alerts=tuple(
                 AlertOfIncident(
-                    alert=stored.alert.updated({"annotations": stored.alert.own_annotations}),
-                    grouping=reasons.get(stored.alert.fingerprint, ""),
-                    doors=stored.doors,
+                    alert=stored.alert, grouping=reasons.get(stored.alert.fingerprint, ""), doors=stored.doors
                 )
                 for stored in alerts
             ),

@@ -1,18 +1,25 @@
 """Senders post to the URLs of imported Grafana OnCall integrations, with only the host name changed."""
 
 import hashlib
+import json
 import logging
 from dataclasses import replace
 from datetime import timedelta
+from pathlib import Path
 from unittest.mock import AsyncMock
 
 import pytest
 
 from incident_commander.alerts import Intake
-from incident_commander.alerts.grafana_oncall.integrations import Integration, store_integrations
+from incident_commander.alerts.grafana_oncall.integrations import Integration, load_integrations, store_integrations
+from incident_commander.alerts.grafana_oncall.payloads import parse_integration_payload
+from incident_commander.alerts.grafana_oncall.sent_payload import MAX_COPIED_CHARACTERS
 from incident_commander.alerts.grouping.upkeep import report_stopped_heartbeats
 from incident_commander.alerts.heartbeats import find_stopped_heartbeats
+from incident_commander.alerts.parsing.limits import MAX_ALERTS, MAX_BODY_BYTES
+from incident_commander.core.alert import SENT_PAYLOAD
 from incident_commander.core.base import get_utc_now
+from incident_commander.oncall.matching import RouteCriteria
 from tests.alerts.alarms import message
 from tests.alerts.sources.sns_sender import envelope
 from tests.alerts.worlds import Worlds
@@ -107,6 +114,93 @@ async def test_alerts_share_an_incident_only_if_they_share_a_group(served):
     first, second = await post(served, path, webhook(CHECKOUT, unrelated) | {"groupKey": "a"})
     (third,) = await post(served, path, webhook(CHECKOUT | {"alertname": "Slow"}) | {"groupKey": "b"})
     assert first["incident_id"] == second["incident_id"] != third["incident_id"]
+
+
+async def test_related_alerts_of_other_groups_join_an_incident_if_the_integration_asks_for_it(served):
+    path = await add_integration(served, "alertmanager", group_related=True)
+    (first,) = await post(served, "/api/alerts/alertmanager", webhook(CHECKOUT))
+    (second,) = await post(served, path, webhook(CHECKOUT | {"alertname": "Slow"}) | {"groupKey": "b"})
+    assert first["incident_id"] == second["incident_id"]
+
+
+@pytest.mark.parametrize("kind", ["alertmanager", "grafana_alerting", "grafana"])
+async def test_a_recorded_group_grows_and_is_resolved_in_parts(served, kind):
+    """Alertmanager 0.25 sent these requests."""
+    path = await add_integration(served, kind)
+    bodies = json.loads(Path(__file__).with_name("alertmanager_group.json").read_text())
+    answers = [await post(served, path, body) for body in bodies]
+    became = [[outcome["became"] for outcome in outcomes] for outcomes in answers]
+    assert became == [["opened"], ["resent", "grouped"], ["resolved", "resent"], ["resolved"]]
+    assert answers[0][0]["incident_id"] == answers[-1][0]["incident_id"]
+
+
+@pytest.mark.parametrize(
+    ("kind", "endpoint", "firing", "resolved"),
+    [
+        ("alertmanager", "/api/alerts/alertmanager", *BY_LABELS),
+        ("datadog", "/api/alerts/generic", {"id": "7", "title": "Disk"}, {"id": "7", "title": "Disk", "status": "ok"}),
+    ],
+)
+async def test_no_sender_can_resolve_the_alerts_of_another(served, kind, endpoint, firing, resolved):
+    path = await add_integration(served, kind)
+    other_token = TOKEN[::-1]
+    async with served.database.write() as unit:
+        other = Integration(name="Other", type=kind, token_sha256=hashlib.sha256(other_token.encode()).hexdigest())
+        await store_integrations(unit, await load_integrations(unit) | {"C2": other})
+    senders = path, path.replace(TOKEN, other_token), endpoint
+    opened = [(await post(served, sender, firing))[0] for sender in senders]
+    assert len({outcome["incident_id"] for outcome in opened}) == 3
+    for count, sender in enumerate(senders, 1):
+        await post(served, sender, resolved)
+        statuses = [(await read_alert(served, outcome)).status for outcome in opened]
+        assert statuses == ["resolved"] * count + ["firing"] * (3 - count)
+
+
+async def test_a_payload_cannot_speak_for_another_sender(served):
+    path = await add_integration(served, "datadog")
+    await post(served, path, {"id": "7", "title": "Disk", "source": "cron", "status": "ok"})
+    async with served.database.read() as unit:
+        assert not await unit.senders.has_resolved("generic cron")
+        assert await unit.senders.heard_at("generic cron") is None
+
+
+async def test_bad_bodies_are_refused_with_a_remedy(served):
+    path, post_raw = await add_integration(served, "alertmanager"), served.client.post
+    as_json = {"Content-Type": "application/json"}
+    answers = [
+        await post_raw(path, content="[" * 5000 + "]" * 5000, headers=as_json),
+        await post_raw(path, content="{}", headers=as_json | {"Content-Encoding": "gzip"}),
+        await post_raw(path, content="{}", headers=as_json | {"Content-Length": str(MAX_BODY_BYTES + 1)}),
+        await post_raw(path, json={"alerts": [{}] * (MAX_ALERTS + 1)}),
+    ]
+    assert [answer.status_code for answer in answers] == [400, 415, 413, 413]
+    assert all(answer.json()["error"]["remedy"] for answer in answers)
+
+
+@pytest.mark.parametrize("kind", ["alertmanager", "grafana", "webhook", "kapacitor", "datadog"])
+@pytest.mark.parametrize(
+    "body",
+    [
+        "null",
+        '{"alerts": [1, null, {"labels": 2}]}',
+        '{"title": "\\ud800\\u0000", "id": 1e999}',
+        '{"a":' * 150 + "1" + "}" * 150,
+    ],
+    ids=["null", "odd alerts", "odd values", "nested"],
+)
+async def test_odd_json_becomes_an_alert(served, kind, body):
+    path = await add_integration(served, kind)
+    (outcome,) = await post(served, path, content=body, headers={"Content-Type": "application/json"})
+    assert outcome["became"] == "opened"
+
+
+def test_the_copies_of_a_large_payload_are_limited_and_keep_the_fields_of_the_group():
+    integration = Integration(name="Shop", type="alertmanager", token_sha256="0" * 64)
+    body = webhook(*(CHECKOUT | {"pod": str(number)} for number in range(400)))
+    body |= {"commonLabels": CHECKOUT, "commonAnnotations": {"description": "long " * 6000}}
+    alerts = parse_integration_payload(integration, body, get_utc_now()).alerts
+    assert sum(len(alert.originals[SENT_PAYLOAD]) for alert in alerts) <= MAX_COPIED_CHARACTERS
+    assert RouteCriteria.of(alerts[-1]).values("payload:alerts.0.labels.pod") == ("0",)
 
 
 async def test_only_the_token_decides_the_integration(served):
