@@ -18,16 +18,16 @@ from .integrations import Integration
 from .payloads import mark_integration_alert
 
 
-def separate_by_route(integration: Integration, parsed: Parsed, name_route: Callable[[Alert], str]) -> Parsed:
+def separate_by_route(integration: Integration, parsed: Parsed, find_route_key: Callable[[Alert], str]) -> Parsed:
     """Return the alerts with a fingerprint and an alert group that depend on their route."""
     alerts = (
-        _copy_for_route(integration, alert, name_route(alert)) if may_have_route_copies(alert) else alert
+        _copy_for_route(integration, alert, find_route_key(alert)) if may_have_route_copies(alert) else alert
         for alert in parsed.alerts
     )
     return replace(parsed, alerts=tuple(alerts))
 
 
-def _copy_for_route(integration: Integration, alert: Alert, route: str) -> Alert:
-    ending = integration.compute_fingerprint("route", route)[SHARED_COPY_DIGITS:]
+def _copy_for_route(integration: Integration, alert: Alert, route_key: str) -> Alert:
+    ending = integration.compute_fingerprint("route", route_key)[SHARED_COPY_DIGITS:]
     fingerprint = Fingerprint(alert.fingerprint[:SHARED_COPY_DIGITS] + ending)
     return mark_integration_alert(integration, alert.updated({"fingerprint": fingerprint}), fingerprint)

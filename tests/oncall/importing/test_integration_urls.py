@@ -65,6 +65,10 @@ async def test_unchanged_senders_take_their_routes_until_the_import_is_undone(tm
         assert previewed.name == "Staging, default route"
         assert (await sender.post(other + TOKENS["Staging"], json=webhook(CHECKOUT))).status_code == 401
 
+        stored = b"".join(file.read_bytes() for file in tmp_path.rglob("*") if file.is_file())
+        assert b"token_sha256" in stored
+        assert not [token for token in TOKENS.values() if token.encode() in stored]
+
         await page.editor.undo("Ada", (await page.editor.current()).revision, confirm=True)
         assert (await sender.post(PATHS["Production"], json=webhook(CHECKOUT))).status_code == 403
 

@@ -105,7 +105,7 @@ def build_grafana_oncall_router(services: ApiServices) -> APIRouter:
 def _parse_payload(integration: Integration, routing: Routing, body: JsonValue) -> Parsed:
     now = datetime.now(UTC)
     parsed = parse_integration_payload(integration, body, now)
-    return separate_by_route(integration, parsed, lambda alert: routing.route_for(RouteCriteria.of(alert), now).name)
+    return separate_by_route(integration, parsed, lambda alert: routing.route_for(RouteCriteria.of(alert), now).key)
 
 
 async def _authenticate(request: Request, services: ApiServices) -> tuple[Integration, IntegrationPath]:

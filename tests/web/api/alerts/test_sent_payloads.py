@@ -50,8 +50,8 @@ async def test_each_alert_of_a_group_keeps_the_payload_that_chose_its_route(serv
 
 
 async def test_a_later_payload_on_another_route_opens_an_incident_and_a_resolution_ends_both(served):
-    urgent = Route(name="Urgent", matchers=['payload:level="CRITICAL"'], notify=("ana",))
-    quiet = Route(name="Quiet", notify=())
+    urgent = Route(matchers=['payload:level="CRITICAL"'], notify=("ana",))
+    quiet = Route(notify=())
     path = await add_integration(served, "kapacitor")
     with patch.object(Routing, "route_for", lambda _, alert, now: urgent if urgent.covers(alert, now) else quiet):
         levels = "INFO", "WARNING", "CRITICAL", "CRITICAL", "OK"
