@@ -18,7 +18,7 @@ from .integrations import Integration
 from .payloads import mark_integration_alert
 
 
-def separate_by_route(integration: Integration, parsed: Parsed, find_route_key: Callable[[Alert], str]) -> Parsed:
+def split_alerts_by_route(integration: Integration, parsed: Parsed, find_route_key: Callable[[Alert], str]) -> Parsed:
     """Return the alerts with a fingerprint and an alert group that depend on their route."""
     alerts = (
         _copy_for_route(integration, alert, find_route_key(alert)) if may_have_route_copies(alert) else alert

@@ -23,7 +23,7 @@ from incident_commander.alerts.grafana_oncall.payloads import (
     parse_integration_notification,
     parse_integration_payload,
 )
-from incident_commander.alerts.grafana_oncall.rerouting import separate_by_route
+from incident_commander.alerts.grafana_oncall.rerouting import split_alerts_by_route
 from incident_commander.oncall.matching import RouteCriteria
 from incident_commander.oncall.routes.routing import Routing
 
@@ -105,7 +105,7 @@ def build_grafana_oncall_router(services: ApiServices) -> APIRouter:
 def _parse_payload(integration: Integration, routing: Routing, body: JsonValue) -> Parsed:
     now = datetime.now(UTC)
     parsed = parse_integration_payload(integration, body, now)
-    return separate_by_route(integration, parsed, lambda alert: routing.route_for(RouteCriteria.of(alert), now).key)
+    return split_alerts_by_route(integration, parsed, lambda alert: routing.route_for(RouteCriteria.of(alert), now).key)
 
 
 async def _authenticate(request: Request, services: ApiServices) -> tuple[Integration, IntegrationPath]:
