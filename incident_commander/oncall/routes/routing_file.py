@@ -87,6 +87,10 @@ class NotifiedPerson(Importable):
     link_by_name: bool = Field(default=True, exclude_if=lambda links: links)
     time_zone: Zone | None = Field(default=None, exclude_if=lambda zone: zone is None, repr=False)
 
+    def __repr_name__(self) -> str:
+        # Workers compare their routes by a digest of the text that begins with this name, also with older workers.
+        return "Person"
+
     @property
     def destinations(self) -> tuple[str, ...]:
         """The URLs and addresses of all contacts, in order, with those of the urgent rules last."""

@@ -132,3 +132,8 @@ def test_the_urls_of_urgent_rules_are_secret():
     file = parse_routes_document({"people": {"ana": person}, "routes": [{"notify": "ana"}]})
     assert parse_routes_document(document := build_routes_document(file)) == file
     assert "://" not in str(replace_urls(document, lambda *_: "hidden"))
+
+
+def test_a_person_without_urgent_rules_has_the_text_whose_digest_older_workers_compare():
+    file = parse_routes_document({"people": {"ana": {"notify": "json://ana.example"}}, "routes": [{"notify": "ana"}]})
+    assert repr(file.people["ana"]) == "Person(notify=('json://ana.example',), then=(), names=(), account='')"
