@@ -5,6 +5,7 @@ the steps alone, without the code under test. Its rules and checks are in `invar
 """
 
 from collections import Counter
+from contextlib import ExitStack
 
 import pytest
 from hypothesis import settings
@@ -16,7 +17,7 @@ from .invariants.declarations import Declarations
 from .invariants.expiries import Expiries
 from .invariants.late_refusals import LateRefusals
 from .invariants.responders import Responders
-from .invariants.step_options import STEP_CASES, StepOptions
+from .invariants.step_options import CREW, STEP_CASES, StepOptions
 from .invariants.trial_mode import TrialMode
 from .invariants.unheard_alerts import UnheardAlerts
 
@@ -64,10 +65,48 @@ def test_the_invariants_hold_over_many_histories():
     assert CASES - check_histories(400).keys() == set()
 
 
-@pytest.mark.full
+def follow_history(machine, *steps):
+    """Apply these rules, each given as its name and its arguments, and return the cases that have occurred."""
+    reached = Counter()
+    with ExitStack() as stack:
+        running = machine(reached)
+        stack.callback(running.teardown)
+        for name, *arguments in steps:
+            getattr(running, name)(*arguments)
+            running.check()
+    return set(+reached)
+
+
+@pytest.mark.usefixtures("long_computation")
+def test_the_invariants_hold_when_an_acknowledgement_is_forgotten():
+    reached = follow_history(Paging, ("an_acknowledgement_is_forgotten", True, True))
+    assert "a forgotten acknowledgement pages again" in reached
+
+
+@pytest.mark.usefixtures("long_computation")
+def test_the_invariants_hold_in_every_case_of_the_steps_that_wait_or_take_turns():
+    with_one_away = follow_history(
+        StepOptions,
+        ("begin", ("ben",), "low"),
+        ("time_passes", 240),
+        ("fail_over",),
+        ("a_sender_keeps_repeating", 0),
+        ("fire", "high"),
+        ("send_again", 1, "critical"),
+        ("fail_over",),
+        ("resolve", 1),
+        ("nobody_is_paged_for_a_while", "silence", 15, True),
+        ("nobody_is_paged_for_a_while", "trial", 15, True),
+        ("acknowledge", 0),
+        ("time_passes", 1800),
+    )
+    with_all_away = follow_history(StepOptions, ("begin", CREW, "critical"), ("time_passes", 240))
+    assert STEP_CASES - with_one_away - with_all_away == set()
+
+
 @pytest.mark.usefixtures("long_computation")
 def test_steps_that_wait_or_take_turns_page_exactly_when_they_should():
-    check_histories(15, StepOptions)
+    check_histories(2, StepOptions)
 
 
 @pytest.mark.usefixtures("fuzz_run")

@@ -75,6 +75,7 @@ class AlertEvents:
         changes: Sequence[str] = (),
         scope: Mapping[str, str] | None = None,
         was_escalating: bool = False,
+        has_worsened: bool = False,
         code: ReasonCode | None = None,
     ) -> None:
         """Append an event about an alert.
@@ -86,6 +87,7 @@ class AlertEvents:
             scope: The alert's environment, cluster, account and tenant. Notification routes are matched against these
                 values.
             was_escalating: Whether the alert was moved here from an incident that nobody had acknowledged.
+            has_worsened: Whether the alert also fires on another route, at a lower severity.
             code: The code of the reason, for the kinds of events that have one.
         """
         payload = build_alert_payload(alert, reason, source)
@@ -95,6 +97,8 @@ class AlertEvents:
             payload["scope"] = dict(scope)
         if was_escalating:
             payload["was_escalating"] = True
+        if has_worsened:
+            payload["has_worsened"] = True
         if changes:
             payload["changes"] = list(changes)
         if whole:

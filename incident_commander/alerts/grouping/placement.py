@@ -424,6 +424,7 @@ class AlertPlacement:
         source = stored.incident_id if stored and stored.incident_id != incident.id else None
         if alert.is_declared and source is None:
             self._events.record_declaration(incident.id, alert, reports)
+        copies = await find_route_copies(self._unit, new.alert) if may_have_route_copies(new.alert) else ()
         self._events.record(
             "alert.grouped",
             incident.id,
@@ -434,6 +435,7 @@ class AlertPlacement:
             changes=changes,
             scope=new.about.scope,
             was_escalating=source is not None and not (await self._unit.incidents.get(source)).taken_by,
+            has_worsened=any(is_worse(alert.severity, copy.alert.severity) for copy in copies),
             code=code,
         )
 

@@ -125,7 +125,8 @@ async def prepare_dispatch(
     notifications: list[Notification] = []
     if addressed:
         record = await load_recent_record(unit, incident.updated({"title": title, "taken_by": paging.holder}))
-        if (notified := update.known) and notified.plan not in (None, before and before.plan):
+        asked_plan = before.plan if before and not paging.ends_hold else None
+        if (notified := update.known) and notified.plan not in (None, asked_plan):
             channels = {*paging.audience, *list_channels(addressed)}
             addressed = add_approver_envelopes(
                 addressed, find_approvers_to_page(record, paging, routing, channels, now), notified.severity

@@ -21,7 +21,7 @@ from incident_commander.core.reason_codes import read_coded_reason
 from incident_commander.core.store.repositories.paging import PagingEvent
 from incident_commander.core.texts.fault_texts import format_cause_label
 
-from ..steps.receipts import AlertReceipts
+from ..steps.receipts import AlertReceipts, read_group_receipt
 from .conditions import Condition as Condition
 from .conditions import ConditionFactory
 from .responsibility import Acknowledgement, Assignment, Responsibility, Scope
@@ -45,6 +45,7 @@ class FiringEpisode:
         newest, newest_at: The event at which one of its alerts last began to fire or became more severe, and its time.
         resolved_at: When its last alert resolved or expired. None if that alert was moved or changed its severity.
         was_escalating: Whether the episode was moved from another incident that nobody had acknowledged.
+        has_worsened: Whether one of its alerts was milder before, on another route.
     """
 
     condition: Condition
@@ -55,6 +56,7 @@ class FiringEpisode:
     ended: int | None = None
     resolved_at: datetime | None = None
     was_escalating: bool = False
+    has_worsened: bool = False
     alerts: set[Fingerprint] = field(default_factory=set)
 
     @property
@@ -217,9 +219,10 @@ class PagingHistory:
         self._alerts[fingerprint] = severity, condition
 
     def _note_receipt(self, fact: PagingEvent, *, is_firing: bool) -> None:
-        receipts = self.receipts.setdefault(Fingerprint(str(fact.payload["fingerprint"])), AlertReceipts(fact.at))
+        group, at = read_group_receipt(fact.payload) or ("", fact.at)
+        receipts = self.receipts.setdefault(Fingerprint(str(fact.payload["fingerprint"])), AlertReceipts(at, group))
         if fact.kind not in ("alert.expired", "alert.moved"):
-            receipts.add(fact.at, is_firing=is_firing)
+            receipts.add(at, is_firing=is_firing)
 
     def _fire(self, fingerprint: Fingerprint, condition: Condition, fact: PagingEvent) -> None:
         before = self.firing.get(self._alerts[fingerprint][1]) if fingerprint in self._alerts else None
@@ -238,6 +241,7 @@ class PagingHistory:
             self._episodes += 1
         episode = self.firing[condition]
         episode.alerts.add(fingerprint)
+        episode.has_worsened |= "has_worsened" in fact.payload
         self.first_episodes.setdefault((episode.identity, condition.severity), episode)
         if newest[0] > episode.newest:
             episode.newest, episode.newest_at = newest

@@ -67,6 +67,7 @@ class PagingPlan:
         responders: The requests for responders, by the key of their escalation.
         unanswered_requests: The IDs of the requests whose last round of pages has just ended.
         holds: The step that holds back the alerts of each route, by the route's key.
+        ends_hold: Whether a route that may have held its alerts back sends its first pages.
         last_turns: Who had the last turn in each step that takes turns, before this plan.
         taken_turns: The turns that the pages in `due` take.
         new_expiries: The events to record for the acknowledgements that have just expired.
@@ -93,6 +94,7 @@ class PagingPlan:
     responders: dict[str, AskedResponders] = field(default_factory=dict)
     unanswered_requests: list[str] = field(default_factory=list)
     holds: dict[str, StepHold] = field(default_factory=dict)
+    ends_hold: bool = False
     last_turns: LastTurns = field(default_factory=dict)
     taken_turns: dict[str, str] = field(default_factory=dict)
     new_expiries: list[JsonObject] = field(default_factory=list)
@@ -110,7 +112,13 @@ class PagingPlan:
 
     @property
     def may_ask_approvers(self) -> bool:
-        """Whether approvers may be paged. In trial mode, they are paged only for an alert that a person raised."""
+        """Whether approvers may be paged. In trial mode, they are paged only for an alert that a person raised.
+
+        While every route holds back its first page, the approvers wait too.
+        """
+        heard = {key for key, routed in self.routes.items() if routed.is_notified and not routed.is_muted}
+        if heard and heard <= self.holds.keys() - self.paged.escalations.keys():
+            return False
         return not self.in_trial_mode or any(episode.condition.is_requested for episode in self.active)
 
     @property

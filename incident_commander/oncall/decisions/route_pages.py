@@ -11,7 +11,7 @@ from incident_commander.core.oncall.notification import Escalation, IncidentEsca
 
 from ..routes.routing import Chain, Routing, list_first_channels
 from ..steps.holds import StepHold, find_step_hold
-from ..steps.receipts import AlertReceipts
+from ..steps.receipts import AlertReceipts, list_receipt_times
 from ..steps.turns import TurnTaking
 from .attention import RouteAlerts, compute_episode_sort_key
 from .escalation import CLOCK_TOLERANCE, ChainProgress, ChannelToPage, walk_escalation_chain
@@ -116,11 +116,10 @@ def _chain_of(
         return routing.build_handover_chain(chain, routed.handover.to, routed.handover.by)
     if not routed.route.can_hold or _has_worsened(routed, history, running):
         return chain
-    times, began_at = [], routed.lead.began_at
-    for receipts in select_route_receipts(history, routing, routed.route.key, now).values():
-        times += receipts.times
-        began_at = min(began_at, receipts.first_at or began_at)
-    return replace(chain, options=routed.route.step_options, alert_times=tuple(sorted(times)), began_at=began_at)
+    receipts = select_route_receipts(history, routing, routed.route.key, now)
+    began_at = min([routed.lead.began_at, *(own.first_at for own in receipts.values() if own.first_at)])
+    times = list_receipt_times(receipts)
+    return replace(chain, options=routed.route.step_options, alert_times=times, began_at=began_at)
 
 
 def _has_worsened(routed: RouteAlerts, history: PagingHistory, running: Escalation | None) -> bool:
@@ -130,7 +129,7 @@ def _has_worsened(routed: RouteAlerts, history: PagingHistory, running: Escalati
     for episode in routed.unseen:
         milder = SEVERITIES[SEVERITIES.index(episode.condition.severity) + 1 :]
         firsts = (history.first_episodes.get((episode.identity, severity)) for severity in milder)
-        if any(first and first.began < episode.began for first in firsts):
+        if episode.has_worsened or any(first and first.began < episode.began for first in firsts):
             return True
     lead = routed.lead
     return any(
@@ -185,6 +184,7 @@ def _escalate(
         return running
     else:
         escalation = _start_escalation(routed, chain, running, max(history.sequence, attended + 1), now)
+        plan.ends_hold |= running is None and routed.route.can_hold
     progress = _channels_to_page(incident, history, routed, chain, always, escalation, now)
     plan.wait_until(progress.next_at)
     if progress.hold is not None:

@@ -28,6 +28,7 @@ from ..replies.sent_pages import SentPages
 from ..routes.routing import RouteCriteria, Routing
 from ..template_failures import note_result
 from ..trial_mode.queued import is_held, withdraw_held_messages
+from .answered import MIN_NOTICED_WAIT, find_answered_pages, withdraw_answered_pages
 from .attempts import FIRST_RETRY, is_dealt_with, note_pages, note_repeating, record_attempt, withdraw_failed_pages
 from .backlog import OutboxBacklog
 from .batch import (
@@ -223,7 +224,7 @@ class Courier:
 
     async def _send(self, channel: Channel, batch: Mapping[int, Notification], waiting: Waiting) -> None:
         """Send as much of a batch as fits into a single message, and store the result. The rest stays due."""
-        if await self._withdraw_stale(channel, batch, waiting):
+        if await self._withdraw_stale(channel, batch, waiting) or await self._withdraw_answered(channel, batch):
             return
         batch = await conceal_batch(self._database, batch, self._routing.directory.find_log_access(channel.person))
         pace, began_at = self._paces[channel], self._database.now()
@@ -269,6 +270,20 @@ class Courier:
             async with self._database.write(urgent=True) as unit:
                 await withdraw_failed_pages(unit, stale, self._database.now())
         return bool(stale)
+
+    async def _withdraw_answered(self, channel: Channel, batch: Mapping[int, Notification]) -> bool:
+        """Withdraw the pages to a phone that were acknowledged while they waited. Return whether the batch had any."""
+        now = self._database.now()
+        waited = {number: page for number, page in batch.items() if page.created_at + MIN_NOTICED_WAIT <= now}
+        if not waited or not channel.twilio:
+            return False
+        async with self._database.read(urgent=True) as unit:
+            answered = await find_answered_pages(unit, waited, channel.name)
+        if answered:
+            async with self._database.write(urgent=True) as unit:
+                await withdraw_answered_pages(unit, answered, channel.name, now)
+            self._paged({page.incident_id for page in answered.values()})
+        return bool(answered)
 
     async def _record(
         self,

@@ -3,15 +3,17 @@
 from dataclasses import dataclass
 from datetime import datetime
 
-from incident_commander.core.base import IncidentId
+from incident_commander.core.base import IncidentId, Value
 from incident_commander.core.oncall.notification import Delivery, EscalationStep, IncidentEscalations
 from incident_commander.core.store import Database
 from incident_commander.core.store.repositories.trial_mode import load_active_trial_mode
 
 from ..decisions.due_pages import compute_paging_plan
-from ..decisions.histories import load_paging_inputs, load_paging_state
+from ..decisions.histories import load_paging_inputs
+from ..decisions.route_pages import select_route_receipts
 from ..delivery.attempts import apply_delivery_result
 from ..routes.routing import Routing
+from ..steps.receipts import count_alert_repeats
 from ..steps.turns import load_last_turns
 from ..steps.wording import describe_step_hold
 
@@ -25,6 +27,20 @@ class UpcomingPage:
 
     names: tuple[str, ...]
     at: datetime
+
+
+class HeldStep(Value):
+    """A step of a route that does not page yet.
+
+    Attributes:
+        step: The step's number. The first step is 1.
+        until: When it pages, or null if it waits for more alerts.
+        description: A sentence that says who is in the step, and what it waits for.
+    """
+
+    step: int
+    until: datetime | None
+    description: str
 
 
 async def predict_next_page(
@@ -76,7 +92,22 @@ def _list_pending_deliveries(paged: IncidentEscalations, now: datetime) -> list[
 
 async def describe_held_steps(database: Database, routing: Routing, incident_id: IncidentId) -> tuple[str, ...]:
     """Return a sentence for each step that holds back an incident's alerts. Raises UnknownIncident."""
+    return tuple(step.description for step in await list_held_steps(database, routing, incident_id))
+
+
+async def list_held_steps(database: Database, routing: Routing, incident_id: IncidentId) -> tuple[HeldStep, ...]:
+    """Return the steps that hold back a real incident's alerts. Raises UnknownIncident."""
     if routing.file is None or not any(route.can_hold for route in routing.file.routes):
         return ()
-    _, plan, _ = await load_paging_state(database, routing, incident_id)
-    return tuple(describe_step_hold(plan.routes[key].route, hold) for key, hold in plan.holds.items())
+    async with database.read() as unit:
+        now = database.now()
+        incident, history, known, silences, _ = await load_paging_inputs(unit, routing, incident_id, now)
+        for key in compute_paging_plan(incident, history, known, routing, silences, now).counting_routes:
+            await count_alert_repeats(unit, incident.id, select_route_receipts(history, routing, key, now), now)
+    plan = compute_paging_plan(incident, history, known, routing, silences, now)
+    return tuple(
+        HeldStep(
+            step=hold.options.number, until=hold.until, description=describe_step_hold(plan.routes[key].route, hold)
+        )
+        for key, hold in plan.holds.items()
+    )

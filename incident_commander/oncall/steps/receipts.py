@@ -1,11 +1,14 @@
 """Keeps the times at which an incident's alerts were received, for the steps that wait for a number of alerts."""
 
+from collections import Counter, defaultdict
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
+from typing import cast
 
 from incident_commander.alerts.grouping.merging import count_alert_deliveries
-from incident_commander.core.base import Fingerprint, IncidentId
+from incident_commander.core.alert import INTEGRATION_ANNOTATION, INTEGRATION_GROUP
+from incident_commander.core.base import Fingerprint, IncidentId, JsonObject
 from incident_commander.core.store import Unit
 
 from ..routes.step_options import MAX_COUNTED_ALERTS
@@ -23,9 +26,11 @@ class AlertReceipts:
         times: The latest times at which it was received as firing.
         count: How many deliveries are accounted for, including those that resolved it.
         counted_at: When `count` was last known to be complete.
+        group: The integration's alert group that it arrives in, or an empty string.
     """
 
     counted_at: datetime
+    group: str = ""
     first_at: datetime | None = None
     times: list[datetime] = field(default_factory=list)
     count: int = 0
@@ -48,6 +53,23 @@ class AlertReceipts:
             self.add(since + (last_at - since) * number / missing)
         self.count, self.counted_at = max(total, self.count), now
         return missing > 0
+
+
+def read_group_receipt(payload: JsonObject) -> tuple[str, datetime] | None:
+    """Return the group of an integration's alert in an event, and the time of its request. Other alerts have none."""
+    alert = cast("JsonObject", payload.get("alert") or {})
+    annotations = cast("Mapping[str, str]", alert.get("annotations") or {})
+    if INTEGRATION_ANNOTATION not in annotations or INTEGRATION_GROUP not in annotations:
+        return None
+    return annotations[INTEGRATION_GROUP], datetime.fromisoformat(str(alert["received_at"]))
+
+
+def list_receipt_times(receipts: Mapping[Fingerprint, AlertReceipts]) -> tuple[datetime, ...]:
+    """Return when these alerts were received, in order. As in Grafana OnCall, a request with a group counts once."""
+    groups: defaultdict[str, Counter[datetime]] = defaultdict(Counter)
+    for fingerprint, own in receipts.items():
+        groups[own.group or fingerprint] |= Counter(own.times)
+    return tuple(sorted(at for times in groups.values() for at in times.elements()))
 
 
 async def count_alert_repeats(

@@ -62,3 +62,14 @@ async def test_an_approver_who_is_away_is_asked_only_if_all_are(tmp_path, away, 
             await shop.go_away(name, 0, 3)
         await shop.fire("Errors")
         assert sorted(await request_approval(shop)) == [WAITING, *map(asked, expected)]
+
+
+@pytest.mark.parametrize("always", [(), ("json://chat.example",)])
+async def test_an_approver_is_asked_when_the_first_step_stops_waiting(tmp_path, always):
+    routes = 'routes = [{ notify = "ana", steps = [{ number = 1, wait_minutes = 30 }] }]'
+    async with team(tmp_path, routes, always=always) as shop:
+        await shop.give_roles(ana="responder", cy="approver")
+        await shop.fire("Errors")
+        assert asked("cy") not in await request_approval(shop)
+        assert asked("cy") in await shop.wait(1800)
+        assert asked("cy") not in await shop.wait(600)

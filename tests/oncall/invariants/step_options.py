@@ -1,5 +1,10 @@
-"""A route whose steps wait and take turns, at any severity. Every page is compared with a timetable of its own."""
+"""A route whose steps wait and take turns, at any severity, and whose acknowledgements expire.
 
+Silences, trial mode, restarts and failovers happen in between. Every page is compared with a timetable of its own.
+"""
+
+import asyncio
+from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 
@@ -7,6 +12,8 @@ from hypothesis import strategies as st
 from hypothesis.stateful import initialize, invariant, precondition, rule
 
 from incident_commander.oncall.duty.absences.requests import AbsenceAsked
+from incident_commander.oncall.steps.turns import load_last_turns
+from incident_commander.oncall.trial_mode.switch import TrialModeSwitch
 
 from ..duty.away import own
 from .model import Model
@@ -24,6 +31,7 @@ then = ["dba", "eva"]
 take_within_minutes = 5
 repeat = false
 page_any_severity = true
+page_again_after_minutes = 30
 steps = [
   { number = 1, wait_minutes = 4, take_turns = true },
   { number = 2, wait_for_hours = "Mon-Sun 12:20-23:00 UTC" },
@@ -33,13 +41,20 @@ steps = [
 )
 STEP_CASES = {
     "step 1 after its wait", "step 2 within its hours", "step 3 after enough alerts", "a worse alert skips a wait",
-    "a turn skips somebody who is away", "everybody is skipped",
+    "a turn skips somebody who is away", "everybody is skipped", "a forgotten acknowledgement pages again",
+    "an alert pages after a silence", "an alert pages after a trial", "a turn passes on after a failover",
 }  # fmt: skip
+indexes = st.integers(0, 2)
 
 
 @dataclass
 class Outage:
-    """An unacknowledged alert in an incident of its own, with the time at which each step has paged for it."""
+    """An alert in an incident of its own, with the time at which each step has paged for it.
+
+    Attributes:
+        quiet_until: When its acknowledgement expires, or when the last silence or trial ends.
+        resumes_as: The case that its next page is an example of.
+    """
 
     incident: str
     severity: str
@@ -48,6 +63,8 @@ class Outage:
     has_worsened: bool = False
     turn: str = ""
     paged: dict = field(default_factory=dict)
+    quiet_until: datetime | None = None
+    resumes_as: str = ""
 
 
 class StepOptions(Model):
@@ -56,6 +73,10 @@ class StepOptions(Model):
     def __init__(self, reached):
         super().__init__(reached)
         self.outages, self.away, self.last_turn = {}, set(), "cy"
+        self.standby, self.has_failed_over = None, False
+
+    def _choose(self, index):
+        return sorted(self.outages)[index % len(self.outages)]
 
     @initialize(away=st.sampled_from([(), ("ben",), ("ana",), CREW]), severity=severities)
     def begin(self, away, severity):
@@ -73,9 +94,9 @@ class StepOptions(Model):
         self.outages[key] = Outage(self.incident(key).id, severity, self.team.now)
 
     @precondition(lambda self: self.outages)
-    @rule(data=st.data(), severity=st.none() | severities)
-    def send_again(self, data, severity):
-        key = data.draw(st.sampled_from(sorted(self.outages)))
+    @rule(index=indexes, severity=st.none() | severities)
+    def send_again(self, index, severity):
+        key = self._choose(index)
         outage = self.outages[key]
         is_worse = severity is not None and RANK[severity] > RANK[outage.severity]
         self.run(self.team.fire(key, severity if is_worse else outage.severity, key, cluster=key))
@@ -83,24 +104,59 @@ class StepOptions(Model):
         if is_worse:
             self.reached["a worse alert skips a wait"] += not outage.paged
             outage.severity, outage.has_worsened, outage.paged = severity, True, {}
+            outage.quiet_until, outage.resumes_as = None, ""
             self.check()
         self.runner.run(self.team.wait(5))  # repeats are counted this often
 
     @precondition(lambda self: self.outages)
-    @rule(data=st.data(), how=st.sampled_from(["acknowledge", "resolve"]))
-    def end(self, data, how):
-        key = data.draw(st.sampled_from(sorted(self.outages)))
-        self.run(getattr(self.team, how)(key))
+    @rule(index=indexes)
+    def resolve(self, index):
+        key = self._choose(index)
+        self.run(self.team.resolve(key))
         del self.outages[key]
+
+    @precondition(lambda self: self.outages)
+    @rule(index=indexes)
+    def acknowledge(self, index):
+        key = self._choose(index)
+        outage = self.outages[key]
+        if outage.quiet_until is None:
+            self.run(self.team.acknowledge(key))
+            outage.quiet_until, outage.paged = self.team.now + timedelta(minutes=30), {}
+            outage.resumes_as = "a forgotten acknowledgement pages again"
+
+    @rule(how=st.sampled_from(["silence", "trial"]), minutes=st.sampled_from([15, 60]), restarts=st.booleans())
+    def nobody_is_paged_for_a_while(self, how, minutes, restarts):
+        if how == "silence":
+            self.run(self.team.silence(minutes, matchers=('alertname=~"s.*"',)))
+        else:
+            switch = TrialModeSwitch(self.team.database, self.team.notifications)
+            self.run(switch.turn_on(timedelta(minutes=minutes), "manager"))
+            self.settle()
+        ends_at = self.team.now + timedelta(minutes=minutes)
+        for outage in self.outages.values():
+            outage.paged, outage.turn = {}, ""
+            if (outage.quiet_until or ends_at) <= ends_at:
+                outage.quiet_until, outage.resumes_as = ends_at, f"an alert pages after a {how}"
+        if restarts:
+            self.restart()
+        if how == "trial":  # the pages that it withholds take turns too
+            self.last_turn = self.run(self._load_last_turn())
+        self.time_passes(60 * minutes)
+
+    async def _load_last_turn(self):
+        async with self.team.database.read() as unit:
+            turns = await load_last_turns(unit, self.team.notifications.routing)
+        return next(iter(turns.values()), self.last_turn)
 
     @rule(seconds=st.sampled_from([300, 240, 239, 60, 900]))
     def time_passes(self, seconds):
         self.run(self.team.wait(seconds))
 
     @precondition(lambda self: self.outages)
-    @rule(data=st.data())
-    def a_sender_keeps_repeating(self, data):
-        key = data.draw(st.sampled_from(sorted(self.outages)))
+    @rule(index=indexes)
+    def a_sender_keeps_repeating(self, index):
+        key = self._choose(index)
         for _ in range(3):
             self.run(self.team.fire(key, self.outages[key].severity, key, cluster=key))
             self.outages[key].deliveries += 1
@@ -111,6 +167,27 @@ class StepOptions(Model):
         self.team.start()
         self.run(self.team.load())
         self.settle()
+
+    @rule()
+    def fail_over(self):
+        """Let the other of two workers lead. It may have led before, and has kept what a worker keeps then."""
+        team = self.team
+        self.run(self._stop_leading())
+        former, self.standby = self.standby, (team.notifications, team.overrides, team.absences)
+        if former is None:
+            team.start()
+        else:
+            team.notifications, team.overrides, team.absences = former
+        self.run(team.load())
+        self.settle()
+        self.has_failed_over = True
+
+    async def _stop_leading(self):
+        leading = asyncio.create_task(self.team.notifications.watcher.run())
+        await asyncio.sleep(0)
+        leading.cancel()
+        with suppress(asyncio.CancelledError):
+            await leading
 
     @invariant()
     def check(self):
@@ -123,11 +200,15 @@ class StepOptions(Model):
         for incident, (outage, step) in due.items():
             outage.paged[step] = self.team.now
             if step == 1:
+                self.reached[outage.resumes_as] += bool(outage.resumes_as)
+                outage.quiet_until, outage.resumes_as = None, ""
                 assert outage.turn in ("", pages[incident].person), "a worse alert has changed whose turn it is"
                 outage.turn = pages[incident].person
 
     def _due_step(self, outage):
         now = self.team.now
+        if outage.quiet_until and now < outage.quiet_until:
+            return None
         if not outage.paged:
             return 1 if outage.has_worsened or now >= outage.began_at + timedelta(minutes=4) else None
         last = max(outage.paged)
@@ -152,5 +233,6 @@ class StepOptions(Model):
         start = CREW.index(self.last_turn) + 1
         order = (*CREW[start:], *CREW[:start])
         self.reached["a turn skips somebody who is away"] += order[0] in self.away
+        self.reached["a turn passes on after a failover"] += self.has_failed_over
         self.last_turn = next(person for person in order if person not in self.away)
         return self.last_turn

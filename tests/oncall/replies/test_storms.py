@@ -97,6 +97,16 @@ async def test_a_new_leader_sends_the_waiting_pages_at_once_and_escalates_on_tim
     assert paged_to_ben(shop) == KEYS[:4]
 
 
+async def test_a_page_that_is_acknowledged_while_it_waits_is_not_sent(phoned):
+    shop = await start_storm(phoned)
+    await shop.acknowledge("AlertC", "ben")
+    await shop.wait(30)
+    assert [named(sent.words) for sent in shop.twilio.sent[2:]] == [["AlertD"]]
+    assert paged_to_ben(shop) == []
+    await shop.release("AlertC")
+    assert paged_to_ben(shop) == ["AlertC"]
+
+
 async def test_an_incident_that_ends_while_its_page_waits_is_still_named(phoned):
     shop = await start_storm(phoned)
     await shop.resolve("AlertA")

@@ -30,6 +30,7 @@ from incident_commander.core.texts.model_texts import (
 )
 from incident_commander.core.texts.titles import format_diagnosis_title
 from incident_commander.fixes.consensus.certificate_file import CertificateFile
+from incident_commander.oncall.predictions.upcoming import HeldStep, list_held_steps
 from incident_commander.web.views.limited import redact_diagnosis, redact_events, redact_record
 from incident_commander.web.views.model.opinion import OpinionView
 from incident_commander.web.views.model.progress import list_model_investigations
@@ -115,6 +116,7 @@ class IncidentDetail(BaseModel):
         model_disagreement: The built-in checks' cause and the model's conclusion, if they disagree.
         model_opinion: The model's conclusion, whether it is the incident's answer, and what the built-in checks say.
         responders: The people who were added as responders, and whether they have answered.
+        held_steps: The steps of the incident's routes that wait for a time or for more alerts before they page.
     """
 
     incident: Incident
@@ -135,6 +137,7 @@ class IncidentDetail(BaseModel):
     model_disagreement: str = ""
     model_opinion: OpinionView | None = None
     responders: tuple[ResponderRequest, ...] = ()
+    held_steps: tuple[HeldStep, ...] = ()
 
 
 class Timeline(BaseModel):
@@ -223,6 +226,7 @@ def build_incidents_router(services: ApiServices) -> APIRouter:
             ),
             certificates=certificates,
             responders=tuple(requests.values()),
+            held_steps=await list_held_steps(services.database, services.routing, key) if found.traits.staffed else (),
             timeline_url=f"/api/incidents/{key}/timeline",
             taken_by=found.taken_by,
             diagnosis=record.diagnosis and redact_diagnosis(record.diagnosis, within),
