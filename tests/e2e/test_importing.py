@@ -1,12 +1,15 @@
 """An admin moves an organisation over from another on-call tool in the browser."""
 
+import re
+
 import pytest
 from playwright.sync_api import expect
 
-from tests.e2e.operators import press
-from tests.e2e.test_on_call_editor import COUNT_CLICKS, own  # noqa: F401
-from tests.oncall.importing.mock_api import KEY, serving
+from tests.e2e.operators import press, sign_in
+from tests.e2e.test_on_call_editor import COUNT_CLICKS, ROUTES, own, type_into  # noqa: F401
+from tests.oncall.importing.mock_api import KEY, MockApi, serving
 from tests.oncall.importing.mock_opsgenie import opsgenie
+from tests.oncall.importing.test_route_proof import grafana
 from tests.oncall.mail_server import mail_server
 from tests.web.api.acting import TOKEN
 
@@ -60,3 +63,44 @@ def test_an_empty_installation_imports_an_organisation_and_sends_a_test_page_wit
     assert "/v2/heartbeats/backup/ping" in download.value.path().read_text()
     stored = b"".join(each.read_bytes() for each in server.data.parent.rglob("*") if each.is_file())
     assert (KEY.encode() in stored, KEY in page.content(), viewer.errors) == (False, False, [])
+
+
+def serve_grafana():
+    """Serve an organisation in which Ana is paged by a route whose labels the API hides."""
+    empty = ("teams", "personal_notification_rules", "webhooks", "schedules", "on_call_shifts", "shift_swaps")
+    lists = {name: [] for name in empty} | grafana().lists
+    return serving(MockApi(KEY, {f"/api/v1/{name}/": {"results": results} for name, results in lists.items()}))
+
+
+@pytest.mark.full
+def test_the_preview_asks_for_a_matcher_and_saves_the_answer(own, axe):  # noqa: F811
+    server, viewer, _ = own
+    page = viewer.open("/ops/on-call", width=390, height=844)
+    sign_in(page)
+    with serve_grafana() as api:
+        dialog = press(page, "Import from another tool")
+        dialog.get_by_label("Tool").select_option("Grafana OnCall")
+        type_into(dialog, {"API key": KEY, "API address": api.address})
+        press(page, "Preview")
+        matcher, verdict = dialog.get_by_label("Which matcher replaces"), dialog.locator("[data-lost-pages]")
+        expect(matcher).to_have_value('owner="payments"')
+    expect(matcher).to_have_accessible_description(re.compile("is not used yet"))
+    expect(verdict).to_have_attribute("data-proven", "no")
+    expect(dialog.locator(".import-points")).to_be_in_viewport(ratio=1)
+
+    matcher.fill('owner=="')
+    expect(press(page, "Use these matchers").locator(".problem", has_text="is not valid")).to_be_in_viewport()
+    matcher.fill('owner="nobody"')
+    press(page, "Use these matchers")
+    expect(verdict).to_have_attribute("data-lost-pages", "true")
+    expect(verdict).to_contain_text("“Ledger” would not page ana")
+    assert axe(page) == []
+    matcher.fill('owner="payments"')
+    matcher.press("Enter")
+    expect(verdict).to_have_attribute("data-proven", "yes")
+    expect(matcher).to_be_focused()
+
+    dialog.get_by_label("Save it anyway").check()  # no mail server is connected
+    expect(press(page, "Save")).to_have_count(0)
+    assert 'owner="payments"' in server.act("GET", ROUTES, None).json()["routes"]["routes"][0]["matchers"]
+    assert viewer.errors == []

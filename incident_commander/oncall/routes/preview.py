@@ -32,7 +32,7 @@ class EscalationStepPreview(Value):
         paged: The people and shared channels that the step would page now. A step without any is skipped.
         after_minutes: The time from the first page until this step, if nobody acknowledges. It is the earliest time if
             a step waits for hours or alerts.
-        waits_for: What the step waits for, in words.
+        waits_for: The hours or the number of alerts that the step waits for, in words.
         takes_turns: Whether the step pages only one of the people or schedules in `paged` each time.
         rules: Which of each person's rules the step uses, if it says so.
     """
@@ -52,6 +52,7 @@ class EscalationPreview(Value):
         rounds: The number of passes through the steps. It is null if they repeat until somebody acknowledges.
         waits: Whether the route notifies nobody during its hours, so that its alerts wait until those hours end.
         page_again_after_minutes: How long an acknowledgement lasts. It is left out if acknowledgements do not expire.
+        page_any_severity: Whether medium and low alerts page and escalate too.
     """
 
     number: int
@@ -61,6 +62,7 @@ class EscalationPreview(Value):
     rounds: int | None
     waits: bool = Field(default=False, exclude_if=lambda waits: not waits)
     page_again_after_minutes: float | None = Field(default=None, exclude_if=lambda minutes: minutes is None)
+    page_any_severity: bool = Field(default=False, exclude_if=lambda pages: not pages)
 
 
 def preview_escalations(
@@ -222,7 +224,7 @@ def _escalation(
                     names=names,
                     paged=tuple(each.name for each in step),
                     after_minutes=waited,
-                    waits_for=options.describe_wait(),
+                    waits_for=options.updated({"wait_minutes": 0}).describe_wait(),
                     takes_turns=options.take_turns,
                     rules=options.rules or "",
                 )
@@ -237,4 +239,5 @@ def _escalation(
         rounds=chain.rounds,
         waits=waits,
         page_again_after_minutes=route.page_again_after_minutes,
+        page_any_severity=route.page_any_severity,
     )

@@ -29,7 +29,7 @@ from ..components.panels import (
 from .editor_state import EDIT, SAVE, UNDO, EditorState
 from .import_report import render_import_report, render_import_summary
 from .import_state import ImportState
-from .route_rows import RouteRow
+from .route_rows import RouteRow, RouteStepRow
 from .rows import TurnRow
 from .state import InvitationRow, OnCallState
 
@@ -135,15 +135,15 @@ def render_route_steps(route: RouteRow, *controls: rx.Component) -> rx.Component
             render_expandable("Conditions", render_muted_text(route.conditions)),
             render_muted_text(route.conditions),
         ),
-        render_rows(
-            route.steps,
-            lambda step: rx.el.li(rx.el.strong(step.who), rx.el.span(step.when, class_name="muted")),
-            ordered=True,
-            class_name="escalation-steps",
-        ),
+        render_rows(route.steps, _render_step, ordered=True, class_name="escalation-steps"),
         render_muted_text(route.ending),
         data_route=route.number,
     )
+
+
+def _render_step(step: RouteStepRow) -> rx.Component:
+    options = rx.foreach(step.options, lambda option: rx.el.span(option, class_name="step-option"))
+    return rx.el.li(rx.el.strong(step.who), rx.el.div(rx.el.span(step.when, class_name="muted"), options))
 
 
 def _form(fields: list[FormField], kind: str, subject: str, revision: int, *more: rx.Component) -> rx.Component:
@@ -162,7 +162,9 @@ def _form(fields: list[FormField], kind: str, subject: str, revision: int, *more
 
 
 def _field(field: FormField, is_first: bool) -> rx.Component:
-    common = {"name": field.name, "auto_focus": is_first}
+    hint_id = f"hint-{field.name}"
+    hint = rx.cond(field.hint != "", rx.el.p(field.hint, id=hint_id, class_name="field-hint"))
+    common = {"name": field.name, "auto_focus": is_first, "aria_describedby": rx.cond(field.hint != "", hint_id, None)}
     options = rx.foreach(field.options, lambda each: rx.el.option(each.label, value=each.value))
     is_zone = field.kind == "zone"
     line = rx.el.input(
@@ -182,7 +184,7 @@ def _field(field: FormField, is_first: bool) -> rx.Component:
         return rx.el.label(rx.el.span(field.label), control, class_name=rx.cond(wide, "wide", ""))
 
     lines = rx.el.textarea(default_value=field.value, rows=14, required=True, spell_check=False, **common)
-    return rx.match(
+    control = rx.match(
         field.kind,
         ("heading", rx.el.h3(field.label, class_name="wide")),
         ("checkbox", rx.el.label(box, rx.el.span(field.label), class_name="tick")),
@@ -190,6 +192,7 @@ def _field(field: FormField, is_first: bool) -> rx.Component:
         ("lines", labelled(lines, True)),
         labelled(line),
     )
+    return rx.fragment(control, hint)
 
 
 def render_warnings_box(warnings: list[str], **attributes: object) -> rx.Component:

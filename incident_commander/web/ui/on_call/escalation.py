@@ -46,4 +46,4 @@ def render_escalation_tab() -> rx.Component:
 
 def _render_route_buttons(route: RouteRow) -> rx.Component:
     options = rx.cond(route.steps, render_edit_button("Step options", "step-options", route.number))
-    return rx.el.span(options, render_edit_button("Edit", "route", route.number))
+    return rx.el.span(options, render_edit_button("Edit", "route", route.number), class_name="route-buttons")

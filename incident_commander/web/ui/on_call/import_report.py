@@ -4,7 +4,7 @@ import reflex as rx
 
 from incident_commander.web.views.on_call.imports import FindingGroupRow, ImportReportView, QuestionRow
 
-from ..components.operator import render_control_form, render_submit_button
+from ..components.operator import render_control_form, render_submit_button, render_text_field
 from ..components.panels import (
     render_expandable,
     render_fact,
@@ -16,6 +16,8 @@ from .editor_state import EDIT
 from .import_state import ImportState
 
 _DIFFERENCES_SHOWN = 5
+MAX_OPEN_QUESTIONS = 3
+"""More questions would fill the screen, so they are folded."""
 
 
 def render_import_summary(report: ImportReportView) -> rx.Component:
@@ -25,6 +27,8 @@ def render_import_summary(report: ImportReportView) -> rx.Component:
         rx.foreach(report.first_pages, lambda text: rx.el.p(text)),
         class_name="on-call-problems",
         data_proven=rx.cond(report.are_routes_proven, "yes", "no"),
+        data_lost_pages=report.has_lost_pages,
+        role="status",
     )
     shifts = rx.el.div(
         rx.el.p(rx.el.strong(report.verdict)),
@@ -33,11 +37,12 @@ def render_import_summary(report: ImportReportView) -> rx.Component:
     )
     answers = render_control_form(
         rx.foreach(report.questions, _question),
-        render_submit_button("Use these matchers", EDIT),
+        render_submit_button("Use these matchers", EDIT, "secondary"),
         on_submit=ImportState.answer,
         reset=False,
         aria_label="Matchers",
     )
+    is_open = rx.Var.create(report.questions).length() <= MAX_OPEN_QUESTIONS
     return rx.el.div(
         routes,
         shifts,
@@ -45,8 +50,8 @@ def render_import_summary(report: ImportReportView) -> rx.Component:
             rx.foreach(report.counts, lambda each: render_fact(each.heading, each.number)),
             class_name="import-counts",
         ),
-        render_rows(report.open_points, rx.el.li, class_name=None),
-        rx.cond(report.questions, render_expandable(report.questions_title, answers)),
+        render_rows(report.open_points, rx.el.li, class_name="import-points"),
+        rx.cond(report.questions, render_expandable(report.questions_title, answers, open=is_open, id="questions")),
         class_name="review",
     )
 
@@ -69,10 +74,17 @@ def render_import_report(report: ImportReportView) -> rx.Component:
 
 
 def _question(question: QuestionRow) -> rx.Component:
-    field = rx.el.input(name=question.id, default_value=question.matcher, auto_complete="off", spell_check=False)
-    return rx.el.label(
-        rx.el.span(question.text), field, rx.el.small(question.status), class_name="wide", key=question.id
+    status_id = f"status-{question.id}"
+    field = render_text_field(
+        question.text,
+        question.id,
+        default_value=question.matcher,
+        spell_check=False,
+        aria_describedby=status_id,
+        custom_attrs={"autoCapitalize": "none"},
     )
+    status = rx.el.p(question.status, id=status_id, class_name="field-hint", data_answered=question.is_answered)
+    return rx.fragment(field, status, key=question.id)
 
 
 def _findings(title: str, groups: list[FindingGroupRow]) -> rx.Component:

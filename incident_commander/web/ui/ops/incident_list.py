@@ -186,6 +186,7 @@ def _story(row: ShownRow) -> rx.Component:
             rx.cond(row.large, f" {row.outage.obstacle}", ""),
             class_name="incident-fix",
         ),
+        rx.cond(row.held != "", rx.el.p(rx.el.b("Paging waits. "), row.held, class_name="incident-held")),
         rx.cond(row.next_step != "", rx.el.p(rx.el.b("Next step: "), row.next_step, class_name="incident-advice")),
         class_name="incident-story",
     )

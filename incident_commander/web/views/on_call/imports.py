@@ -61,6 +61,7 @@ class QuestionRow(Value):
     text: str
     matcher: str
     status: str
+    is_answered: bool
 
 
 class ImportReportView(Value):
@@ -80,6 +81,7 @@ class ImportReportView(Value):
     not_compared: list[str] = []
     routes_verdict: str = ""
     are_routes_proven: bool = False
+    has_lost_pages: bool = False
     first_pages: list[str] = []
     pages: list[str] = []
     open_points: list[str] = []
@@ -117,7 +119,9 @@ def build_import_report_view(report: ImportReport) -> ImportReportView:
     differences = report.routes.describe(report.tool, "lost", "extra")
     summaries = report.routes.summarise_differences()[:MAX_SUMMARY_DIFFERENCES]
     unproven = [f"No recent alert takes route {label}." for label in report.routes.unproven_routes]
-    questions = sorted(report.questions, key=lambda question: bool(question.answer))[:MAX_LISTED]
+    questions = list(report.questions)
+    if len(questions) > MAX_LISTED:  # otherwise, a question keeps its place when it is answered
+        questions = sorted(questions, key=lambda question: bool(question.answer))[:MAX_LISTED]
     return ImportReportView(
         tool=report.tool,
         counts=[CountRow(heading=heading, number=f"{number:,}") for heading, number in report.counts.items()],
@@ -129,6 +133,7 @@ def build_import_report_view(report: ImportReport) -> ImportReportView:
         routes_verdict=report.routes.verdict,
         are_routes_proven=report.routes.is_complete,
         first_pages=[shorten_text(text, MAX_SUMMARY_CHARACTERS) for text in summaries],
+        has_lost_pages=any(comparison.outcome == "lost" for comparison in report.routes.comparisons),
         pages=truncate_sentence_list([*differences, *report.routes.describe(report.tool, "same"), *unproven]),
         open_points=report.list_open_points(),
         questions=[_question_row(question, report.tool) for question in questions],
@@ -186,11 +191,11 @@ def _question_row(question: MatcherQuestion, tool: str) -> QuestionRow:
     if question.answer:
         status = "This matcher is used. To remove it, clear the field."
     elif question.suggestion:
-        status = "This is only a suggestion. Check it before you use it, or clear the field."
+        status = f"The suggestion {question.suggestion} is not used yet. Check it, then select Use these matchers."
     else:
         status = 'Enter a matcher such as team="payments", or leave the field empty.'
     text, matcher = _cut(question.describe(tool)), question.answer or question.suggestion
-    return QuestionRow(id=question.id, text=text, matcher=matcher, status=status)
+    return QuestionRow(id=question.id, text=text, matcher=matcher, status=status, is_answered=bool(question.answer))
 
 
 def _group_rows(groups: Sequence[FindingGroup]) -> list[FindingGroupRow]:

@@ -54,6 +54,7 @@ class IncidentSummaryRow(Value):
         fix_state, fix_label: The state of the fix, as the story has it.
         fix_detail: What the fix does and who approved it, or how the incident ended without a fix.
         next_step: What a person should do, if the problem is theirs to solve.
+        held: Which steps of its routes hold back a page, and until when. It is empty if none does.
         needs_acknowledgement: Whether the story asks for an acknowledgement.
         found_in: The alert or field that matched the search. It is empty if the title or the services matched.
         folded: Whether the dashboard hides the row until the reader asks for the older warnings.
@@ -81,6 +82,7 @@ class IncidentSummaryRow(Value):
     fix_label: str = ""
     fix_detail: Verbatim = ""
     next_step: Verbatim = ""
+    held: Verbatim = ""
     needs_acknowledgement: bool = False
     found_in: Verbatim = ""
     folded: bool = False

@@ -50,6 +50,7 @@ from ..trial_mode import build_trial_mode_view
 from .address import BACKTEST, RECORDING, PageAddress, build_incident_href, is_within
 from .attention import News, find_newest_announcement
 from .demo import build_demo_views
+from .held_pages import HeldPages
 from .hidden import describe_hidden
 from .incident.data import IncidentData
 from .incident.fix_card import build_fix_options
@@ -77,6 +78,7 @@ class Pages:
         default_factory=lambda: LRUCache(_MAX_DASHBOARDS), init=False
     )
     risks: Risks = field(default_factory=Risks, init=False)
+    _held_pages: HeldPages = field(default_factory=HeldPages, init=False)
 
     async def bar(self, within: tuple[str, ...] | None = None) -> OpsView:
         """Return the data of the navigation bar, for viewers who may read the services in `within`."""
@@ -120,9 +122,8 @@ class Pages:
                     listed = await build_incident_list(
                         unit, filtered, await read_silences_at(unit, datetime.now(UTC)), mine
                     )
-                view = OpsView(
-                    listing=listed.view, groups=listed.groups, sections=listed.sections, incidents=listed.rows
-                )
+                incidents = await self._held_pages.mark(self.operations, listed.rows)
+                view = OpsView(listing=listed.view, groups=listed.groups, sections=listed.sections, incidents=incidents)
                 if address.page == "practice":
                     return view | await self._demo(address.within)
                 listing, rows, folded = await self.risks.views(self.operations, address, datetime.now(UTC))

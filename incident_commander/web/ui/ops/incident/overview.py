@@ -27,7 +27,6 @@ from .responders import render_responders_panel
 def render_overview_tab() -> rx.Component:
     """Render the first screen of an incident. On a phone, the parts appear in this order."""
     rest = rx.el.div(
-        rx.foreach(LiveState.held_steps, lambda sentence: render_warning(rx.el.p(sentence))),
         _render_plot(),
         render_responders_panel(),
         render_withheld_pages(),
@@ -49,6 +48,7 @@ def _render_cause() -> rx.Component:
     )
     return rx.el.section(
         rx.cond(overview.warning != "", render_warning(rx.el.p(overview.warning))),
+        rx.foreach(LiveState.held_steps, _render_held_step),
         rx.foreach(overview.declarations, lambda declaration: rx.el.p(declaration)),
         rx.el.h2(cause.headline),
         rx.el.p(cause.basis, " ", rx.el.a("Why?", href="?tab=why"), class_name="cause-basis"),
@@ -63,6 +63,10 @@ def _render_cause() -> rx.Component:
         aria_label="Cause",
         data_certainty=cause.certainty,
     )
+
+
+def _render_held_step(sentence: str) -> rx.Component:
+    return render_warning(rx.el.p(rx.el.strong("Paging waits. "), sentence), data_held="")
 
 
 def _render_plot() -> rx.Component:

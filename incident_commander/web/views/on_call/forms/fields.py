@@ -28,7 +28,7 @@ class FieldOption(Value):
 class FormField(Value):
     """A field and its current value. An empty `zone` field is filled with the browser's time zone.
 
-    A checkbox is ticked if its value is `on`.
+    A checkbox is ticked if its value is `on`. A `hint` is shown below its field, which must be wide or a checkbox.
     """
 
     name: str
@@ -38,6 +38,7 @@ class FormField(Value):
     ] = "text"
     value: str = ""
     example: str = ""
+    hint: str = ""
     options: list[FieldOption] = []
     required: bool = False
     wide: bool = False

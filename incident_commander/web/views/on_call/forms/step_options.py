@@ -27,7 +27,11 @@ _LABELS = {
     "min_alerts": "Wait for this many alerts",
     "min_alerts_within_minutes": "Count alerts within (minutes)",
 }
-_RULES = {"": "By the alert's severity", "urgent": "Urgent", "ordinary": "Ordinary"}
+_RULES = {"": "By severity", "urgent": "Urgent", "ordinary": "Ordinary"}
+_ROUTE_OPTIONS = (
+    ("page_any_severity", "Page at any severity", "Medium and low alerts page and escalate as critical ones do."),
+    ("exact_times", "Page every step on time", "A step pages even if step 1 has already paged the same people."),
+)
 
 
 def build_step_options_form(draft: RoutesDraft, subject: str) -> Form:
@@ -36,8 +40,7 @@ def build_step_options_form(draft: RoutesDraft, subject: str) -> Form:
     written = {options["number"]: options for options in route.get("steps", ())}
     step_names = list_steps(route)
     fields = [
-        _build_checkbox("page_any_severity", "Page and escalate at any severity", route.get("page_any_severity")),
-        _build_checkbox("exact_times", "Page every step on time, even the same people again", route.get("exact_times")),
+        _build_checkbox(key, label, route.get(key)).updated({"hint": hint}) for key, label, hint in _ROUTE_OPTIONS
     ]
     for number, names in enumerate(step_names, 1):
         fields.append(build_heading_field(f"Step {number}: {', '.join(names) or 'nobody'}"))
@@ -59,16 +62,23 @@ def build_step_options_form(draft: RoutesDraft, subject: str) -> Form:
 
 
 def _build_fields(number: int, options: Document) -> list[FormField]:
-    def build_number(key: str) -> FormField:
-        return FormField(name=f"{key}-{number}", label=_LABELS[key], kind="number", value=str(options.get(key, "")))
+    def build_number(key: str, default: str) -> FormField:
+        value = str(options.get(key, ""))
+        return FormField(name=f"{key}-{number}", label=_LABELS[key], kind="number", value=value, example=default)
 
     hours = "; ".join(options.get("wait_for_hours", ()))
     return [
-        build_number("wait_minutes"),
-        FormField(name=f"wait_for_hours-{number}", label=_LABELS["wait_for_hours"], value=hours, example=HOURS_EXAMPLE),
-        build_number("min_alerts"),
-        build_number("min_alerts_within_minutes"),
-        build_select_field(f"rules-{number}", "People's rules", options.get("rules", ""), _RULES.items()),
+        build_number("wait_minutes", "No wait"),
+        build_select_field(f"rules-{number}", "Notification rules", options.get("rules", ""), _RULES.items()),
+        build_number("min_alerts", "No minimum"),
+        build_number("min_alerts_within_minutes", "Any time"),
+        FormField(
+            name=f"wait_for_hours-{number}",
+            label=_LABELS["wait_for_hours"],
+            value=hours,
+            example=f"Such as {HOURS_EXAMPLE}",
+            wide=True,
+        ),
         _build_checkbox(f"take_turns-{number}", "Take turns: page one person each time", options.get("take_turns")),
     ]
 

@@ -14,6 +14,7 @@ from .fields import FormField, SubmittedValues, build_select_field
 _OWN = "own"
 """The choice for separate urgent rules. on-call.css shows the fields `urgent-at-...` only for this choice."""
 _CHOICES = (("", "The same as other pages"), (_OWN, "Choose other times"))
+_HINT = "Pages for critical and high alerts are urgent. A route can choose otherwise for each step."
 
 
 class _Row(NamedTuple):
@@ -50,7 +51,7 @@ class UrgentFields:
     def fields(self) -> list[FormField]:
         """Return the fields, with the person's current values."""
         choice = build_select_field("urgent", "Urgent pages", _OWN if self._rules else "", _CHOICES, wide=True)
-        return [choice, *map(_time_field, self._rows)]
+        return [choice.updated({"hint": _HINT}), *map(_time_field, self._rows)]
 
     def apply(self, answers: SubmittedValues, addresses: Mapping[Method, str]) -> ContactTimeline | None:
         """Return the urgent rules with these addresses, or None if the person has none. Raises RoutingError."""
