@@ -45,8 +45,7 @@ def build_step_options_form(draft: RoutesDraft, subject: str) -> Form:
     for number, names in enumerate(step_names, 1):
         fields.append(build_heading_field(f"Step {number}: {', '.join(names) or 'nobody'}"))
         others = [("", "Nobody"), *((name, name) for name in draft.names() if name not in names)]
-        fields.append(build_select_field(f"also-{number}", "Add to this step", "", others, wide=True))
-        fields += _build_fields(number, written.get(number, {}))
+        fields += _build_fields(number, written.get(number, {}), others)
 
     def apply(answers: SubmittedValues) -> None:
         for number, names in enumerate(step_names, 1):
@@ -61,15 +60,14 @@ def build_step_options_form(draft: RoutesDraft, subject: str) -> Form:
     return Form(f"Step options of route {subject}", fields, apply)
 
 
-def _build_fields(number: int, options: Document) -> list[FormField]:
+def _build_fields(number: int, options: Document, others: list[tuple[str, str]]) -> list[FormField]:
     def build_number(key: str, default: str) -> FormField:
         value = str(options.get(key, ""))
         return FormField(name=f"{key}-{number}", label=_LABELS[key], kind="number", value=value, example=default)
 
     hours = "; ".join(options.get("wait_for_hours", ()))
     return [
-        build_number("wait_minutes", "No wait"),
-        build_select_field(f"rules-{number}", "Notification rules", options.get("rules", ""), _RULES.items()),
+        build_number("wait_minutes", "No wait").updated({"wide": True}),
         build_number("min_alerts", "No minimum"),
         build_number("min_alerts_within_minutes", "Any time"),
         FormField(
@@ -79,6 +77,8 @@ def _build_fields(number: int, options: Document) -> list[FormField]:
             example=f"Such as {HOURS_EXAMPLE}",
             wide=True,
         ),
+        build_select_field(f"rules-{number}", "Notification rules", options.get("rules", ""), _RULES.items()),
+        build_select_field(f"also-{number}", "Add to this step", "", others),
         _build_checkbox(f"take_turns-{number}", "Take turns: page one person each time", options.get("take_turns")),
     ]
 
