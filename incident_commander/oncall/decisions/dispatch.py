@@ -6,7 +6,7 @@ from datetime import datetime
 
 from incident_commander.alerts.grouping.titles import choose_incident_title, is_about
 from incident_commander.core.alert import SEVERITIES
-from incident_commander.core.base import IncidentId, JsonObject
+from incident_commander.core.base import Digest, IncidentId, JsonObject
 from incident_commander.core.event import PAGER
 from incident_commander.core.fixes.manual import Silence
 from incident_commander.core.incident import Incident
@@ -125,8 +125,7 @@ async def prepare_dispatch(
     notifications: list[Notification] = []
     if addressed:
         record = await load_recent_record(unit, incident.updated({"title": title, "taken_by": paging.holder}))
-        asked_plan = before.plan if before and not paging.ends_hold else None
-        if (notified := update.known) and notified.plan not in (None, asked_plan):
+        if (notified := update.known) and notified.plan not in (None, _find_requested_plan(before, paging)):
             channels = {*paging.audience, *list_channels(addressed)}
             addressed = add_approver_envelopes(
                 addressed, find_approvers_to_page(record, paging, routing, channels, now), notified.severity
@@ -144,6 +143,11 @@ async def prepare_dispatch(
     )
     _cancel_repeats(dispatch, now)
     return dispatch
+
+
+def _find_requested_plan(before: NotifiedState | None, paging: PagingPlan) -> Digest | None:
+    """Return the plan for which the approvers have already been paged. They are not paged during a hold."""
+    return before.plan if before and not paging.ends_hold else None
 
 
 def _with_page_state(

@@ -3,7 +3,8 @@
 from collections.abc import Mapping
 from datetime import datetime, timedelta
 
-from incident_commander.core.oncall.notification import Notification
+from incident_commander.core.event import Event
+from incident_commander.core.oncall.notification import Delivery, Notification
 from incident_commander.core.store import Unit
 
 from .attempts import is_dealt_with, note_pages, withdraw_failed_pages
@@ -22,13 +23,10 @@ async def find_answered_pages(unit: Unit, waiting: Mapping[int, Notification], c
         if not incident.taken_by or incident.ended_at is not None:
             continue
         events = await unit.ledger.newest_of(incident.id, ("incident.taken",), 1)
-        seen = events[0].payload.get("seen", events[0].sequence) if events else None
         for number, page in waiting.items():
-            if page.incident_id != incident.id or not page.seen or not isinstance(seen, int):
-                continue
-            own = next(delivery for delivery in page.deliveries if delivery.channel == channel)
-            is_earlier = page.seen <= seen and page.seen < events[0].sequence
-            if own.pages and is_earlier and is_dealt_with(own, incident, known):
+            own = _find_delivery(page, channel)
+            is_seen = page.incident_id == incident.id and any(_has_seen(event, page) for event in events)
+            if is_seen and own.pages and is_dealt_with(own, incident, known):
                 answered[number] = page
     return answered
 
@@ -36,6 +34,17 @@ async def find_answered_pages(unit: Unit, waiting: Mapping[int, Notification], c
 async def withdraw_answered_pages(unit: Unit, pages: Mapping[int, Notification], channel: str, now: datetime) -> None:
     """Drop these pages. They count as failed, so that the escalation moves on if the acknowledgement is withdrawn."""
     for page in pages.values():
-        own = next(delivery for delivery in page.deliveries if delivery.channel == channel)
-        await note_pages(unit, page.incident_id, own, now, delivered=False)
+        await note_pages(unit, page.incident_id, _find_delivery(page, channel), now, delivered=False)
     await withdraw_failed_pages(unit, [(number, channel) for number in pages], now)
+
+
+def _has_seen(acknowledgement: Event, page: Notification) -> bool:
+    """Return whether an acknowledgement came after a page, and covers all events that the page knew of."""
+    seen = acknowledgement.payload.get("seen", acknowledgement.sequence)
+    if not page.seen or not isinstance(seen, int):
+        return False
+    return page.seen <= seen and page.seen < acknowledgement.sequence
+
+
+def _find_delivery(page: Notification, channel: str) -> Delivery:
+    return next(delivery for delivery in page.deliveries if delivery.channel == channel)
