@@ -36,7 +36,6 @@ from .requests import (
     build_alert_body_schema,
     get_sender_address,
     receive_alerts,
-    report_refusal,
 )
 from .sns import receive_sns_message
 
@@ -78,14 +77,9 @@ def build_grafana_oncall_router(services: ApiServices) -> APIRouter:
     )
     async def post_integration_alerts(request: Request, type: _PathPart, token: _PathPart) -> Response:
         """Receive alerts at the URL of an imported integration."""
-        integration, sent = await _authenticate(request, services)
-        # Notifications about lost alerts name the path.
+        integration = await _authenticate(request, services)
+        # The token decides the type, whatever the URL says. Notifications about lost alerts name the path.
         request.scope["path"] = _ROUTE.format(type=integration.type, token="TOKEN")
-        if sent.type != integration.type:
-            problem = "this token belongs to an integration of another type"
-            refusal = Refused(400, "type", "", problem, f"put {integration.type} in the URL")
-            report_refusal(request, services, refusal.fault)
-            raise refusal
         if integration.type == SNS_TYPE:
             return await receive_sns_message(request, services, partial(parse_integration_notification, integration))
         request.scope[ACCEPTS_FORMS] = True
@@ -95,7 +89,7 @@ def build_grafana_oncall_router(services: ApiServices) -> APIRouter:
     @router.post("/heartbeat")
     async def ping_integration(request: Request, type: _PathPart, token: _PathPart) -> str:
         """Report that the sender of an imported integration is alive. The body is ignored."""
-        integration, _ = await _authenticate(request, services)
+        integration = await _authenticate(request, services)
         await ping_integration_heartbeat(services.intake, integration)
         return "Ok."
 
@@ -108,12 +102,12 @@ def _parse_payload(integration: Integration, routing: Routing, body: JsonValue) 
     return split_alerts_by_route(integration, parsed, lambda alert: routing.route_for(RouteCriteria.of(alert), now).key)
 
 
-async def _authenticate(request: Request, services: ApiServices) -> tuple[Integration, IntegrationPath]:
+async def _authenticate(request: Request, services: ApiServices) -> Integration:
     sent: IntegrationPath | None = request.scope.get(_SENT_PATH)
     if sent is not None:
         async with services.database.read() as unit:
             if integration := await find_integration(unit, sent.token_sha256):
-                return integration, sent
+                return integration
     _log.warning("sender=<%s> | a request with an unknown integration token was refused", get_sender_address(request))
     remedy = "use the integration's URL from Grafana OnCall with this server's host name, or import again if it is new"
     raise Refused(403, "token", "", "no imported integration has this URL", remedy)

@@ -215,6 +215,14 @@ async def test_only_the_token_decides_the_integration(served):
     assert own.fingerprint != other.fingerprint
 
 
+async def test_the_token_decides_the_type_whatever_the_url_says(served):
+    path = await add_integration(served, "alertmanager")
+    wrong = path.replace("alertmanager", "webhook")
+    outcomes = [*await post(served, wrong, BY_LABELS[0]), *await post(served, path, BY_LABELS[1])]
+    outcomes += await post(served, wrong, {"title": "Disk full"})
+    assert [outcome["became"] for outcome in outcomes] == ["opened", "resolved", "opened"]
+
+
 async def test_a_token_is_in_no_refusal_and_no_log_line(served, caplog):
     caplog.set_level(logging.DEBUG, "incident_commander")
     path, client = await add_integration(served, "webhook"), served.client
@@ -222,11 +230,10 @@ async def test_a_token_is_in_no_refusal_and_no_log_line(served, caplog):
         await client.post(path.replace(TOKEN, TOKEN + "x"), json={}),
         await client.get(path.replace(TOKEN, TOKEN + "x") + "heartbeat/"),
         await client.post(f"/integrations/v1/{TOKEN}/", json={}),
-        await client.post(path.replace("webhook", "zabbix"), json={}),
         await client.post(path, content="{", headers={"Content-Type": "application/json"}),
         await client.delete(path),
     ]
-    assert [answer.status_code for answer in answers] == [403, 403, 403, 400, 400, 405]
+    assert [answer.status_code for answer in answers] == [403, 403, 403, 400, 405]
     assert_refused(answers[0], 403, "token")
     logged = [record.getMessage() for record in caplog.records if record.name.startswith("incident_commander")]
     assert logged
