@@ -81,6 +81,46 @@ def parse_payload_field(label: str) -> PayloadField:
     return field
 
 
+def build_example_payload(labels: Mapping[str, str], annotations: Mapping[str, str]) -> str:
+    """Return the JSON in which an example alert would be sent. A label with the `PAYLOAD_PREFIX` sets that field.
+
+    Raises:
+        ValueError: Such a label has a filter.
+    """
+    plain = {name: text for name, text in labels.items() if not name.startswith(PAYLOAD_PREFIX)}
+    as_webhook = {name: _parse_example_value(text) for name, text in plain.items()}
+    payload: FieldValue = _imitate_payload(plain, annotations) | as_webhook
+    for label in (name for name in labels if name not in plain):
+        field = parse_payload_field(label)
+        if field.filters:
+            raise ValueError(f"{label} has a filter; give the field's own value, as in {PayloadField(field.path)}=9")
+        payload = _replace_member(payload, field.path, _parse_example_value(labels[label]))
+    return json.dumps(payload)
+
+
+def _parse_example_value(text: str) -> FieldValue:
+    """Return the JSON value that a text spells exactly, such as a number, or else the text itself."""
+    with suppress(ValueError, RecursionError):
+        value = json.loads(text)
+        if isinstance(value, dict | list) or json.dumps(value) == text:
+            return value
+    return text
+
+
+def _replace_member(value: FieldValue, path: tuple[str, ...], new: FieldValue) -> FieldValue:
+    if not path:
+        return new
+    key, old = path[0], _read_member(value, path[0])
+    member = _replace_member(old, path[1:], new)
+    if isinstance(value, list) and old is not MISSING:
+        entries = list(value)
+        entries[int(key)] = member
+        return entries
+    if isinstance(value, list) and key == str(len(value)):
+        return [*value, member]
+    return (value if isinstance(value, dict) else {}) | {key: member}
+
+
 def _escape(text: str) -> str:
     return text.replace("%", "%25").replace(":", "%3A")
 

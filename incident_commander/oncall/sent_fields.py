@@ -10,7 +10,9 @@ from collections.abc import Mapping
 from contextlib import suppress
 
 from incident_commander.alerts.opsgenie.alerts import ALIAS, DETAIL_PREFIX, KEY_TEAM, extract_opsgenie_details
-from incident_commander.core.alert import INTEGRATION_ANNOTATION, INTEGRATION_LABEL, Alert
+from incident_commander.core.alert import INTEGRATION_ANNOTATION, INTEGRATION_LABEL, SENT_PAYLOAD, Alert
+
+from .payload_fields import PAYLOAD_PREFIX, build_example_payload
 
 PREFIXES = ("opsgenie:", "pagerduty:")
 TEAM = "opsgenie:team"
@@ -30,12 +32,18 @@ def read_sent_field(
     return tuple(filter(None, read(field, name, labels, annotations)))
 
 
-def apply_example_integration(alert: Alert) -> Alert:
-    """Return an example alert as if it had arrived at the URL of the integration in its label `oncall:integration`."""
-    if not (name := alert.labels.get(INTEGRATION)):
-        return alert
-    labels, annotations = {INTEGRATION_LABEL: name}, {INTEGRATION_ANNOTATION: name}
-    return alert.updated({"labels": alert.labels | labels, "annotations": alert.annotations | annotations})
+def apply_example_fields(alert: Alert) -> Alert:
+    """Return an example alert as if it had been sent as its labels `oncall:integration` and `payload:PATH` say.
+
+    Raises:
+        ValueError: A field of the payload has a filter.
+    """
+    if name := alert.labels.get(INTEGRATION):
+        labels, annotations = {INTEGRATION_LABEL: name}, {INTEGRATION_ANNOTATION: name}
+        alert = alert.updated({"labels": alert.labels | labels, "annotations": alert.annotations | annotations})
+    if name or any(label.startswith(PAYLOAD_PREFIX) for label in alert.labels):
+        return alert.updated({"originals": {SENT_PAYLOAD: build_example_payload(alert.labels, alert.annotations)}})
+    return alert
 
 
 def split_annotations_by_team(annotations: Mapping[str, str]) -> list[Mapping[str, str]]:

@@ -12,6 +12,7 @@ from incident_commander.core.base import IncidentId
 from incident_commander.core.fixes.manual import Silence
 from incident_commander.core.incident import Incident
 from incident_commander.core.oncall.notification import Delivery, NotifiedState
+from incident_commander.core.privacy.masking import ORIGINALS
 from incident_commander.core.store.repositories.paging import PagingEvent
 
 from ..decisions.due_pages import compute_paging_plan
@@ -133,6 +134,7 @@ def _create_simulated_incident(alert: Alert, now: datetime) -> tuple[Incident, P
     about, history = identify_from_labels(alert.labels), PagingHistory()
     whole = alert.updated({"namespace": about.namespace, "environment": about.environment}).model_dump(mode="json")
     payload = build_alert_payload(alert, "") | {"alert": whole, "scope": dict(about.scope)}
+    payload[ORIGINALS] = {**alert.originals}
     history.add(PagingEvent(_INCIDENT, 1, "alert.grouped", "ingest", now, payload))
     incident = Incident(
         id=_INCIDENT,

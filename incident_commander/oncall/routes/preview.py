@@ -15,7 +15,7 @@ from incident_commander.core.texts.wording import format_duration
 from incident_commander.core.utilities.shortening import shorten_text
 
 from ..matching import RouteCriteria
-from ..sent_fields import apply_example_integration
+from ..sent_fields import apply_example_fields
 from .route import MAX_WAIT_MINUTES, Route
 from .routing import Routing
 from .routing_file import RoutingError
@@ -84,7 +84,10 @@ def preview_alert_routes(routing: Routing, labels: Mapping[str, str], now: datet
     parsed = parse_alertmanager({"alerts": [sent]}, now)
     if not parsed.alerts:
         raise RoutingError("; ".join(map(str, parsed.bad)))
-    criteria = RouteCriteria.of(apply_example_integration(parsed.alerts[0]))
+    try:
+        criteria = RouteCriteria.of(apply_example_fields(parsed.alerts[0]))
+    except ValueError as error:
+        raise RoutingError(str(error)) from None
     if routing.file is None:
         return ()
     numbers = {id(route): number for number, route in enumerate(routing.file.routes, 1)}

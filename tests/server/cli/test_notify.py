@@ -83,6 +83,25 @@ def test_explain_shows_a_step_that_waits_and_takes_turns_for_a_low_alert(notify)
     ]
 
 
+def test_explain_reads_payload_fields_and_describes_a_step_that_counts(notify, tmp_path):
+    (tmp_path / "notify.toml").write_text("""
+people.ana.notify = "json://localhost:1/ana"
+[[routes]]
+matchers = ['payload:failed:above/5="true"', 'payload:commonLabels.team="night"']
+notify = "ana"
+steps = [{ number = 1, min_alerts = 4, take_turns = true }]
+[[routes]]
+notify = "ana"
+""")
+    done = notify("explain", "oncall:integration=Billing", "failed=9", "payload:commonLabels.team=night")
+    route, *steps = done.stdout.split("\n\n")[1].splitlines()
+    assert route.startswith("Route 1 matches")
+    assert steps == [
+        "  Step 1 (ana) is held until there are 4 alerts.",
+        "  The first page is sent when that wait ends.",
+    ]
+
+
 @pytest.mark.parametrize(
     ("arguments", "says"),
     [

@@ -25,7 +25,7 @@ from incident_commander.oncall.routes.doubtful_numbers import describe_doubtful_
 from incident_commander.oncall.routes.preview import describe_paging_again
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.oncall.routes.unconnected import check_unconnected_addresses, describe_missing_numbers
-from incident_commander.oncall.sent_fields import apply_example_integration
+from incident_commander.oncall.sent_fields import apply_example_fields
 from incident_commander.oncall.steps.wording import describe_step_hold
 from incident_commander.oncall.tested_addresses import record_tests
 from incident_commander.server.connections import create_routing, load_service_names
@@ -169,7 +169,10 @@ def _alert(written: list[str], settings: Settings, now: datetime) -> Alert:
         raise typer.BadParameter("; ".join(map(str, parsed.bad)), param_hint="LABEL=VALUE")
     for note in parsed.notes:
         typer.echo(f"Note: {note}")
-    alert = apply_example_integration(parsed.alerts[0])
+    try:
+        alert = apply_example_fields(parsed.alerts[0])
+    except ValueError as error:
+        raise typer.BadParameter(str(error), param_hint="LABEL=VALUE") from None
     return alert.updated({"service": load_service_names(settings).get(alert.service or "", alert.service)})
 
 
@@ -192,7 +195,7 @@ def _lines(period: RoutingPeriod, routing: Routing, began_at: datetime) -> Itera
     yield from _route_lines(period, routing, start)
     if period.waits_until is not None:
         yield f"  Nobody is on call, so this alert waits for the next shift ({clock(period.waits_until)})."
-    yield from _step_lines(period, began_at)
+    yield from _step_lines(period, routing, began_at)
     for at, pages in groupby(period.pages, key=lambda each: each[0]):
         after = (
             f"after {text.format_duration((at - period.began_at).total_seconds())}"
@@ -201,7 +204,7 @@ def _lines(period: RoutingPeriod, routing: Routing, began_at: datetime) -> Itera
         )
         yield from (f"  {clock(at)}  {after:<16}  {_describe_paged_channel(due)}" for _, due in pages)
     if not period.pages:
-        yield "  Nobody is notified."
+        yield "  The first page is sent when that wait ends." if period.holds else "  Nobody is notified."
     if period.repeats_at is not None:
         rounds = routing.chain(period.route, period.repeats_at).rounds
         until = "until somebody acknowledges" if rounds is None else text.format_count(rounds - 1, "time")
@@ -210,11 +213,12 @@ def _lines(period: RoutingPeriod, routing: Routing, began_at: datetime) -> Itera
         yield f"  {describe_paging_again(minutes)}"
 
 
-def _step_lines(period: RoutingPeriod, began_at: datetime) -> Iterator[str]:
+def _step_lines(period: RoutingPeriod, routing: Routing, began_at: datetime) -> Iterator[str]:
     """Describe the steps that take turns or wait."""
     for route in period.routes:
-        turns = (options.number for options in route.step_options if options.take_turns)
-        yield from (f"  Step {number} takes turns, so the next alert pages somebody else." for number in turns)
+        for names, options in zip(route.step_names, route.step_options, strict=True):
+            if options.take_turns and len(set(routing.members(*names))) > 1:
+                yield f"  Step {options.number} takes turns, so the next alert pages somebody else."
     for route, hold in period.holds.values():
         yield f"  {describe_step_hold(route, hold, began_at.tzinfo)}"
 
