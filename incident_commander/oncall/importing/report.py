@@ -124,14 +124,14 @@ class ImportReport(Value):
         return format_report_lines([title, "", *(shorten_text(entry, MAX_SUMMARY_CHARACTERS) for entry in entries)])
 
     def describe_questions(self) -> list[str]:
-        """Return two lines for each question: the question with its ID, and its answer or a suggestion."""
+        """Return each question with its ID, followed by its answer or a suggestion if there is one."""
         lines = []
         for question in self.questions:
             lines.append(f"- {question.id}: {question.describe(self.tool)}")
             if question.answer:
                 lines.append(f"  Your answer: {question.answer}")
-            else:
-                lines.append(f"  Suggestion: {question.suggestion or 'none'}")
+            elif question.suggestion:
+                lines.append(f"  A guess, which can lose pages unless you check it: {question.suggestion}")
         return lines
 
     def text(self) -> str:

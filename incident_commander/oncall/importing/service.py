@@ -220,7 +220,7 @@ def _counts(organisation: Organisation, plan: ImportPlan, after: Imported) -> di
         return sum(each.get(ORIGIN, "").startswith(f"{organisation.tool} ") for each in entries)
 
     schedules = set(plan.schedules.values())
-    return {
+    counts = {
         "People": len(plan.routes["people"].keys() & plan.people.values()),
         "Teams": imported(plan.routes.get("teams", {}).values()),
         "Schedules": imported(plan.routes.get("schedules", {}).values()),
@@ -228,6 +228,11 @@ def _counts(organisation: Organisation, plan: ImportPlan, after: Imported) -> di
         "Overrides": sum(each.schedule in schedules for each in after.overrides),
         "Heartbeats": sum(each.tool == organisation.tool for each in after.heartbeats.values()),
     }
+    if organisation.integrations:  # each has a heartbeat, which exists only from its first ping
+        counts["Heartbeat URLs"] = len(organisation.integrations)
+        if not counts["Heartbeats"]:
+            del counts["Heartbeats"]
+    return counts
 
 
 def _proof(

@@ -8,6 +8,7 @@ from incident_commander.oncall.importing.service import Importer
 from incident_commander.oncall.matching import RouteCriteria
 from incident_commander.oncall.routes.preview import preview_alert_routes
 from incident_commander.oncall.routes.route import Route
+from incident_commander.oncall.routes.routing_file import RoutingError
 from tests.core.access.team import team_in
 from tests.oncall.duty.rotations import Page
 from tests.web.api.served import CHECKOUT, webhook
@@ -71,6 +72,60 @@ async def test_unchanged_senders_take_their_routes_until_the_import_is_undone(tm
 
         await page.editor.undo("Ada", (await page.editor.current()).revision, confirm=True)
         assert (await sender.post(PATHS["Production"], json=webhook(CHECKOUT))).status_code == 403
+
+
+async def test_the_report_is_true_of_odd_chains_and_guesses_from_recent_alerts(tmp_path):
+    now, page_ana = get_utc_now(), {"type": "notify_persons", "persons_to_notify": ["A"]}
+    count = {"type": "notify_if_num_alerts_in_window", "num_alerts_in_window": 3, "num_minutes_in_window": 10}
+    chains = {
+        "Ticket": ("payload.team == 'ticket'", [{"type": "trigger_webhook"}]),
+        "Broken": ("payload.team == 'legacy'", [{"type": "wait", "duration": "soon"}, {"type": "notify_persons"}]),
+        "Big": ("payload.failed / payload.total > 0.5", [page_ana]),
+        "Flaky": ("", [count, page_ana]),
+    }
+    policies, routes = [], []
+    for name, (condition, steps) in chains.items():
+        policies += ({"id": f"{name}{n}", "escalation_chain_id": name} | step for n, step in enumerate(steps))
+        routes.append(
+            {"id": name, "integration_id": "I", "escalation_chain_id": name, "is_the_last_route": not condition}
+            | {"routing_type": "jinja2", "routing_regex": "{{ " + condition + " }}"}
+        )
+    api = GrafanaOnCall(
+        users=[{"id": "A", "username": "ana", "email": "ana@example.com", "role": "editor"}],
+        personal_notification_rules=[
+            {"id": "N1", "user_id": "A", "type": "wait", "duration": 300},
+            {"id": "N2", "user_id": "A", "type": "notify_by_email", "position": 1},
+        ],
+        escalation_chains=[{"id": name, "name": name} for name in chains],
+        escalation_policies=policies,
+        integrations=[{"id": "I", "name": "Billing", "type": "webhook", "link": "/integrations/v1/webhook/a/"}],
+        routes=routes,
+        alert_groups=[
+            {"id": route, "integration_id": "I", "route_id": route, "created_at": now.isoformat()}
+            | {"last_alert": {"payload": {"failed": failed, "total": 10}}}
+            for route, failed in (("Big", 9), ("Flaky", 1))
+        ],
+    )
+    async with team_in(tmp_path) as team:
+        proposal, review = await Importer(Page(team).editor).preview(await api.read(now))
+    ticket, broken, *_ = review.draft.file.routes
+    assert (ticket.mutes, broken.names, broken.page_any_severity) == (True, ("ana",), True)
+    assert [question.suggestion for question in proposal.report.questions] == ['payload:failed:above/5="true"']
+    text = proposal.report.text()
+    for sentence in (
+        "Ticket: Step 1 calls an outgoing webhook",
+        "Broken, step 1: ",
+        "is missing or has nobody to page. This route pages ana",
+        "is above 3, so the step waits for 4 alerts here.",
+        "a missed heartbeat alone would page nobody.",
+        "A wait before the first notification was left out for ana",
+        "Heartbeat URLs: 1",
+    ):
+        assert sentence in text
+    with pytest.raises(RoutingError, match="give the field's own value, as in payload:failed=9"):
+        preview_alert_routes(review.draft, {"payload:failed:above/5": "true"}, now)
+    (previewed,) = preview_alert_routes(review.draft, {"payload:team": "legacy"}, now)
+    assert previewed.name == "Billing, route 2"
 
 
 def test_a_mute_that_was_imported_with_a_label_still_matches_it():

@@ -70,7 +70,7 @@ async def test_an_opsgenie_rule_that_is_not_understood_loses_no_page(odd, first,
     assert mutes(organisation) == []
     plan = plan_import(organisation, None, NOW)
     (subject,) = {finding.subject for finding in plan.findings if "could not be converted" in finding.problem}
-    assert subject in ("Routing rules", *(route["name"] for route in plan.routes["routes"]))
+    assert subject in (organisation.rules[0].name, *(route["name"] for route in plan.routes["routes"]))
 
 
 async def test_a_pagerduty_router_or_ruleset_with_an_invalid_rule_pages_everybody_who_may_be_meant():
@@ -104,5 +104,5 @@ async def test_invalid_grafana_oncall_steps_and_routes_are_reported_and_mute_not
     )
     organisation = await api.read(NOW)
     assert "U123" in organisation.people[0].aliases
-    assert all("unexpected value" in problems(organisation, each) for each in ("P", "R2", "Undated"))
+    assert all("unexpected value" in problems(organisation, each) for each in ("C, step 1", "R2", "Undated"))
     assert mutes(organisation) == []

@@ -40,6 +40,11 @@ _REMARKS = {
     "nothing": ("No phone number or email address is known for {names}, so they cannot be paged.", _EDIT_THEM, True),
     "invalid": ("A phone number or an email address is not valid, and was left out for {names}.", _EDIT_THEM, True),
     "long": (f"Only the first {MAX_LATER_CONTACTS + 1} notifications were imported for {{names}}.", _EDIT_THEM, False),
+    "wait": (
+        "A wait before the first notification was left out for {names}, so that notification is sent at once.",
+        "To keep the wait, add it to the steps that page them, on the Escalation tab of the On call page.",
+        False,
+    ),
     "kept": (
         "The channels that are saved here were kept for {names}. Their contacts in {tool} may differ.",
         "Check their channels on the People tab of the On call page.",
@@ -154,6 +159,8 @@ def _build_rules(timed: Sequence[tuple[float, str]], name: str, remarks: _Remark
     ]
     if len(later) > MAX_LATER_CONTACTS:
         remarks["long"].append(name)
+    if timed and timed[0][0] > 0:
+        remarks["wait"].append(name)
     return {"notify": list(groups.get(0, ())), "then": later[:MAX_LATER_CONTACTS]}
 
 

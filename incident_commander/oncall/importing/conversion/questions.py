@@ -1,21 +1,17 @@
 """Asks for a matcher in place of each condition that could not be converted, and applies the answers."""
 
-import re
 from collections.abc import Mapping, Sequence
 
-from incident_commander.core.alert import INTEGRATION_LABEL
 from incident_commander.core.base import Value
-from incident_commander.core.oncall.matchers import LabelMatcher, parse_matchers
+from incident_commander.core.oncall.matchers import parse_matchers
 from incident_commander.oncall.routes.routing_file import RoutingError
 
-from ..model import ImportedCondition, ImportedRule, Organisation, RecentAlert
-from ..sources.conditions import build_one_of_condition
+from ..model import ImportedCondition, ImportedRule, Organisation
+from ..suggestions import suggest_matcher
 from .conditions import make_rule_expressible
 from .memory import compute_entry_digest
 
 _ID_DIGITS = 8
-_OWNER_LABELS = ("team", "owner", "service", "namespace", "severity", "alertname")
-"""The labels that routes most often depend on. A suggestion prefers the earlier ones."""
 
 
 class MatcherQuestion(Value):
@@ -55,7 +51,7 @@ def apply_matcher_answers(
     rules = []
     for original in organisation.rules:
         rule = make_rule_expressible(original)
-        asked = [_ask(rule, condition, answers, organisation.history.alerts) for condition in rule.unknown_conditions]
+        asked = [_ask(rule, condition, answers, organisation) for condition in rule.unknown_conditions]
         questions |= {question.id: question for question in asked}
         rules.append(_apply(rule, asked) if any(question.answer for question in asked) else original)
     if unknown := sorted(given.keys() - questions.keys()):
@@ -63,15 +59,13 @@ def apply_matcher_answers(
     return organisation.updated({"rules": tuple(rules)}), tuple(questions.values())
 
 
-def _ask(
-    rule: ImportedRule, condition: str, answers: Mapping[str, str], history: Sequence[RecentAlert]
-) -> MatcherQuestion:
+def _ask(rule: ImportedRule, condition: str, answers: Mapping[str, str], organisation: Organisation) -> MatcherQuestion:
     question_id = compute_entry_digest([rule.id or rule.name, condition])[:_ID_DIGITS]
     return MatcherQuestion(
         id=question_id,
         rule=rule.name,
         condition=condition,
-        suggestion=rule.suggested_matchers.get(condition) or _suggest_from_alerts(rule, condition, history),
+        suggestion=suggest_matcher(organisation, rule, condition),
         answer=answers.get(question_id, "").strip(),
     )
 
@@ -96,26 +90,3 @@ def _parse_answer(question: MatcherQuestion) -> list[ImportedCondition]:
     if not matchers:
         raise RoutingError(f'the matcher for “{question.rule}” has no condition; write one such as team="payments"')
     return [ImportedCondition.model_validate(matcher._asdict()) for matcher in matchers]
-
-
-def _suggest_from_alerts(rule: ImportedRule, unknown: str, history: Sequence[RecentAlert]) -> str:
-    """Return a matcher that fits all recent alerts of a rule, and no other alert from the same sender.
-
-    A label that the unknown condition mentions is the best guess.
-    """
-    own = [recent for recent in history if rule.id and recent.rule_id == rule.id and recent.alerts]
-    if not own:
-        return ""
-    shared = set.intersection(*(set(recent.alerts[0].labels.items()) for recent in own))
-    known_labels = {INTEGRATION_LABEL, *(condition.label for condition in rule.conditions)}
-    shared = {(label, value) for label, value in shared if label not in known_labels}
-    for other in history:
-        if other.sender == own[0].sender and other.rule_id != rule.id and other.alerts:
-            shared -= set(other.alerts[0].labels.items())
-    if not shared:
-        return ""
-    mentioned = re.findall(r"\w+", unknown)
-    places = {label: place for place, label in enumerate(_OWNER_LABELS)}
-    label, value = min(shared, key=lambda pair: (pair[0] not in mentioned, places.get(pair[0], len(places)), pair))
-    condition = build_one_of_condition(label, [value])
-    return str(LabelMatcher(condition.label, condition.operator, condition.value))

@@ -1,6 +1,7 @@
 """Describes the routes that an import would save. It reads the merged routes, because merging can change any rule."""
 
 from collections.abc import Hashable, Sequence
+from dataclasses import replace
 
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.oncall.routes.route import Route
@@ -11,7 +12,6 @@ from .merging import MAX_NAMED, ORIGIN, Merge
 
 _CHECK_ROUTE = "Check the route on the Escalation tab of the On call page."
 _ANSWER = "Give a matcher for each of these conditions in the preview of the import."
-_ANY_RULE = "Routing rules"
 
 
 def report_saved_routes(merge: Merge, rules: Sequence[ImportedRule], without_people: Sequence[ImportedRule]) -> None:
@@ -51,7 +51,7 @@ def _report_rule(merge: Merge, saved: dict[Hashable, Route], rule: ImportedRule,
     route = saved.get(_identify_conditions(conditions))
     if route is None or route.mutes:
         effect = "The rule has no route of its own, so its alerts take the next route that matches them."
-        merge.report("rule", _ANY_RULE, f"{problem} {effect}", advice)
+        merge.report("rule", rule.name, f"{problem} {effect}", advice)
         return
     teams, of_step = merge.section("teams"), merge.origin("step", "")
     paged: list[str] = []
@@ -64,4 +64,5 @@ def _report_rule(merge: Merge, saved: dict[Hashable, Route], rule: ImportedRule,
 
 def _identify_conditions(route: Route) -> Hashable:
     hours = frozenset(period.written for period in route.hours or ())
-    return frozenset(route.alert_matchers), frozenset(route.severities or ()), hours
+    matchers = frozenset(replace(matcher, mutes=False) for matcher in route.alert_matchers)
+    return matchers, frozenset(route.severities or ()), hours

@@ -2,6 +2,7 @@
 
 from collections import Counter
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 
 from incident_commander.core.utilities.shortening import flatten_text
 from incident_commander.oncall.routes.documents import Document
@@ -34,6 +35,7 @@ class RuleConverter:
         self._targets = targets
         self.without_people: list[ImportedRule] = []
         self._rules = [make_rule_expressible(each) for each in organisation.rules]
+        self._of_any_severity = {old.id for old in organisation.escalations if old.pages_any_severity}
         used = Counter(each.escalation for each in self._rules)
         self._timelines: Mapping[str | None, EscalationTimeline | None] = {None: EscalationTimeline()} | {
             each.id: build_escalation_timeline(merge, each, targets)
@@ -78,7 +80,7 @@ class RuleConverter:
         for rule in self._rules:
             timeline = self._timelines.get(rule.escalation)
             if timeline is None:
-                timeline = stand_in
+                timeline = replace(stand_in, pages_any_severity=rule.escalation in self._of_any_severity)
                 self.without_people.append(rule)
             if timeline.steps or not rule.unknown_conditions:
                 yield Routed(rule, timeline)

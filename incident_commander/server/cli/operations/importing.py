@@ -130,7 +130,8 @@ def _print_report(report: ImportReport, *, is_whole: bool, is_saving: bool) -> N
         typer.echo("To see the whole report, add --details.")
     if question := next((question for question in report.questions if not question.answer), None):
         example = shlex.quote(f"{question.id}={question.suggestion or 'LABEL=VALUE'}")
-        lines = [question.describe(report.tool), f"To answer, check this matcher and add it: --matcher {example}"]
+        advice = "This guess can lose pages. Check it, then add" if question.suggestion else "To answer, add"
+        lines = [question.describe(report.tool), f"{advice}: --matcher {example}"]
         typer.echo(format_report_lines(lines), nl=False)
     if is_saving and not is_whole:
         typer.echo(format_report_lines(f"- {effect}" for effect in (*report.warnings, *report.to_confirm)), nl=False)

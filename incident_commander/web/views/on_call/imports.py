@@ -191,7 +191,10 @@ def _question_row(question: MatcherQuestion, tool: str) -> QuestionRow:
     if question.answer:
         status = "This matcher is used. To remove it, clear the field."
     elif question.suggestion:
-        status = f"The suggestion {question.suggestion} is not used yet. Check it, then select Use these matchers."
+        status = (
+            f"The guess {question.suggestion} is not used yet, and can lose pages if it is wrong. "
+            "Check it, then select Use these matchers."
+        )
     else:
         status = 'Enter a matcher such as team="payments", or leave the field empty.'
     text, matcher = _cut(question.describe(tool)), question.answer or question.suggestion

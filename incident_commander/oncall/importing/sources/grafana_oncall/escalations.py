@@ -15,6 +15,8 @@ _REPEATS = 5
 _ROUND_ROBIN = "notify_person_next_each_time"
 _IF_TIME = "notify_if_time_from_to"
 _IF_ALERTS = "notify_if_num_alerts_in_window"
+_FLOW_STEPS = ("wait", "repeat_escalation", _IF_TIME, _IF_ALERTS)
+"""The types of steps that only decide when other steps run."""
 _MIN_WINDOW_MINUTES = 5
 """If both times are equal, Grafana OnCall waits for that moment. A window must be long enough not to be missed."""
 _ADD_A_CHANNEL = "Add the channel on the On call page, and add it to the route."
@@ -65,7 +67,32 @@ def convert_escalation_chains(
             model.ImportFinding(kind="escalation", subject=chain.title, problem=f"Step {number} {text}.", advice=advice)
             for number, text, advice in sorted(reader.problems)
         )
+        findings += (_explain_threshold(chain, step.threshold) for step in reader.steps if step.threshold)
     return tuple(escalations)
+
+
+def name_step_findings(
+    chains: Sequence[shapes.GrafanaNamedItem],
+    policies: Sequence[shapes.GrafanaEscalationStep],
+    findings: Sequence[model.ImportFinding],
+) -> list[model.ImportFinding]:
+    """Return the findings with a chain's name and a number in place of each step's ID."""
+    in_order = sorted(policies, key=lambda policy: policy.position)
+    names: dict[str, str] = {}
+    for chain in chains:
+        own = (policy for policy in in_order if policy.escalation_chain_id == chain.id)
+        names |= {policy.id: f"{chain.title}, step {number}" for number, policy in enumerate(own, 1)}
+    return [finding.updated({"subject": names.get(finding.subject, finding.subject)}) for finding in findings]
+
+
+def _explain_threshold(chain: shapes.GrafanaNamedItem, threshold: model.AlertThreshold) -> model.ImportFinding:
+    problem = (
+        f"Grafana OnCall continues only when the number of alerts is above {threshold.min_alerts - 1:,}, "
+        f"so the step waits for {threshold.min_alerts:,} alerts here."
+    )
+    return model.ImportFinding(
+        kind="escalation", subject=chain.title, problem=problem, advice=_CHECK_THE_ROUTE, affects_paging=False
+    )
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,6 +112,7 @@ class _ChainReader:
         conditions: The conditions since the last step that pages. They become options of the next one.
         last_wait: The wait before the chain repeats, or None if it does not repeat.
         unlisted: For each description of people whom the API does not list, when they are first paged.
+        only_calls_webhooks: Whether the chain does nothing else, so that it pages nobody on purpose.
     """
 
     usernames: Mapping[str, str]
@@ -94,8 +122,10 @@ class _ChainReader:
     unlisted: dict[str, timedelta] = field(default_factory=dict)
     elapsed: timedelta = timedelta()
     last_wait: timedelta | None = None
+    only_calls_webhooks: bool = False
 
     def read(self, policies: Sequence[shapes.GrafanaEscalationStep]) -> None:
+        self.only_calls_webhooks = {policy.type for policy in policies} - {*_FLOW_STEPS} == {"trigger_webhook"}
         for number, policy in enumerate(policies, 1):
             if policy.type == "wait":
                 self.elapsed += timedelta(seconds=policy.duration) if policy.duration else _DEFAULT_WAIT
@@ -124,7 +154,7 @@ class _ChainReader:
             unlisted_people=tuple(self.unlisted),
             repeats=0 if self.last_wait is None else _REPEATS,
             repeats_after=self.last_wait,
-            is_complete=not self.problems,
+            is_complete=not self.problems or self.only_calls_webhooks,
             pages_any_severity=True,
             has_exact_times=True,
         )

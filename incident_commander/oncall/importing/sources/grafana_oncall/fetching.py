@@ -24,7 +24,7 @@ from ..parsing import ShapeT, identify_entry, parse_response_entries
 from ..recent_alerts import READING_ALERTS, read_alert_history
 from ..source import COMPARED_PERIOD, ImportProgress, ReportProgress
 from . import shapes
-from .escalations import convert_escalation_chains
+from .escalations import convert_escalation_chains, name_step_findings
 from .integrations import convert_grafana_integrations
 from .people import convert_grafana_teams, convert_grafana_users, select_pageable_users
 from .recent_alerts import read_grafana_alerts
@@ -64,6 +64,7 @@ async def read(client: Client, start: datetime, report: ReportProgress) -> model
     teams = await read_optional_list(api.all(shapes.GrafanaNamedItem, "teams"), "Teams", findings)
     chains = await api.all(shapes.GrafanaNamedItem, "escalation_chains")
     policies = await api.all(shapes.GrafanaEscalationStep, "escalation_policies")
+    findings[:] = name_step_findings(chains, policies, findings)
     notification_rules = await api.notification_rules()
     integrations = await api.all(shapes.GrafanaIntegration, "integrations")
     with_urls = convert_grafana_integrations(integrations)

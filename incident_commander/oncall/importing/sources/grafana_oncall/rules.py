@@ -32,6 +32,7 @@ def convert_grafana_routes(
             rules += _rules(
                 integration, imported.get(integration.id), own, empty_chains, findings, is_alone=len(senders) == 1
             )
+            findings += _report_held_heartbeat(integration, own, escalations)
         elif any(each.escalation_chain_id for each in own):
             problem = "The routes for direct paging were not imported."
             advice = "To page somebody manually, select “Declare an incident” or “Add a responder”."
@@ -53,7 +54,7 @@ def _rules(
     *,
     is_alone: bool,
 ) -> Iterator[model.ImportedRule]:
-    if imported is None and not is_alone:
+    if imported is None and not is_alone and integration.type != "inbound_email":  # that has its own finding
         problem = "It has no URL of its own, so its routes match only alerts that name the integration."
         advice = f'Add the label {INTEGRATION_LABEL}="NAME" in its sender, with the name that is listed here.'
         findings.append(_finding(integration, problem, advice))
@@ -110,6 +111,19 @@ def _convert_expression(integration: shapes.GrafanaIntegration, route: shapes.Gr
     if route.routing_type == "jinja2":
         return parse_routing_template(route.routing_regex, integration.type)
     return parse_routing_regex(route.routing_regex)
+
+
+def _report_held_heartbeat(
+    integration: shapes.GrafanaIntegration,
+    routes: Sequence[shapes.GrafanaRoute],
+    escalations: Sequence[model.ImportedEscalation],
+) -> Iterator[model.ImportFinding]:
+    defaults = {route.escalation_chain_id for route in routes if route.is_the_last_route}
+    first_steps = (chain.steps[0] for chain in escalations if chain.id in defaults and chain.steps)
+    if integration.link and any(step.threshold for step in first_steps):
+        problem = "Its default route waits for several alerts, so a missed heartbeat alone would page nobody."
+        advice = 'If it sends heartbeats, add an earlier route with the matcher opsgenie:alias=~"heartbeat:.*".'
+        yield _finding(integration, problem, advice)
 
 
 def _report_caveat(name: str, expression: RouteExpression) -> Iterator[model.ImportFinding]:

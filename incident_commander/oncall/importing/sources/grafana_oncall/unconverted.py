@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 
 from incident_commander.alerts.grafana_oncall.integrations import Integration
+from incident_commander.core.alert import INTEGRATION_LABEL
 from incident_commander.oncall.importing.model import ImportFinding
 
 from ..missing import build_email_finding, build_webhook_finding
@@ -32,7 +33,9 @@ def list_grafana_omissions(
     """Yield a finding for each email integration, unconverted template and enabled outgoing webhook."""
     for integration in integrations:
         if integration.type == "inbound_email":
-            yield build_email_finding(integration.title)
+            finding = build_email_finding(integration.title)
+            label = f'To keep its routes, add the label {INTEGRATION_LABEL}="NAME", with the name that is listed here.'
+            yield finding.updated({"advice": f"{finding.advice} {label}"})
         converted = _list_converted_templates(imported.get(integration.id))
         for template, (problem, advice) in _TEMPLATES.items():
             if integration.templates.get(template) and template not in converted:
