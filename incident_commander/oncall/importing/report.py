@@ -106,7 +106,7 @@ class ImportReport(Value):
                 subjects += problem.subjects
         if subjects:
             names = format_shortened_list(list(dict.fromkeys(subjects)), MAX_SUMMARY_DIFFERENCES)
-            points.append(f"Incident Commander lacks features that you use for {names}.")
+            points.append(f"These use features that Incident Commander lacks: {names}.")
         if problems := sum(len(group.problems) for group in self.urgent):
             points.append(f"The details list {format_count(problems, 'finding')} that can affect paging.")
         return points

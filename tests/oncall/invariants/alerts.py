@@ -8,7 +8,7 @@ from hypothesis.stateful import initialize, precondition, rule
 from incident_commander.core.alert import DECLARED_SOURCE
 
 from .model import Model
-from .organisation import DECLARED, LABELS, RANK, SERVICES, SILENCES, UNRELIABLE, keys, severities
+from .organisation import BRIEF_ALERT, DECLARED, LABELS, RANK, SERVICES, SILENCES, UNRELIABLE, keys, severities
 
 
 class Alerts(Model):
@@ -48,7 +48,10 @@ class Alerts(Model):
         if key == DECLARED:  # it has no sender, and ends when its incident is closed
             return
         self.run(self.team.resolve(key))
-        if self.is_owed_a_message(key):
+        # A late refusal wakes nobody else for an alert that was named, fired for a while, and is over.
+        is_brief = self.team.now - self.firing[key].began_at <= BRIEF_ALERT
+        is_named = any(not message.is_missed for message in self.list_naming_messages(key, self.firing[key]))
+        if self.is_owed_a_message(key) and (is_brief or not is_named):
             self.resolved.append((key, self.firing[key]))
         incident = self.firing.pop(key).incident
         self._follow_left_over_alerts(incident)

@@ -3,7 +3,7 @@
 from hypothesis.stateful import invariant
 
 from .model import Model
-from .organisation import LABELS, LONGEST_WAIT, RANK, SERVICES, Chain
+from .organisation import LONGEST_WAIT, RANK, Chain
 from .timetable import Timetable
 
 RESPONDER_ROUNDS = 3
@@ -40,8 +40,7 @@ class Checks(Model):
         self.resolved = [(key, alert) for key, alert in self.resolved if not self._is_muted_now(key, alert)]
         owed = [(key, alert) for key, alert in self.firing.items() if self.is_owed_a_message(key)]
         for key, alert in (*owed, *self.resolved):
-            name = f"{LABELS.get(key, {}).get('alertname', key)} on {SERVICES[key]}"
-            naming = [each for each in self.team.received if each.at >= alert.began_at and name in each.text]
+            naming = self.list_naming_messages(key, alert)
             if any(not each.is_missed for each in naming):
                 self.reached["a later alert is named after an acknowledgement"] += alert.acknowledged
                 self.reached["an alert is named again after a late refusal"] += naming[0].is_missed

@@ -238,6 +238,11 @@ class Model(RuleBasedStateMachine):
         is_seen = alert.seen or (alert.predates_pause and self.is_paused(alert.incident))
         return alert.severity == "critical" and not is_seen and self.is_heard(key) and not self.is_held(key)
 
+    def list_naming_messages(self, key, alert):
+        """Return the messages that have named an alert since it began to fire."""
+        name = f"{LABELS.get(key, {}).get('alertname', key)} on {SERVICES[key]}"
+        return [message for message in self.team.received if message.at >= alert.began_at and name in message.text]
+
     def note_arrival(self, key, severity, *, was_escalating=False):
         """Note that an alert has begun to fire in an incident, or has changed its severity."""
         incident, route, now = self.incident(key).id, self.route(key, severity, at_any_hour=True), self.team.now

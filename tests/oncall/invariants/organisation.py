@@ -91,6 +91,7 @@ def chains(on_call, lead):
 
 
 LONGEST_WAIT = timedelta(minutes=5)
+BRIEF_ALERT = timedelta(seconds=30)
 CLOSING_SILENCES = timedelta(hours=4)
 RANK = {"low": 0, "medium": 1, "high": 2, "critical": 3}
 SERVICES = {"A": "shop", "B": "shop", "C": "db", "D": "db", "E": "batch", "F": "shop", "G": "shop"}
