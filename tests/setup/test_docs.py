@@ -69,11 +69,16 @@ def test_the_telemetry_files_shown_are_valid_files(tmp_path: Path) -> None:
 
 
 def test_the_notification_routes_shown_are_valid(tmp_path: Path) -> None:
-    example, with_a_team = shown("how-to/paging.md", "toml")
+    example, with_a_team, with_steps, with_urgent_rules = shown("how-to/paging.md", "toml")
     (tmp_path / "notify.toml").write_text(example)
     assert load_routing(tmp_path / "notify.toml").routes[1].then == ("ben", "ana")
     (tmp_path / "notify.toml").write_text(example.partition("[[routes]]")[0] + with_a_team)
     assert load_routing(tmp_path / "notify.toml").routes[0].then == ("ben", "leads")
+    teams = with_a_team.partition("[[routes]]")[0] + 'support = ["ana", "ben"]\n'
+    (tmp_path / "notify.toml").write_text(example.partition("[[routes]]")[0] + teams + with_steps)
+    assert load_routing(tmp_path / "notify.toml").routes[0].takes_turns
+    (tmp_path / "notify.toml").write_text(with_urgent_rules)
+    assert [step.rules for step in load_routing(tmp_path / "notify.toml").routes[0].steps] == ["ordinary", "urgent"]
 
 
 def test_the_schedules_shown_are_valid(tmp_path: Path) -> None:
