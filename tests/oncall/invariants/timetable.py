@@ -1,4 +1,4 @@
-"""Says which pages of an escalation are due, by the rules in docs/how-to/paging.md."""
+"""Says which pages of an escalation are due, by the rules in docs/reference/paging.md."""
 
 from dataclasses import dataclass
 from datetime import datetime, timedelta
