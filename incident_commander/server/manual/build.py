@@ -14,16 +14,19 @@ import sys
 import tempfile
 from pathlib import Path
 
-from incident_commander.core.settings import PROJECT
+from incident_commander.core.settings import PACKAGE, PROJECT
 from incident_commander.web.ui.hosting.build import BASE_PLACEHOLDER, KEPT_BUILDS
 from incident_commander.web.ui.hosting.cache import BuildFailed, hold_file_lock
 from incident_commander.web.ui.hosting.children import run_child
+from incident_commander.web.ui.hosting.tools import open_install_command
 
 from .moved import build_redirects
 from .sources import ManualSources
 
 STEP_SECONDS = 300
 """The timeout for each of the two steps: installing Zensical and building the site."""
+RELEASED_MANUAL = PACKAGE / "built/manual"
+"""The built site, with each file compressed. Only a release's wheel has this folder."""
 
 _PINNED = Path(__file__).with_name("requirements.txt")
 _COLOUR = re.compile(r"\x1b\[[\d;]*m")
@@ -39,6 +42,8 @@ def ensure_manual_built(cache: Path, top: Path = PROJECT) -> Path:
     Raises:
         BuildFailed: The site is not in `cache` and could not be built.
     """
+    if top == PROJECT and RELEASED_MANUAL.is_dir():
+        return RELEASED_MANUAL
     try:
         sources = ManualSources(top)
         version = hashlib.sha256(repr((sources.files, _PINNED.read_bytes())).encode()).hexdigest()
@@ -73,10 +78,10 @@ def build_site(sources: ManualSources, site: Path, *, strict: bool = False) -> N
             (project / name).parent.mkdir(parents=True, exist_ok=True)
             (project / name).write_bytes(content)
         if importlib.util.find_spec("zensical") is None:
-            install = ["pip", "install", "--quiet", "--no-cache-dir", "--no-user", "--no-compile", "--no-deps"]
-            pinned = ["--require-hashes", "--only-binary=:all:", "--target=tools", "-r", str(_PINNED)]
-            _run(project, [*install, *pinned], "pip could not install Zensical for the manual; check PIP_INDEX_URL")
-        _run(project, ["zensical", "build", *(["--strict"] if strict else [])], "the manual could not be built")
+            with open_install_command(_PINNED, project / "tools") as install:
+                _run(project, install, "pip could not install Zensical for the manual; check PIP_INDEX_URL")
+        build = [sys.executable, "-m", "zensical", "build", *(["--strict"] if strict else [])]
+        _run(project, build, "the manual could not be built")
         (project / "site/404.html").write_text(_NOT_FOUND)
         for old, new in build_redirects().items():  # for a copy of the site on a plain web server
             (project / "site" / old).parent.mkdir(parents=True, exist_ok=True)
@@ -84,11 +89,10 @@ def build_site(sources: ManualSources, site: Path, *, strict: bool = False) -> N
         (project / "site").rename(site)
 
 
-def _run(project: Path, module: list[str], failure: str) -> None:
+def _run(project: Path, command: list[str], failure: str) -> None:
     # The build needs none of the settings, and some of them are secrets.
     environment = {name: value for name, value in os.environ.items() if not name.startswith("IC_")}
     environment |= {"PYTHONPATH": str(project / "tools")}
-    command = [sys.executable, "-m", *module]
     try:
         done = run_child(command, cwd=project, env=environment, timeout_seconds=STEP_SECONDS)
     except subprocess.TimeoutExpired as error:

@@ -1,47 +1,132 @@
-"""The package as users install it: in an empty folder, with an empty home and no checkout."""
+"""The package as users install it: in an empty folder, with an empty home and no checkout.
 
-import contextlib
+`scripts/release` runs one of these tests on the files that it has made, and passes their folder as RELEASE_FOLDER.
+"""
+
 import os
+import re
+import shutil
+import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 
-from tests.e2e.conftest import Viewer
-from tests.e2e.test_demo import run as run_demo
-from tests.running import require_program
+from tests.e2e.conftest import chromium
+from tests.running import REPOSITORY, require_program
 
-from .conftest import TOOLS, run, visit_all_pages
+from .conftest import TOOLS, run
 
-pytestmark = [pytest.mark.e2e, pytest.mark.full]
+pytestmark = [pytest.mark.e2e, pytest.mark.full, pytest.mark.timeout(1200)]
+
+MAX_INSTALLED_BYTES = 500e6
+"""The limit for an environment without extras, including its bytecode."""
+NAMESPACES = ("unshare", "--map-root-user", "--net", "--mount")
+ISOLATE = 'ip link set lo up && mount --bind "$0" "$0" && mount -o remount,bind,ro "$0" && exec "$@"'
+"""A shell command that switches on the loopback interface, makes a folder read-only, and runs a command."""
 
 
-@pytest.mark.parametrize("source", ["wheel", "git"])
-@pytest.mark.parametrize("installer", ["pip", "uvx", "pipx"])
-def test_it_runs_in_an_empty_folder(browser, start, checkout, tmp_path, port, installer, source):
-    home, folder = tmp_path / "home", tmp_path / "an empty folder"
-    home.mkdir()
-    user = {"HOME": home, "XDG_CACHE_HOME": home / ".cache", "XDG_DATA_HOME": home / "data", "PATH": os.defpath}
-    package = f"git+{checkout.as_uri()}"
-    if source == "wheel":
-        run(checkout, TOOLS / "hatchling", "build", "--target", "wheel")
-        (package,) = checkout.glob("dist/*.whl")
+class User:
+    """Somebody with an empty home, who runs the server in an empty folder."""
+
+    def __init__(self, top: Path) -> None:
+        self.home, self.folder = top / "home", top / "an empty folder"
+        self.home.mkdir()
+        self.folder.mkdir()
+        self.variables = {
+            "HOME": self.home,
+            "XDG_CACHE_HOME": self.home / ".cache",
+            "XDG_DATA_HOME": self.home / "data",
+            "XDG_BIN_HOME": self.home / ".local/bin",
+            "PATH": os.defpath,
+        }
+
+    def run(self, *command: object) -> str:
+        return run(self.home, *command, **self.variables)
+
+    def install_with_pip(self, *arguments: object) -> Path:
+        """Install into the user's virtual environment, and return the path of `incident-commander`."""
+        if not (self.home / "venv").exists():
+            self.run(sys.executable, "-m", "venv", "--without-pip", "venv")
+        self.run(TOOLS / "pip", "--python", "venv", "install", *arguments)
+        return self.home / "venv/bin/incident-commander"
+
+    def check_size(self) -> None:
+        size = int(self.run("du", "-sk", "venv").split()[0]) * 1024
+        print(f"\nWithout extras, the environment takes {size / 1e6:.0f} MB.")
+        assert size < MAX_INSTALLED_BYTES
+
+    def check_product(
+        self, *command: object, isolation: tuple[object, ...] = (), options: tuple[str, ...] = ()
+    ) -> None:
+        """Use the server in a browser, and then run some other commands."""
+        program = ["env", *(f"{name}={value}" for name, value in self.variables.items()), *command]
+        visit = [sys.executable, "-m", "tests.e2e.hosting.first_start", *options, "--", *program]
+        browser = shutil.which(chromium())
+        print(run(self.folder, *isolation, *visit, PYTHONPATH=REPOSITORY, CHROMIUM=browser))
+        assert [path.name for path in self.folder.iterdir()] == [".data"]
+        export = "scenario export memory_leak --seed 3 --out case"
+        for words in ("--help", "settings", "migrate", "ledger verify", export):
+            run(self.folder, *program, *words.split())
+        assert "memory" in run(self.folder, *program, "diagnose", "case")
+
+
+@pytest.fixture
+def user(tmp_path) -> User:
+    chromium()  # Skip before the installation if there is no browser.
+    return User(tmp_path)
+
+
+@pytest.fixture(scope="module")
+def release(tmp_path_factory) -> Path:
+    """The folder with a release's wheel and its requirements."""
+    if made := os.environ.get("RELEASE_FOLDER"):
+        return Path(made)
+    folder = tmp_path_factory.mktemp("release")
+    run(REPOSITORY, sys.executable, "packaging/build_wheel.py", folder)
+    return folder
+
+
+@pytest.mark.parametrize("installer", ["pip", "uv", "pipx"])
+def test_a_release_runs_without_node_or_a_network(user, release, tmp_path, installer):
     if installer == "pip":
-        run(home, sys.executable, "-m", "venv", "--without-pip", "venv")
-        run(home, TOOLS / "pip", "--python", "venv", "install", package, **user)
-        assert int(run(home, "du", "-sk", "venv").split()[0]) * 1024 < 500e6
-        command = [home / "venv/bin/incident-commander"]
+        user.install_with_pip("--no-deps", "--require-hashes", "-r", REPOSITORY / "requirements.txt")
+        command = user.install_with_pip("--no-deps", *release.glob("*.whl"))
+        user.check_size()
+        user.install_with_pip("--no-deps", "--require-hashes", "-r", release / "requirements.txt")
+        user.run(TOOLS / "pip", "--python", "venv", "check")
+    else:
+        (recipe,) = re.findall(
+            rf"(?m)^ +({installer} .*\.whl.*)$", (REPOSITORY / "docs/running/install.md").read_text()
+        )
+        path = os.pathsep.join([os.defpath, os.path.dirname(require_program(installer))])
+        run(release, "sh", "-c", recipe, **user.variables | {"PATH": path})
+        command = user.home / ".local/bin/incident-commander"
+
+    user.variables["PATH"] = tmp_path / "no programs"
+    user.check_product(command, isolation=build_isolation(user.home), options=("--sub-path",))
+    assert list(tmp_path.glob("**/tools/*.lock")) == [], "The server tried to build the pages or the manual."
+
+
+@pytest.mark.parametrize("installer", ["pip", "uvx", "pipx"])
+def test_a_git_url_builds_its_own_pages(user, checkout, installer):
+    package = f"git+{checkout.as_uri()}"
+    if installer == "pip":
+        command = [user.install_with_pip(package)]
+        user.check_size()
     elif installer == "pipx":
-        run(home, require_program("pipx"), "install", package, **user)
-        command = [home / ".local/bin/incident-commander"]
+        user.run(require_program("pipx"), "install", package)
+        command = [user.home / ".local/bin/incident-commander"]
     else:
         command = [require_program("uvx", "pipx && pipx install uv"), "--from", package, "incident-commander"]
+    user.check_product(*command)
 
-    url = f"http://127.0.0.1:{port}"
-    start(folder, *command, "up", "--port", port, ready=f"{url}/health/ready", **user)
-    visit_all_pages(browser, url)
-    with contextlib.closing(Viewer(browser, url)) as viewer:
-        run_demo(viewer.open("/demo"))
-    assert [path.name for path in folder.iterdir()] == [".data"]
-    for words in ("--help", "settings", "migrate", "ledger verify", "scenario export memory_leak --seed 3 --out case"):
-        run(folder, *command, *words.split(), **user)
-    assert "memory" in run(folder, *command, "diagnose", "case", **user)
+
+def build_isolation(read_only: Path) -> tuple[object, ...]:
+    """Return the prefix that runs a command with only a loopback interface, and with a folder that it cannot change."""
+    prefix = (*NAMESPACES, "sh", "-c", ISOLATE, read_only)
+    if shutil.which("unshare") and subprocess.run([*prefix, "true"]).returncode == 0:
+        print("The server runs in a network namespace with only loopback, and its installation is read-only.")
+        return prefix
+    print("NOT CHECKED: This system allows no namespaces, so the server has a network and a writable installation.")
+    return ()

@@ -21,6 +21,8 @@ from .node import prepare_node_environment
 BASE_PLACEHOLDER = "/__base_path__"
 """The sub-path that the pages are built for. The server replaces this placeholder with the actual sub-path."""
 KEPT_BUILDS = 10
+RELEASED_PAGES = PACKAGE / "built/pages"
+"""The built pages, with each file compressed. Only a release's wheel has this folder."""
 
 _SOURCES = ("rxconfig.py", "reflex.lock/*", "assets/**/*", "incident_commander/**/*")
 _BUILD_VARIABLES = ("REFLEX_API_URL", "REFLEX_TRANSPORT", "VITE_")
@@ -43,14 +45,21 @@ def ensure_pages_built(cache: Path, api_url: str = "") -> Path:
         with hold_file_lock(cache / "tools/build.lock") as lock:
             if not pages.exists():
                 _publish(_build(cache, lock, variables), pages)
-    if os.access(pages, os.W_OK):
+    if pages != RELEASED_PAGES and os.access(pages, os.W_OK):
         os.utime(pages)
     return pages
 
 
 def locate_pages_folder(cache: Path, variables: Mapping[str, str]) -> Path:
     """Return the folder of this version's pages, which exists only if they have been built."""
+    if RELEASED_PAGES.is_dir() and not list_build_variables(variables):
+        return RELEASED_PAGES
     return cache / "pages" / hash_build_inputs(PACKAGE.parent, variables)[:16]
+
+
+def list_build_variables(variables: Mapping[str, str]) -> list[tuple[str, str]]:
+    """Return the names and values of the environment variables that change the built pages."""
+    return sorted(item for item in variables.items() if item[0].startswith(_BUILD_VARIABLES))
 
 
 def hash_build_inputs(checkout: Path, variables: Mapping[str, str]) -> str:
@@ -58,7 +67,7 @@ def hash_build_inputs(checkout: Path, variables: Mapping[str, str]) -> str:
 
     `checkout` is the folder that contains the package.
     """
-    settings = sorted(item for item in variables.items() if item[0].startswith(_BUILD_VARIABLES))
+    settings = list_build_variables(variables)
     digest = hashlib.sha256(repr((version("reflex"), version("reflex-base"), settings)).encode())
     for path in sorted(path for pattern in _SOURCES for path in checkout.glob(pattern)):
         if path.is_file() and path.parent.name != "__pycache__":

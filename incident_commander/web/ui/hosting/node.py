@@ -16,6 +16,7 @@ from incident_commander.core.settings import read_settings
 
 from .cache import BuildFailed, get_cache_folder, hold_file_lock
 from .children import run_child
+from .tools import open_install_command
 
 _PINNED = Path(__file__).with_name("node-requirements.txt")
 _MIN_NODE_VERSION = (22, 22)
@@ -66,9 +67,8 @@ def _install_node(tools: Path) -> Path:
             download = tools / "node-download"
             if download.exists():
                 shutil.rmtree(download)
-            pip = [sys.executable, "-m", "pip", "install", "--quiet", "--no-cache-dir", "--no-user", "--require-hashes"]
-            command = [*pip, "--no-compile", "--only-binary=:all:", f"--target={download}", "-r", str(_PINNED)]
-            done = run_child(command, pass_fds=[lock])
+            with open_install_command(_PINNED, download) as command:
+                done = run_child(command, pass_fds=[lock])
             if done.returncode:
                 raise BuildFailed(
                     f"{done.stderr}pip could not install Node.js to build the pages; check PIP_INDEX_URL, "

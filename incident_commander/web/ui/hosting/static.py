@@ -44,15 +44,16 @@ class StaticPages:
         self, folder: Path, base_path: str, route_of: Callable[[str], str | None], *, first_screens: bool = False
     ) -> None:
         self._route_of = route_of
+        paths = {path.with_name(path.name.removesuffix(".gz")) for path in folder.rglob("*") if path.is_file()}
         self._files = {
             f"/{path.relative_to(folder).as_posix()}": _read(path, base_path)
-            for path in folder.rglob("*")
-            if path.is_file() and path.suffix != ".gz" and path.name != FIRST_SCREEN_FILE
+            for path in sorted(paths)
+            if path.name != FIRST_SCREEN_FILE
         }
         self._first_screens = {
             f"/{path.parent.relative_to(folder).as_posix()}": _read(path, base_path)
-            for path in folder.rglob(FIRST_SCREEN_FILE)
-            if first_screens
+            for path in paths
+            if first_screens and path.name == FIRST_SCREEN_FILE
         }
         # The card of a notification is not part of the build, so it needs a name for the typeface that has no hash.
         if typeface := next((file for name, file in self._files.items() if "/inter-latin-wght" in name), None):
@@ -85,11 +86,16 @@ class StaticPages:
 
 
 def _read(path: Path, base_path: str) -> _File:
-    content = path.read_bytes().replace(BASE_PLACEHOLDER.encode(), base_path.encode())
+    """Read a file. If it does not exist, read its `.gz` file, which is the only form that a release's wheel has."""
+    compressed = None if path.exists() else path.with_name(f"{path.name}.gz").read_bytes()
+    built = path.read_bytes() if compressed is None else gzip.decompress(compressed)
+    content = built.replace(BASE_PLACEHOLDER.encode(), base_path.encode())
+    if compressed is None or content != built:
+        compressed = gzip.compress(content, 6)
     media_type = "text/javascript" if path.suffix == ".js" else mimetypes.guess_type(path)[0]
     backend = urlsplit(os.environ.get("REFLEX_API_URL", ""))._replace(path="").geturl()
     # Reflex's client evaluates callbacks, and so does `wait_for_function` in users' Playwright tests.
     policy = build_content_policy(
         "'unsafe-eval'", *hash_inline_scripts(content if path.suffix == ".html" else b""), backend=backend
     )
-    return _File(gzip.compress(content, 6), media_type, f'W/"{hashlib.sha256(content).hexdigest()[:32]}"', policy)
+    return _File(compressed, media_type, f'W/"{hashlib.sha256(content).hexdigest()[:32]}"', policy)
