@@ -35,7 +35,7 @@ def processes():
 
 @pytest.fixture(scope="session")
 def long_computation():
-    """For a test that computes for seconds, such as one that simulates or replays a whole incident."""
+    """For a test, or a file of tests, that computes for seconds, for example by simulating a whole incident."""
 
 
 @pytest.fixture(scope="session")

@@ -8,6 +8,8 @@ import pytest
 from .renamed_services.decisions import decisions_about
 from .renamed_services.systems import SYSTEMS
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 RELEASED = json.loads((Path(__file__).with_name("renamed_services") / "version_0_4.json").read_text())
 ALSO_FOR_NEW_NAMES = {"route pages", "route pages a warning", "rule denies", "rule asks", "maintenance asks"}
 """What can only page more people or restrict an action also applies under the service's other names."""

@@ -23,7 +23,7 @@ from incident_commander.platforms.hosts.client.ssm import SsmTransport
 from .private_host import APP_LOG, PROBE, private_host
 from .ssm_emulator import ACCOUNT, LOST, REGION, ssm_emulator
 
-pytestmark = pytest.mark.loopback
+pytestmark = [pytest.mark.loopback, pytest.mark.usefixtures("long_computation")]
 ANSWERED = {"Status": "Success", "StandardOutputContent": "answer"}
 
 

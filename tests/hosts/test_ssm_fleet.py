@@ -18,7 +18,7 @@ from incident_commander.platforms.hosts.tools.collecting import collect_host_fac
 from ..platforms.hosts.telemetry.fleets import NOW, Host, System, T, chunk, listens, unit
 from .ssm_emulator import AGENT_ERRORS, REGION, failed_with, ssm_emulator
 
-pytestmark = pytest.mark.loopback
+pytestmark = [pytest.mark.loopback, pytest.mark.usefixtures("long_computation")]
 LOG = "/var/log/shop.log"
 
 

@@ -16,6 +16,8 @@ from incident_commander.web.views.terminal.case_text import WIDTH, format_case_r
 
 from ..telemetry.case_folder.cases import small_case
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 HUGE_OR_NAN = st.sampled_from(("1" + "0" * 400, "NaN"))
 SERVICES = ("orders", "frontend", "stock", "mail", "bank")
 STRANGE: st.SearchStrategy[JsonValue] = st.one_of(

@@ -13,6 +13,8 @@ from incident_commander.oncall.trial_mode.switch import TrialModeSwitch
 from incident_commander.web.views.incident.timeline import build_timeline_rows
 from tests.oncall.team import team
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 ROUTES = """
 [[routes]]
 services = "sandbox"

@@ -44,6 +44,8 @@ from ..fixes.consensus.ballot_box import NOW
 from ..trial_mode import set_trial_mode
 from .scripted import CATALOGUE, DENIED, ORDERS, Gauges, Hands, ScriptedIncident, StillClock
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 ACTIONS = ("restart", "grow_storage", "scale_out")
 ALLOW = Rule(id="any", actions=ACTIONS, decision="allow")
 FOR_RISKS = Rule(id="ahead", actions=ACTIONS, decision="allow", risks=True)

@@ -6,6 +6,8 @@ from . import archive, systems
 from .discovery_scores import score_discovery
 from .replay import replay
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 
 @pytest.mark.parametrize("name", systems.recorded_names())
 def test_every_scenario_is_recorded(name):
@@ -14,7 +16,6 @@ def test_every_scenario_is_recorded(name):
     assert (system.folder / archive.NAME).stat().st_size < archive.MOST_BYTES
 
 
-@pytest.mark.usefixtures("long_computation")
 @pytest.mark.parametrize(
     ("name", "scenario"),
     [("chat", "dns-record-missing"), ("filestore", "etcd-password-rotated"), ("webmail", "slow-database-link")],

@@ -19,6 +19,8 @@ from .replay import ReplayFailed, replay
 from .reports import replay_text
 from .toy import ALERTED, LOG, OFF, ON, START, toy_recording, toy_system
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 
 async def test_the_sources_see_only_what_had_happened_by_their_moment(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch

@@ -11,6 +11,8 @@ from .endpoints import services_of, turn
 from .long_conversation import NO_FORCING, NO_TEMPERATURE, WRONG_SIGNATURE, LongConversation, PromptCache, signature
 from .model_server import HttpError, model_server
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 LOOK = ToolUse(name="search_logs", input={})
 NO_TOOLS_WITH_EFFORT = (
     "Function tools with reasoning_effort are not supported for gpt-5.6 in /v1/chat/completions. "

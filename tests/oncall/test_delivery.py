@@ -16,6 +16,8 @@ from incident_commander.oncall.pager_testing import TooManyTests
 from ..telemetry.json_server import Reply, json_server
 from .team import MONDAY_NOON, Team, team
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 SEND = Channel.send
 CHAIN = '[[routes]]\nnotify = "ana"\nthen = "ben"\ntake_within_minutes = 10'
 

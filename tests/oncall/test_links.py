@@ -20,6 +20,8 @@ from ..web.api.operations import MockedOperations
 from ..web.ui import story
 from .team import team
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 ROUTES = '[[routes]]\nnotify = ["ana", "chat"]\nthen = "ben"\ntake_within_minutes = 1\n'
 FORM = {"Origin": "null", "Content-Type": "application/x-www-form-urlencoded"}
 

@@ -2,6 +2,8 @@
 
 from unittest.mock import Mock
 
+import pytest
+
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.llm.investigation import ModelFix
 from incident_commander.core.store.manual_changes import record_manual_change
@@ -22,6 +24,8 @@ from ..incidents.scripted import plan, vote_for
 from ..web.ui import story
 from .team import team
 from .test_paging import ANA, BEN, CHAIN, CY, DATABASES, STEPS
+
+pytestmark = pytest.mark.usefixtures("long_computation")
 
 TO_ANA, TO_BEN = (f"{name}: CRITICAL, the model's conclusion" for name in ("ana", "ben"))
 

@@ -13,6 +13,8 @@ from incident_commander.oncall.silences import IncidentSilenceAsked, silence_inc
 
 from .team import PEOPLE, team
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 CHAIN = '[[routes]]\nnotify = "ana"\nthen = ["ben", "cy"]\ntake_within_minutes = 1\n'
 WARNINGS_TO_CHAT = '[[routes]]\nseverities = "medium"\nnotify = "chat"\n'
 DATABASES = '[[routes]]\nservices = "db-*"\nnotify = "dba"\nthen = "cy"\ntake_within_minutes = 1\n'

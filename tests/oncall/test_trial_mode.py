@@ -18,6 +18,8 @@ from ..trial_mode import set_trial_mode
 from ..web.api.operations import MockedOperations
 from .team import PEOPLE, team
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 ROUTES = """
 routes = [
   { services = "batch", notify = [] },

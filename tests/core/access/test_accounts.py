@@ -17,6 +17,8 @@ from tests.web.api.acting import TOKEN
 
 from .team import PASSWORD, name_of, team_in
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 GRACE = {"name": " gRACE", "password": PASSWORD}
 STOP = {"on": True, "reason": "stop"}
 

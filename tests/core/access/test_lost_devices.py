@@ -11,6 +11,8 @@ from tests.oncall.push_service import PushService
 
 from .team import PASSWORD, team_in
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 ROUTES = """
 people.ana = { notify = [], account = "Ana" }
 people.ben = { notify = "json://ben.example", account = "Ben" }

@@ -29,6 +29,8 @@ from incident_commander.core.store.migrations import downgrade_schema
 
 from .databases import NOON, Home, alert, incident, new_event, opened, url_of
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 ROOT = Path(__file__).parents[3]
 
 

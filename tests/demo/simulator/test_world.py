@@ -18,6 +18,8 @@ from incident_commander.demo.simulator.volumes import MAX_VOLUME_FACTOR
 from incident_commander.demo.simulator.world import World
 from tests.demo.simulator.worlds import build_world
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 NAMES = [scenario.name for scenario in load_scenarios()]
 
 
@@ -39,7 +41,6 @@ def same(one: World, other: World) -> bool:
     )
 
 
-@pytest.mark.usefixtures("long_computation")
 @pytest.mark.parametrize("name", NAMES)
 def test_the_same_seed_gives_the_same_world_regardless_of_step_size(name: str) -> None:
     at_once, by_steps = build_world(name, 7), build_world(name, 7)
@@ -112,7 +113,6 @@ def test_a_service_exports_only_what_applies_to_it() -> None:
     assert "memory_utilization" not in exported["card-processor"]
 
 
-@pytest.mark.usefixtures("long_computation")
 @pytest.mark.parametrize("name", NAMES)
 def test_the_hour_before_a_run_starts_is_quiet(name: str) -> None:
     for seed in range(3):
@@ -131,7 +131,6 @@ SOME_ARGUMENT = st.one_of(
 )
 
 
-@pytest.mark.usefixtures("long_computation")
 @settings(max_examples=60, deadline=None)
 @given(
     name=st.sampled_from(get_args(ActionName)),

@@ -15,6 +15,8 @@ from incident_commander.diagnosis.anomalies import streaming
 from incident_commander.diagnosis.anomalies.screening import THRESHOLD, screen_series
 from incident_commander.diagnosis.anomalies.streaming import ALARM_SCORE, StreamingDetector
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 STEP_SECONDS = 300.0
 DAY_ROWS = 288
 Numbers = npt.NDArray[np.floating]

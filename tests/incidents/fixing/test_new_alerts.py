@@ -17,6 +17,8 @@ from tests.fixes.consensus.ballot_box import INCIDENT, NOW
 from ..scripted import GATEWAY, LASTS, ORDERS, ScriptedIncident, scripted_incident
 from .test_acting import reason
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 Course = Callable[[float], float]
 
 

@@ -12,6 +12,8 @@ from ..scripted import SCALED
 from .investigated import call
 from .ledgers import START, event, status, write
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 __all__ = ["desk", "idle"]
 
 PERIOD = parse_reporting_period("all", START)

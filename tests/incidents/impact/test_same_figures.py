@@ -30,6 +30,8 @@ from tests.web.ui.recorded import FILES, kept
 
 from .ledgers import START, compared, costs_set, incident, priced, write
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 __all__ = ["served"]
 
 HOSTILE = "<img src=x> | **bold** [a](https://example.com) `x`\n# big"

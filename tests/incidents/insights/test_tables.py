@@ -34,6 +34,8 @@ from tests.web.api.served import Served
 
 from .month import DISK, TASK, Happening, build_month, build_routing, on, store
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 __all__ = ["served"]
 
 NOVEMBER = "/ops/insights?window=2026-11"

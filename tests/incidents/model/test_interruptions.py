@@ -34,6 +34,8 @@ from .test_disagreement import trust_fully
 from .test_proposals import RESTART, desk, idle  # noqa: F401
 from .test_steps import POOL, STEPS, Killed, approve, list_calls, waiting  # noqa: F401
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 HOUR = timedelta(hours=1)
 
 

@@ -42,6 +42,8 @@ from tests.web.ui.story import DIAGNOSIS, alert
 
 from ..scripted import CATALOGUE, ORDERS, SCALED, ScriptedIncident, plan, scripted_incident
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 RESTART = CATALOGUE.action("restart", ORDERS)
 OPINIONS = (
     AgentOpinion(agent="detection", stance="supports", reason="It acts where the problem started."),

@@ -29,6 +29,8 @@ from tests.platforms.hosts.actions.scripted_probe import ScriptedFleet, Scripted
 from ..scripted import CATALOGUE, GATEWAY, ORDERS, SCALED, plan
 from .test_proposals import RESTART, desk, idle  # noqa: F401
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 POOL = CATALOGUE.action("raise_pool", GATEWAY)
 WARNING = "Open carts are lost."
 STEPS = join_plans([plan(SCALED), plan(POOL), plan(RESTART).updated({"warnings": (WARNING,)})])

@@ -27,6 +27,8 @@ from tests.telemetry.prometheus.past import remembering
 
 from ..serving import first, post
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 ANYWHERE = Rights.of(["responder"], {})
 
 

@@ -15,6 +15,8 @@ from incident_commander.oncall.trial_mode.switch import TrialModeSwitch
 from ..duty.away import AwayTeam
 from ..team import team
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 ROUTES = 'routes = [{ notify = ["ana", "chat"], then = "ben", take_within_minutes = 5 }]'
 PAGED = ["ana: CRITICAL, needs you", "chat: CRITICAL, needs you"]
 ESCALATED = ["ben: CRITICAL, not acknowledged"]

@@ -12,6 +12,8 @@ from incident_commander.oncall.trial_mode.switch import TrialModeSwitch
 
 from ..team import PEOPLE, team
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 MORE_PEOPLE = f"""{PEOPLE}
 people.eve.notify = "json://eve.example"
 people.eve.then = [{{ after_minutes = 2, notify = "json://eve-phone.example" }}]

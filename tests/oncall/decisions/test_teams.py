@@ -1,5 +1,7 @@
 """A handover pages the new holder, and one team's acknowledgement does not stop another team's escalation."""
 
+import pytest
+
 from incident_commander.incidents.people.assignment import acknowledge_own_share, record_acknowledgement
 from incident_commander.incidents.people.edits import edit_incident
 from incident_commander.incidents.people.requests import EditAsked
@@ -7,6 +9,8 @@ from incident_commander.oncall.decisions.teams import Responder
 from incident_commander.oncall.routes.routing_file import load_routing
 
 from ..team import team
+
+pytestmark = pytest.mark.usefixtures("long_computation")
 
 CHAIN = '[[routes]]\nnotify = "ana"\nthen = ["ben", "cy"]\ntake_within_minutes = 1\n'
 TWO_TEAMS = f'[[routes]]\nlabels.team = "db"\nnotify = "dba"\nthen = "cy"\ntake_within_minutes = 1\n{CHAIN}'

@@ -14,7 +14,7 @@ from tests.web.api.served import assert_refused
 from .conftest import APPRISE
 from .rotations import page_with, routes, with_two_rotations
 
-pytestmark = APPRISE
+pytestmark = [APPRISE, pytest.mark.usefixtures("long_computation")]
 PATH = "/api/on-call/absences"
 
 

@@ -18,7 +18,7 @@ from tests.oncall.team import team
 from .conftest import APPRISE
 from .rotations import PATH, page_with, routes
 
-pytestmark = APPRISE
+pytestmark = [APPRISE, pytest.mark.usefixtures("long_computation")]
 LONG_MATCHER = 'team=~"(?-i)Platform|afab3a72-d8b7-4de9-bb6f-c308d191df90|4caa572a-1d3e-424b-8838-7968dd91763d"'
 MUTED, TO_ANA = "[[routes]]\nnotify = []", '[[routes]]\nnotify = "ana"'
 

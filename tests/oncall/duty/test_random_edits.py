@@ -15,7 +15,7 @@ from incident_commander.oncall.routes.routing_file import RoutingError
 from .conftest import APPRISE
 from .rotations import page_with, routes, with_two_rotations
 
-pytestmark = APPRISE
+pytestmark = [APPRISE, pytest.mark.usefixtures("long_computation")]
 STEPS = 60
 
 

@@ -13,6 +13,8 @@ from tests.core.store.databases import migrate_from_template
 from .mock_api import KEY, Reply, serving
 from .mock_pagerduty import pagerduty
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 
 @pytest.fixture
 def api(tmp_path, monkeypatch):

@@ -2,10 +2,14 @@
 
 from datetime import timedelta
 
+import pytest
+
 from incident_commander.oncall.importing.sources.opsgenie import SOURCE
 
 from .mock_api import NOW, Reply, imported, problems
 from .mock_opsgenie import SCHEDULE, TEAM, opsgenie, step, user
+
+pytestmark = pytest.mark.usefixtures("long_computation")
 
 MARCH = {"startDate": "2027-03-01T00:00:00Z", "endDate": "2027-03-03T00:00:00Z"}
 

@@ -25,6 +25,8 @@ from tests.core.access.team import team_in
 from . import organisations
 from .organisations import DESIGN_TIME
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 END = DESIGN_TIME + timedelta(days=90)
 TOOLS = {
     "opsgenie": (opsgenie.SOURCE, organisations.opsgenie),

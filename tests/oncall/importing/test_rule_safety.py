@@ -22,6 +22,8 @@ from incident_commander.oncall.matching import RouteCriteria
 from incident_commander.oncall.routes.choosing import choose_routes
 from incident_commander.oncall.routes.documents import parse_routes_document
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 MONDAY = datetime(2027, 1, 4, 12, tzinfo=UTC)
 ON_MONDAYS = (WeeklyWindow(start_minute=0, end_minute=1440, time_zone="UTC"),)
 PEOPLE = tuple(ImportedPerson(id=f"p{number}", name=f"p{number}") for number in range(12))

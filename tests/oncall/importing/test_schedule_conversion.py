@@ -19,6 +19,8 @@ from incident_commander.oncall.importing.conversion.schedules_readings import (
 )
 from incident_commander.oncall.routes.documents import build_routes_document, format_routes_toml, parse_routes_document
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 NOW = datetime(2027, 3, 8, tzinfo=UTC)
 HOUR, DAY, WEEK = timedelta(hours=1), timedelta(days=1), timedelta(weeks=1)
 PEOPLE = {"A": "ana", "B": "ben", "C": "cleo", "D": "dev"}

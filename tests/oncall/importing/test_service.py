@@ -22,6 +22,8 @@ from tests.oncall.duty.rotations import page_with, routes
 from .mock_api import KEY, MockApi, serving
 from .mock_opsgenie import opsgenie
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 SCHEDULE = "Payments schedule"
 
 

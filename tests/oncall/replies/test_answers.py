@@ -16,6 +16,8 @@ from tests.mock_twilio import SID, TOKEN, reply, twilio_url
 from ..decisions.test_approvers import request_approval
 from .conftest import ANA, BEN, PEOPLE, ROUTES
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 ACKNOWLEDGED = "You have acknowledged the incident, and its escalation has stopped."
 TWO_TEAMS = '[[routes]]\nlabels.team = "data"\nnotify = "ben"\nthen = "cy"\n' + ROUTES
 

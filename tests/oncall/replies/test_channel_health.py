@@ -7,6 +7,8 @@ from tests.mock_twilio import NUMBER, reply, twilio_url
 from .conftest import ANA, BEN, PEOPLE
 from .test_answers import ACKNOWLEDGED, names
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 ONLY_BEN = '[[routes]]\nnotify = "ben"\n', f'people.ben.notify = "{twilio_url(BEN)}"\n'
 BLOCKED = "texts are blocked until they send START"
 

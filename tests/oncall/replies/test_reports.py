@@ -10,6 +10,8 @@ from tests.mock_twilio import twilio_url
 from .conftest import ANA, BEN, PEOPLE
 from .test_answers import names
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 
 async def report(shop, page, *statuses, **fields):
     for status in statuses:

@@ -12,6 +12,8 @@ from tests.mock_twilio import twilio_url
 
 from .conftest import ANA
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 TEXT, CALL = twilio_url(ANA), twilio_url(ANA, "?method=call")
 BEN = 'people.ben.notify = "json://ben.example"\n'
 CALLED = f'people.ana.notify = "{CALL}"\n{BEN}'

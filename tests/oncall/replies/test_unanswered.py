@@ -8,6 +8,8 @@ from .conftest import ANA, BEN
 from .test_answers import names
 from .test_reports import report
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 CALL = twilio_url(ANA, "?method=call")
 TWO_CALLS = f'people.ana = {{ notify = "{CALL}", then = [{{ after_minutes = 1, notify = "{CALL}" }}] }}\n'
 ADMIN = 'people.cy.notify = "json://cy.example"\n'

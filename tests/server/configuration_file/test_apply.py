@@ -11,6 +11,8 @@ from incident_commander.server.configuration_file.planning import FilePlanner
 
 from .installations import CANARY, FILES, installed
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 PEOPLE = """
 [routes.people.ana]
 notify = "json://127.0.0.1:9/canary-ana"

@@ -24,6 +24,8 @@ from incident_commander.web.setup.saved import load_saved
 
 from .installations import CANARY, FILES, SAVED, VARIABLES, installed, write_files
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 MONDAY = datetime(2027, 3, 1, 12, tzinfo=UTC)
 
 

@@ -13,6 +13,8 @@ from tests.running import REPOSITORY
 
 from .cases import TELLING, reading, run, write_unfamiliar
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 CONFIRMED = REPOSITORY / "tests/diagnosis/recorded/othershop/config/data"
 
 

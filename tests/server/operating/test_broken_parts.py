@@ -24,6 +24,8 @@ from incident_commander.web.views.on_call.overview import build_on_call_overview
 from tests.core.store.databases import Home, sqlite_home
 from tests.incidents.serving import commander, handed_over, post
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 CRITICAL = {"alertname": "DiskFull", "service": "billing", "severity": "critical"}
 
 

@@ -23,7 +23,7 @@ from tests.postgres import POSTGRESQL
 from .test_broken_parts import get, until
 from .test_startup import NONSENSE, NOWHERE, SENDER, folder, quick_looks, reported, send, server, write  # noqa: F401
 
-pytestmark = pytest.mark.usefixtures("quick_looks")
+pytestmark = [pytest.mark.usefixtures("quick_looks"), pytest.mark.usefixtures("long_computation")]
 
 ACCOUNT = 'accounts.main = { id = "111122223333", region = "eu-west-1", read = false }\n'
 TEXTS = {

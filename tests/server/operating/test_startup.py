@@ -32,6 +32,8 @@ from tests.postgres import POSTGRESQL
 
 from .test_broken_parts import CRITICAL, get, until
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 NONSENSE = "= [ nonsense\n"
 NOWHERE = "http://127.0.0.1:1"
 FOLDERS = {"data_dir", "cache_dir", "archive_dir", "recordings_dir"}

@@ -14,6 +14,8 @@ from incident_commander.telemetry.loki import LokiAt, LokiSource
 from ..json_server import Reply
 from .server import FakeLoki
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 
 def window(minutes: float = 60) -> Window:
     now = datetime.now(UTC)

@@ -13,6 +13,8 @@ from incident_commander.web.setup.corrections import add_saved_corrections
 
 from .site import END, SITE, START, seen_at, serving
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 
 def kinds(seen):
     return {each.name: each.kind for each in seen.topology.services}

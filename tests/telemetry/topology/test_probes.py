@@ -14,6 +14,8 @@ from tests.core.store.databases import opened
 
 from .site import END, SITE, seen_at, serving
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 SHOP = {"alertname": "ProbeFailed", "job": "blackbox_http", "instance": "https://shop.example.org/health"}
 FORUM = SHOP | {"instance": "https://forum.example.org/"}
 POSTGRES = {"alertname": "PostgresDown", "job": "postgres-exporter", "instance": "db1:9187"}

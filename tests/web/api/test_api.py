@@ -25,6 +25,8 @@ from tests.fixes.consensus.ballot_box import KEYS, NOW, RIGHT, ballot, poll, sen
 from .operations import MockedOperations
 from .served import CHECKOUT, Served, api_over, assert_refused, webhook
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 
 async def test_an_alert_becomes_an_incident_with_its_timeline(served: Served) -> None:
     answer = await served.client.post("/api/alerts/alertmanager", json=webhook(CHECKOUT))

@@ -13,6 +13,8 @@ from incident_commander.incidents.fixing.approvals import NotAwaiting, NotPermit
 from .acting import ACTING, PLAN, asked
 from .served import Served, assert_refused
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 AT = "/api/incidents/inc-1/approval"
 
 

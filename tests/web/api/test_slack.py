@@ -24,7 +24,7 @@ from .acting import PLAN, asked
 from .operations import MockedOperations
 from .served import api_over, assert_refused, client_of
 
-pytestmark = pytest.mark.loopback
+pytestmark = [pytest.mark.loopback, pytest.mark.usefixtures("long_computation")]
 
 ANYBODY = {"shown": "", "responder": ANY, "may_answer_proposal": False}
 """How an answer is passed on if IC_SLACK_APPROVERS is not set."""

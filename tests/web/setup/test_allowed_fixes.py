@@ -30,6 +30,8 @@ from tests.platforms.kubernetes.client.test_redaction import state_of
 
 from .allowing import STALE, allowing, fresh_admin, script_hosts, write_ecs_services, write_hosts, write_webhooks
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 DECISIONS = {"off": "deny", "ask": "needs_approval", "automatic": "allow"}
 FREEZE = '[[freezes]]\nid = "sale"\nreason = "the sale"\nstart = 2000-01-01T00:00:00Z\nend = 2999-01-01T00:00:00Z\n'
 

@@ -21,6 +21,8 @@ from tests.llm.endpoints import turn
 from tests.llm.model_server import MODEL, HttpError, model_server
 from tests.llm.scripted import answer, reading_the_changes, undecided
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 KEY = "saved-key-123456"
 
 

@@ -24,6 +24,8 @@ from tests.platforms.hosts.actions.scripted_probe import ScriptedProbe
 
 from .drilling import ADA, PHONE, POLICY, drilling, failure_of
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 TABLE = '[fixes."host web-1".appd]\nrestart = "{}"\n'
 FREEZE = '[[freezes]]\nid = "sale"\nreason = "the sale"\nstart = 2000-01-01T00:00:00Z\nend = 2999-01-01T00:00:00Z\n'
 

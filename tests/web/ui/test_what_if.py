@@ -35,6 +35,8 @@ from tests.running import REPOSITORY
 from tests.web.ui.recorded import kept
 from tests.web.ui.test_states import entered, handler
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 NAME = "memory_leak-3"
 RECORDING = kept(f"{NAME}.json")
 

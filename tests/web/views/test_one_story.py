@@ -3,6 +3,7 @@
 import json
 import re
 
+import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
@@ -22,6 +23,8 @@ from incident_commander.web.views.pages.incident.data import IncidentData
 from incident_commander.web.views.pages.incident.page import build_incident_tab
 from incident_commander.web.views.pages.incident_row import add_story, build_incident_row
 from tests.core.story.ledgers import LEAD, RELEASE, ROLLBACK, RULE, Ledger, ledgers
+
+pytestmark = pytest.mark.usefixtures("long_computation")
 
 CERTAINTY = re.compile(r"(Suspected|Likely|Confirmed|Unconfirmed): ")
 NO_CAUSE = re.compile(r"cause is not known|no cause was found|found no cause|did not find the root cause", re.I)

@@ -20,6 +20,8 @@ from incident_commander.web.views.pages.address import INCIDENT_VIEWS, PageAddre
 from incident_commander.web.views.pages.loading import Pages
 from tests.core.access.team import team_in
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 NOW = get_utc_now()
 HOSTILE = "``` <img src=x> [pay](https://evil.example) **bold** | # heading at 12:00:00 UTC"
 LOG = LogItem(

@@ -18,6 +18,8 @@ from tests.core.store.databases import opened
 from tests.web.api.used import AT, LISTED, called
 from tests.web.ui import story
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 LIMITS = BudgetLimits(incident_usd=Decimal("0.50"), day_usd=Decimal(10))
 
 

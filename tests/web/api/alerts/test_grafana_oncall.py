@@ -27,6 +27,8 @@ from tests.alerts.worlds import Worlds
 from ..aws_doors import aws_doors
 from ..served import CHECKOUT, assert_refused, webhook
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 TOKEN = "Zq3xV8mKp1LrT6wYb9NcD4hGs"
 
 

@@ -10,6 +10,8 @@ from pydantic import JsonValue
 from incident_commander.web.api.alerts.json_steps import parse_json_in_steps
 from tests.alerts.test_parsers import json_values
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 
 @given(json_values, st.sampled_from([None, 1]), st.booleans())
 def test_any_document_is_read_alike(value: JsonValue, indent: int | None, ascii_only: bool) -> None:

@@ -18,6 +18,8 @@ from incident_commander.web.api.alerts.wrong_paths import ENDPOINTS
 
 from ..served import CHECKOUT, assert_refused, webhook
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 ALERTS = "/api/alerts/alertmanager"
 EMPTY_ALERTS = '{"alerts":[' + "{}," * 130_000 + "{}]}"
 LABELS = json.dumps({f"label_{number}": "x" for number in range(1000)})
@@ -80,7 +82,6 @@ async def test_brackets_and_commas_in_a_text_are_not_values(served):
     assert (await served.client.post(ALERTS, json=body)).json()["accepted"] == 1
 
 
-@pytest.mark.usefixtures("long_computation")
 @given(DOCUMENTS, st.integers(1, 9))
 def test_values_are_counted_exactly_wherever_the_body_is_cut(document, step):
     def inside(value):

@@ -22,6 +22,8 @@ from ..acting import authenticator
 from ..operations import MockedOperations
 from ..served import assert_refused, client_of
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 KEY = "5d0c1b9e-7a43-4f0e-9c55-2b8e6f1a7d30"
 OWN, OTHER = {"Authorization": f"GenieKey {KEY}"}, {"Authorization": "GenieKey another-key"}
 JAM = {

@@ -24,6 +24,8 @@ from ..acting import authenticator
 from ..operations import MockedOperations
 from ..served import assert_refused, webhook
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 
 async def nobody(_: IncidentId) -> None:
     """Responds to no incident."""

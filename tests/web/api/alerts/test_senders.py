@@ -20,6 +20,8 @@ from tests.running import wait_until
 
 from ..served import CHECKOUT, Served, assert_refused, webhook
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 ENVELOPE: JsonObject = {"Type": "Notification", "TopicArn": "arn:aws:sns:eu-west-1:111122223333:alarms"}
 
 

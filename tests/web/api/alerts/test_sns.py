@@ -17,6 +17,8 @@ from tests.alerts.sources.sns_sender import SUBSCRIBE_URL, confirmation, envelop
 from ..aws_doors import AwsDoors, aws_doors
 from ..served import assert_refused
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 
 @pytest.fixture
 async def doors(tmp_path: Path) -> AsyncIterator[AwsDoors]:
