@@ -22,6 +22,18 @@ spec:
       # A Service named "ic" would set IC_PORT.
       enableServiceLinks: false
       imagePullSecrets: {{ toJson .Values.image.pullSecrets }}
+      # Replicas prefer different nodes and zones, but still start if there is only one.
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            {{- range $key, $weight := dict "kubernetes.io/hostname" 100 "topology.kubernetes.io/zone" 50 }}
+            - weight: {{ $weight }}
+              podAffinityTerm:
+                topologyKey: {{ $key }}
+                labelSelector:
+                  matchLabels:
+                    {{- include "commander.selector" $ | nindent 20 }}
+            {{- end }}
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001

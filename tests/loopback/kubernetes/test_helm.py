@@ -104,6 +104,9 @@ def test_the_chart_is_installed_upgraded_and_uninstalled(release):
     pod = release.rolled_out(f"incident-commander:{RELEASE.version}", 2)
     assert not [each for each in pod["spec"]["volumes"] if "projected" in each]
     assert len(release.objects()) == 5
+    (preferences,) = pod["spec"]["affinity"]["podAntiAffinity"].values()
+    terms = {term["podAffinityTerm"]["topologyKey"]: term["podAffinityTerm"] for term in preferences}
+    assert terms["kubernetes.io/hostname"]["labelSelector"]["matchLabels"].items() <= pod["metadata"]["labels"].items()
 
     release.helm("upgrade", *shlex.split(re.search("helm install (.*)", RECIPE)[1]))
     release.rolled_out(f"registry.example/incident-commander:{RELEASE.version}", 2)
