@@ -107,7 +107,7 @@ async def test_a_leader_that_cannot_read_a_source_uses_only_followers_and_still_
 
 
 def test_a_connection_that_is_in_use_when_the_leader_stops_is_closed_afterwards(postgres):
-    connections = create_workflow_pool(postgres.database())
+    connections = create_workflow_pool(postgres.database(), 1)
     with connections.connect() as connection:
         driver = connection.connection.driver_connection
         connections.dispose()

@@ -21,6 +21,7 @@ _IN_HELP_ORDER = (
     server.paging,
     server.pauses,
     server.investigations,
+    server.connections,
     server.doors,
     timings.aws,
     timings.sources,

@@ -110,6 +110,18 @@ def investigations(
         print_figures(measure_investigations(incidents, kill_leader=kill_leader), as_json)
 
 
+def connections(
+    incidents: Annotated[int, typer.Option(min=3, max=5000, help="How many incidents to open.")] = 48,
+    previous: Annotated[Path | None, typer.Option(help="A checkout of another version to measure.")] = None,
+    as_json: Json = False,
+) -> None:
+    """Count the PostgreSQL connections of three workers, under load and when they are idle."""
+    from ..performance.connections import measure_connections
+
+    with _require_program("A program"):
+        print_figures(measure_connections(incidents, previous), as_json)
+
+
 def doors(server: Server = None, as_json: Json = False) -> None:
     """Measure how fast each alert endpoint stores and answers an alert. The test alerts are stored on the server."""
     from ..performance.endpoints import measure_endpoints

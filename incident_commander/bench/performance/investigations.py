@@ -32,7 +32,7 @@ _STUCK_SECONDS = 120.0
 _WARM_UP_SECONDS = 15.0
 """The time that the workers get to start their analysis processes and offer their slots."""
 
-_FINISHED = "SELECT count(*) FROM ledger_events WHERE key = incident_id || '/communicate/stage.finished/1'"
+FINISHED_QUERY = "SELECT count(*) FROM ledger_events WHERE key = incident_id || '/communicate/stage.finished/1'"
 _DOUBLED = """
     SELECT count(*) FROM (
         SELECT 1 FROM ledger_events GROUP BY incident_id
@@ -74,9 +74,9 @@ def _measure(
 
         def finished(wanted: int) -> tuple[int, float]:
             with contextlib.suppress(NeverHappened):
-                while (done := count(_FINISHED)) < wanted:
-                    wait_until(lambda: count(_FINISHED) > done, _STUCK_SECONDS, "another investigation")
-            return count(_FINISHED), time.monotonic()
+                while (done := count(FINISHED_QUERY)) < wanted:
+                    wait_until(lambda: count(FINISHED_QUERY) > done, _STUCK_SECONDS, "another investigation")
+            return count(FINISHED_QUERY), time.monotonic()
 
         def used() -> list[float]:
             return [read_cpu_seconds([Path(f"/proc/{pid}") for pid in group.members()]) for group in groups]

@@ -39,6 +39,7 @@ from .ledger import Ledger, LedgerBroken
 from .ledger_key import LedgerKey, LedgerKeyUnusable
 from .ledger_verification import LedgerReport
 from .masked_values import MaskedValues
+from .pools import MAX_READERS, MAX_URGENT_READERS
 from .repositories.accounts import StoredAccounts
 from .repositories.alerts import Alerts
 from .repositories.backlog import IncidentBacklog
@@ -73,8 +74,8 @@ T = TypeVar("T")
 
 _READINESS = ValueKey("readiness", dict[str, str])
 
-READERS, URGENT_READERS = 12, 3
-"""The maximum numbers of ordinary and urgent read connections per process. One more connection is used for writing."""
+MAX_SQLITE_READERS = 12
+"""The connections for ordinary reading on SQLite, which has no limit that the workers must share."""
 
 Listener = Callable[[frozenset[IncidentId]], None]
 _log = logging.getLogger(__name__)
@@ -225,11 +226,11 @@ class Database:
             LedgerKeyUnusable: the ledger has events, and its key is missing or invalid.
             UnsupportedDatabase: the URL is for another kind of database.
         """
-        reading = create_database_engine(self._url, READERS, SLOW_ANSWER_SECONDS)
+        readers = MAX_SQLITE_READERS if self.file else MAX_READERS
         engines = _Engines(
             create_database_engine(self._url, 1, writes=True),
-            reading,
-            create_database_engine(self._url, URGENT_READERS),
+            create_database_engine(self._url, readers, SLOW_ANSWER_SECONDS, shrinks=True),
+            create_database_engine(self._url, MAX_URGENT_READERS),
         )
         try:
             async with AsyncSession(engines.reading) as session:
@@ -294,6 +295,8 @@ class Database:
     @asynccontextmanager
     async def read(self, *, urgent: bool = False) -> AsyncIterator[Unit]:
         """Open a consistent snapshot for reading. Any changes are discarded.
+
+        Do not open another snapshot inside the block. There are few connections, so such readers could deadlock.
 
         Args:
             urgent: Whether to use one of the few connections that are reserved for pages. Keep such a block short.

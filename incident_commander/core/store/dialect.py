@@ -33,6 +33,7 @@ from sqlalchemy.exc import DatabaseError
 from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession, create_async_engine
 from sqlalchemy.pool import NullPool
 
+from .pools import AsyncShrinkingPool
 from .sqlite import DriverConnection, begin_write_transaction, close_threads, insert_rows
 from .url import ANSWER_SECONDS, build_async_database_url, build_blocking_database_url, describe_database_url
 
@@ -50,6 +51,9 @@ ABANDONED_MS = 20_000
 
 PostgreSQL then ends the transaction and releases its lock.
 """
+
+_MAX_QUEUED_SECONDS = 20.0
+"""How long a reader waits for a connection of a shrinking pool, which is small and also serves slow reports."""
 
 _SQLITE_WRITER = ("temp_store=MEMORY", "cache_size=-32000", "wal_autocheckpoint=4000")
 """The settings that halve the bytes written and read for each alert. They do not affect durability.
@@ -74,12 +78,12 @@ class DatabaseUnusable(Exception):
 
 
 def create_database_engine(
-    url: str, connections: int, answer_seconds: float = ANSWER_SECONDS, *, writes: bool = False
+    url: str, connections: int, answer_seconds: float = ANSWER_SECONDS, *, writes: bool = False, shrinks: bool = False
 ) -> AsyncEngine:
     """Create an engine whose transactions are read-only or, with the WRITES option, serialised writes.
 
-    It opens up to `connections` connections on demand, and keeps them open. On PostgreSQL, a statement fails if it
-    gets no answer within `answer_seconds`. `writes` tunes SQLite's connections for writing.
+    It opens up to `connections` connections on demand. On PostgreSQL, a statement fails if it gets no answer within
+    `answer_seconds`, and `shrinks` closes idle connections. `writes` tunes SQLite's connections for writing.
 
     Raises:
         UnsupportedDatabase: The URL is for neither SQLite nor PostgreSQL.
@@ -105,7 +109,8 @@ def create_database_engine(
         parsed,
         pool_size=connections,
         max_overflow=0,
-        pool_timeout=BUSY_TIMEOUT_MS / 1000,
+        poolclass=AsyncShrinkingPool if shrinks else None,
+        pool_timeout=_MAX_QUEUED_SECONDS if shrinks else BUSY_TIMEOUT_MS / 1000,
         # A restarted server has closed the connections in the pool.
         pool_pre_ping=True,
         connect_args={"async_creator_fn": partial(LimitedConnection.open, answer_seconds)},

@@ -10,10 +10,12 @@ from typing import cast
 
 from dbos import DBOSClient, EnqueueOptions
 from prometheus_client import Counter
-from sqlalchemy import Engine, func, inspect, select, table
+from sqlalchemy import Engine, event, func, inspect, select, table
+from sqlalchemy.engine.interfaces import DBAPIConnection
 
 from incident_commander.core.base import IncidentId
 from incident_commander.core.store import Database
+from incident_commander.core.store.pools import MAX_DISPATCHER_CONNECTIONS
 from incident_commander.core.store.upkeep.outage import summarise_database_error
 from incident_commander.telemetry.source import SourceGroup
 
@@ -48,7 +50,8 @@ class Dispatcher:
 
     async def run(self, read_terms: Callable[[], Terms], sources: SourceGroup, read_here: Read) -> None:
         """Tell the queue which slots the followers offer, until cancelled. `read_here` replaces a failed follower."""
-        connections = create_workflow_pool(self._url)
+        connections = create_workflow_pool(self._url, MAX_DISPATCHER_CONNECTIONS)
+        event.listen(connections, "connect", _limit_lock_waits)
         self._client = client = create_workflow_client(self._url, SCHEMA, connections)
         self._read_here, self._heard, tidy_at = read_here, {}, 0.0
         try:
@@ -146,6 +149,12 @@ class Dispatcher:
             await client.delete_queue_async(name)
         if left := gone + [each.workflow_id for each in readings if each.workflow_id not in self._awaited]:
             await client.delete_workflows_async(left)
+
+
+def _limit_lock_waits(connection: DBAPIConnection, _record: object) -> None:
+    """Give up on a row that a frozen follower has locked. Otherwise, such waits could use up the few connections."""
+    connection.cursor().execute("SET lock_timeout = '1s'")
+    connection.commit()
 
 
 def _has_follower(connections: Engine) -> bool:

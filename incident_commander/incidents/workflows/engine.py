@@ -16,8 +16,10 @@ from dbos import DBOS, DBOSClient, SetWorkflowID
 from dbos import error as dbos_error
 from sqlalchemy.engine.interfaces import DBAPIConnection
 from sqlalchemy.exc import DBAPIError
+from sqlalchemy.pool import ConnectionPoolEntry
 
 from incident_commander.core.store.dialect import ABANDONED_MS
+from incident_commander.core.store.pools import MAX_ENGINE_CONNECTIONS, ShrinkingPool
 from incident_commander.core.store.upkeep.outage import is_outage, summarise_database_error
 from incident_commander.core.store.upkeep.workflow_database import check_workflow_file
 from incident_commander.core.store.url import build_blocking_database_url, find_sqlite_file, make_folder
@@ -65,6 +67,7 @@ class Engine:
         self._tasks: dict[asyncio.Task[object], str | None] = {}
         self._idle: set[str] = set()
         self._starting: set[str] = set()
+        self._client_turn = asyncio.Lock()
         self._failure: Exception | None = None
         self._has_failed = False
         self._loop: asyncio.AbstractEventLoop | None = None
@@ -180,16 +183,13 @@ class Engine:
         between waits for the new workflow.
         """
 
-        def as_client() -> None:
-            client = create_workflow_client(self.url)
-            try:
-                client.send(workflow, message, topic)
-            finally:
-                client.destroy()
+        async def send_as_client() -> None:
+            async with self._client_turn:  # Each client opens a connection of its own.
+                await asyncio.to_thread(_send_with_client, self.url, workflow, message, topic)
 
         deadline = time.monotonic() + _RESTART_SECONDS
         while True:
-            sending = DBOS.send_async(workflow, message, topic=topic) if self.launched else asyncio.to_thread(as_client)
+            sending = DBOS.send_async(workflow, message, topic=topic) if self.launched else send_as_client()
             try:
                 return await sending
             except dbos_error.DBOSNonExistentWorkflowError:
@@ -268,23 +268,45 @@ def create_workflow_client(url: str, schema: str = "dbos", connections: sqlalche
     )
 
 
-def create_workflow_pool(url: str) -> sqlalchemy.Engine:
-    """Return a connection pool with the same time limits as the engine's own."""
-    return sqlalchemy.create_engine(build_blocking_database_url(url), pool_pre_ping=True, **_engine_options(url) or {})
+def create_workflow_pool(url: str, connections: int) -> sqlalchemy.Engine:
+    """Return a pool of up to `connections` PostgreSQL connections, with the same time limits as the engine's own."""
+    options = _engine_options(url, connections) or {}
+    return sqlalchemy.create_engine(build_blocking_database_url(url), pool_pre_ping=True, **options)
 
 
-def _engine_options(url: str) -> dict[str, object] | None:
-    """Return the SQLAlchemy options that limit how long the engine waits for PostgreSQL to answer."""
+def _send_with_client(url: str, workflow: str, message: str, topic: str) -> None:
+    with contextlib.ExitStack() as stack:
+        pool = None
+        if not find_sqlite_file(url):
+            pool = create_workflow_pool(url, 1)
+            stack.callback(pool.dispose)
+        client = create_workflow_client(url, connections=pool)
+        stack.callback(client.destroy)
+        client.send(workflow, message, topic)
+
+
+def _engine_options(url: str, connections: int = MAX_ENGINE_CONNECTIONS) -> dict[str, object] | None:
+    """Return the SQLAlchemy options that limit the connections to PostgreSQL, and how long they wait for an answer."""
     if find_sqlite_file(url):
         return None
     from incident_commander.core.store.answer_limit import limit_blocking_connection  # PostgreSQL's driver loads slowly
 
-    return {"pool_events": [(limit_blocking_connection, "connect"), (_close_with_pool, "connect")]}
+    return {
+        "poolclass": ShrinkingPool,
+        "pool_size": connections,
+        "max_overflow": 0,
+        "pool_events": [(limit_blocking_connection, "connect"), (_close_with_pool, "connect")],
+    }
 
 
-def _close_with_pool(connection: DBAPIConnection, record: object) -> None:
+def _close_with_pool(connection: DBAPIConnection, record: ConnectionPoolEntry) -> None:
     """Close a connection when its pool is gone. Disposing of a pool skips the connections that threads still use."""
-    weakref.finalize(record, connection.close).atexit = False
+    finalizers = record.record_info
+    assert finalizers is not None
+    if earlier := finalizers.get("close"):  # It would keep the entry's previous connection in memory.
+        earlier.detach()
+    finalizers["close"] = weakref.finalize(record, connection.close)
+    finalizers["close"].atexit = False
 
 
 async def _take_over(executor_id: str, version: str, postponed: Postponed) -> None:

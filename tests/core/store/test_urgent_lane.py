@@ -6,7 +6,8 @@ from contextlib import AsyncExitStack
 import pytest
 
 from incident_commander.core.store import Database
-from incident_commander.core.store.database import READERS
+from incident_commander.core.store.database import MAX_SQLITE_READERS
+from incident_commander.core.store.pools import MAX_READERS
 from incident_commander.core.store.upkeep import readiness
 from incident_commander.core.store.write_lock import URGENT_IN_A_ROW, WriteLock
 
@@ -61,7 +62,7 @@ async def test_a_cancelled_writer_passes_the_lock_on(its_turn_has_come: bool) ->
 
 async def test_ordinary_readers_cannot_use_up_the_connections_of_urgent_work(database: Database) -> None:
     async with AsyncExitStack() as readers:
-        for _ in range(READERS):
+        for _ in range(MAX_SQLITE_READERS if database.file else MAX_READERS):
             await (await readers.enter_async_context(database.read())).incidents.count()
         async with database.write(urgent=True) as unit:
             await unit.incidents.add(incident())
