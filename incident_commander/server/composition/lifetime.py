@@ -12,10 +12,12 @@ from incident_commander.incidents.impact.assessor import PRICES_SECONDS
 from incident_commander.incidents.impact.results import STORE_SECONDS
 from incident_commander.incidents.risks import notices as risk_notices
 from incident_commander.incidents.risks.routes import RiskRoutes
+from incident_commander.incidents.workers import Workers
 from incident_commander.oncall.duty import notices
 from incident_commander.oncall.duty.overrides import LOAD_SECONDS
 from incident_commander.oncall.heartbeat import LeaderHeartbeat
 from incident_commander.oncall.trial_mode import switch
+from incident_commander.telemetry.log_parsing.helpers import use_log_processes
 from incident_commander.web.setup.live import RELOAD_SECONDS
 
 from ..operating import remasking, retention
@@ -31,6 +33,8 @@ TIDY_SECONDS = 1.0
 """How often alerts are expired, demo simulations are advanced and missing workflows are started."""
 OTHERS_SECONDS = 0.25
 """How often a worker checks for changes that other processes have made."""
+LOG_HELPERS_REST_SECONDS = 120.0
+"""How long the processes that parse logs stay alive after their last job. An open incident reads logs repeatedly."""
 
 
 @contextlib.asynccontextmanager
@@ -61,6 +65,7 @@ async def open_worker(commander: Commander, *, wait: bool = True) -> AsyncIterat
         for pool in (commander.analysts, commander.judges, commander.verifiers):
             pool.open()
             stack.callback(pool.close)
+        stack.enter_context(use_log_processes(partial(Workers, idle_seconds=LOG_HELPERS_REST_SECONDS)))
         jobs: list[Job] = [
             create_periodic_job(OTHERS_SECONDS, database.announce_others),
             create_periodic_job(TIDY_SECONDS, commander.company.tick),

@@ -1,9 +1,9 @@
 """Reads a window's error and warning lines from Datadog's log search."""
 
-import asyncio
 import json
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import partial
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.source_links import DatadogLogsLink
@@ -12,6 +12,7 @@ from incident_commander.core.telemetry import Gap, LogRecord
 from ..fields import Fields, coerce_text, parse_time_field, pick_field
 from ..log_pages import A_PAGE, LogLinePage, LogPages
 from ..log_parsing.field_names import MESSAGES
+from ..log_parsing.helpers import API_HELPER
 from ..log_parsing.records import read_fields
 from ..log_parsing.search_words import BEGINNINGS, INSIDE, PHRASES
 from .client import DatadogClient, LogAttributes
@@ -46,25 +47,28 @@ class DatadogLogs(LogPages[str]):
 
     async def _page(self, start: int, end: int, cursor: str | None) -> LogLinePage[str]:
         page = await self._client.logs(self._query, start, end, A_PAGE, cursor or "")
-        records, unreadable = await asyncio.to_thread(self._records, [each.attributes for each in page.data])
+        events = [event.attributes for event in page.data]
+        convert = partial(_convert_events, events, self.name, self._client.app_url, self._in_env)
+        records = await API_HELPER.run(convert, lines=len(events))
         gaps = []
         if page.trouble:
             reason = f"{self.name} may have left out lines: {page.trouble}"
             gaps.append(Gap(signal="logs", reason=reason, remedy="check the log indexes in Datadog"))
-        if unreadable:
+        if unreadable := len(events) - len(records):
             reason = f"{self.name}: {unreadable} lines have no time or no service"
             gaps.append(Gap(signal="logs", reason=reason, remedy="set the tag `service` where the lines are collected"))
         return LogLinePage(records, page.cursor or None, tuple(gaps))
 
-    def _records(self, events: Sequence[LogAttributes]) -> tuple[tuple[LogRecord, ...], int]:
-        read = [(convert_log_event(event, self.name), event) for event in events]
-        records = tuple(replace(record, link=self._link(event)) for record, event in read if record is not None)
-        return records, len(read) - len(records)
 
-    def _link(self, event: LogAttributes) -> DatadogLogsLink | None:
-        tag, value = _service_tag(event)
-        address = self._client.app_url
-        return DatadogLogsLink(address, f"{self._in_env}{tag}:{json.dumps(value)}") if address else None
+def _convert_events(events: Sequence[LogAttributes], source: str, app_url: str, in_env: str) -> tuple[LogRecord, ...]:
+    """Return the records of the readable events, each with a link to the lines of its service."""
+    records = []
+    for event in events:
+        if (record := convert_log_event(event, source)) is not None:
+            tag, value = _service_tag(event)
+            link = DatadogLogsLink(app_url, f"{in_env}{tag}:{json.dumps(value)}") if app_url else None
+            records.append(replace(record, link=link))
+    return tuple(records)
 
 
 def convert_log_event(event: LogAttributes, source: str) -> LogRecord | None:

@@ -1,31 +1,28 @@
 """Provides log files and the systemd journal as a source of logs, and reports the health of that source."""
 
-import asyncio
 import glob
 import time
-from collections import deque
-from collections.abc import Callable, Collection, Iterator, Mapping
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from collections.abc import Callable, Iterator, Mapping
 from copy import copy
-from itertools import zip_longest
+from functools import partial
 from pathlib import Path
 from typing import Self
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.ports import SourceUnavailable
-from incident_commander.core.telemetry import Gap, Incomplete, LogRecord, LogSearch, Window
+from incident_commander.core.telemetry import Incomplete, LogRecord, LogSearch, Window
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.texts.wording import format_count
 
+from ..log_parsing.helpers import FILE_HELPER
 from ..source import LastSeen, SourceState, State, TrackedSource
 from ..topology_file import LogPattern, ServiceFacts
+from .scanning import ScanResult, run_log_scans
 from .service_logs import LogScan
 
 READ_SECONDS = 20.0  # anything that is not read by then is reported as a gap
 _PARSE_SECONDS = 0.08  # for the entries that are kept of one service, which are parsed after the reading has ended
 ABANDON_SECONDS = 30.0  # for a read that does not return, for example from a network file system
-_THREADS = ThreadPoolExecutor(2, "log-files")  # not shared, so that a slow disk cannot hold up notifications
 
 
 class LogFilesSource(TrackedSource):
@@ -50,17 +47,14 @@ class LogFilesSource(TrackedSource):
 
     async def logs(self, window: Window) -> tuple[LogRecord, ...]:
         """Return a window's errors and warnings and a sample of the rest. Raises SourceUnavailable if all logs fail."""
-        scans = self._scans()
-        gaps = await self._each(scans, lambda scan: scan.read(window.start.timestamp(), window.end.timestamp()))
-        found = sorted((record for scan in scans for record in scan.records), key=lambda record: record.at)
-        return Incomplete(found, gaps) if gaps else tuple(found)
+        result = await self._scan(partial(LogScan.read, start=window.start.timestamp(), end=window.end.timestamp()))
+        if result.gaps and not result.readable_logs:
+            raise SourceUnavailable(*result.gaps)
+        return Incomplete(result.records, result.gaps) if result.gaps else result.records
 
     async def check(self) -> SourceState:
         """Check every pattern, file and unit, and return the state."""
-        scans = self._scans()
-        with suppress(SourceUnavailable):  # its gaps are in the state
-            await self._each(scans, LogScan.check)
-        self.newest_entries = tuple(state for scan in scans for state in scan.newest)
+        self.newest_entries = (await self._scan(LogScan.check)).newest_entries
         return self.get_state()
 
     def _scans(self) -> list[LogScan]:
@@ -74,23 +68,16 @@ class LogFilesSource(TrackedSource):
     def _absolute(self, pattern: LogPattern) -> LogPattern:
         return pattern.updated({"path": str(self._folder / pattern.path)})
 
-    async def _each(self, readings: Collection[LogScan], steps: Callable[[LogScan], Iterator[None]]) -> list[Gap]:
-        """Run the steps of all services in a thread, record the state, and return the gaps."""
-        # The services take turns, so that one with many lines cannot use up the time of the others.
-        running = _THREADS.submit(lambda: deque(zip_longest(*map(steps, readings)), maxlen=0))
-        late = []
+    async def _scan(self, steps: Callable[[LogScan], Iterator[None]]) -> ScanResult:
+        """Run the steps of all services in the helper, and record the state."""
         try:
-            await asyncio.wait_for(asyncio.wrap_future(running), ABANDON_SECONDS)
-        except TimeoutError:
-            late.append(Gap(signal="logs", reason="reading the log files did not finish", remedy="check their disk"))
-        gaps = list(dict.fromkeys((*late, *(gap for reading in readings for gap in reading.gaps))))
-        readable = len(set[str]().union(*(reading.readable for reading in readings)))
+            result = await FILE_HELPER.run(partial(run_log_scans, self._scans(), steps, ABANDON_SECONDS))
+        except SourceUnavailable as error:
+            result = ScanResult(error.gaps)
         detail = (
-            format_shortened_list([f"{gap.reason} ({gap.remedy})" for gap in gaps], 10)
-            or f"read {format_count(readable, 'log')}"
+            format_shortened_list([f"{gap.reason} ({gap.remedy})" for gap in result.gaps], 10)
+            or f"read {format_count(result.readable_logs, 'log')}"
         )
-        state_with_gaps: State = "degraded" if readable else "down"
-        self._last.note(state_with_gaps if gaps else "ok", detail)
-        if gaps and not readable:
-            raise SourceUnavailable(*gaps)
-        return gaps
+        state_with_gaps: State = "degraded" if result.readable_logs else "down"
+        self._last.note(state_with_gaps if result.gaps else "ok", detail)
+        return result

@@ -10,7 +10,9 @@ import time
 from collections import Counter
 from collections.abc import Awaitable, Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from itertools import pairwise
+from typing import NamedTuple
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.ports import SourceUnavailable
@@ -19,6 +21,7 @@ from incident_commander.core.texts.messages import format_shortened_list
 
 from ..fields import Fields, parse_time_field
 from ..json_api import ApiError
+from ..log_parsing.helpers import API_HELPER
 from ..log_parsing.levels import read_stated_level
 from ..log_parsing.lines import read_line
 from ..log_parsing.search_words import PATTERN
@@ -84,6 +87,12 @@ class _Read:
     is_sample: bool = False
 
 
+class _ServiceStream(NamedTuple):
+    stream: LokiStream
+    service: ServiceName
+    is_sample: bool
+
+
 class LokiLogs:
     """Reads log lines from Loki. Implements `LogsPort`."""
 
@@ -122,9 +131,7 @@ class LokiLogs:
             ]
         gaps: list[Gap] = []
         found = await self._all(reads, time.monotonic() + READ_SECONDS, gaps) if reads else []
-        records = await asyncio.to_thread(
-            lambda: [replace(each, service=suspect.service) for each in self._records(found)]
-        )
+        records = await self._parse(found, suspect.service)
         return Incomplete(records, gaps) if gaps else tuple(records)
 
     async def probe(self) -> tuple[dict[str, int], list[Gap]]:
@@ -172,7 +179,7 @@ class LokiLogs:
             raise SourceUnavailable(*gaps)
         gaps += self._left_out(complaints)
         sampled = await self._all([*self._samples(groups, complaints, start, end)], deadline, gaps)
-        records = await asyncio.to_thread(self._records, [*complaints, *sampled])
+        records = await self._parse([*complaints, *sampled])
         return Incomplete(records, dict.fromkeys(gaps)) if gaps else tuple(records)
 
     async def _complaints(self, group: StreamGroup, kind: str, part: tuple[int, int], until: float) -> _Read:
@@ -260,15 +267,20 @@ class LokiLogs:
         gaps += [_gap(reason, remedy) for remedy, reason in failed.items()]
         return found
 
-    def _records(self, reads: Sequence[_Read]) -> list[LogRecord]:
-        found: list[LogRecord] = []
-        for read, stream in ((each, stream) for each in reads for stream in each.streams):
-            service = self._services.name_of(stream.labels)
-            if service is not None:
-                records = read_stream(stream, service, self._client.name)
-                is_partial = read.is_sample or stream.labels.get(read.group.label) in read.cut
-                found += mark_logs_as_sample(records) if is_partial else records
-        return sorted(found, key=lambda record: record.at)
+    async def _parse(self, reads: Sequence[_Read], owner: ServiceName | None = None) -> list[LogRecord]:
+        """Return the records in time order. They all belong to `owner`, if it is given."""
+        streams = await asyncio.to_thread(self._name_streams, reads, owner)
+        lines = sum(len(named.stream.values) for named in streams)
+        return await API_HELPER.run(partial(_parse_streams, streams, self._client.name), lines=lines)
+
+    def _name_streams(self, reads: Sequence[_Read], owner: ServiceName | None) -> list[_ServiceStream]:
+        streams = []
+        for read in reads:
+            for stream in read.streams:
+                if (service := self._services.name_of(stream.labels)) is not None:
+                    is_sample = read.is_sample or stream.labels.get(read.group.label) in read.cut
+                    streams.append(_ServiceStream(stream, owner or service, is_sample))
+        return streams
 
     def _left_out(self, complaints: Sequence[_Read]) -> Iterator[Gap]:
         names = sorted({name for read in complaints for name in read.cut})
@@ -298,6 +310,14 @@ def _sizes(group: StreamGroup, streams: Sequence[LokiStream]) -> Counter[str]:
 
 def _gap(reason: str, remedy: str) -> Gap:
     return Gap(signal="logs", reason=reason, remedy=remedy)
+
+
+def _parse_streams(streams: Sequence[_ServiceStream], source: str) -> list[LogRecord]:
+    records: list[LogRecord] = []
+    for stream, service, is_sample in streams:
+        lines = read_stream(stream, service, source)
+        records += mark_logs_as_sample(lines) if is_sample else lines
+    return sorted(records, key=lambda record: record.at)
 
 
 def read_stream(stream: LokiStream, service: ServiceName, source: str) -> Iterator[LogRecord]:

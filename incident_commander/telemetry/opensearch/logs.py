@@ -1,14 +1,15 @@
 """Reads a window's error and warning lines from OpenSearch or Elasticsearch."""
 
-import asyncio
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from functools import partial
 
 from incident_commander.core.telemetry import Gap, LogRecord
 
 from ..json_api import ApiError
 from ..log_pages import A_PAGE, LogLinePage, LogPages
+from ..log_parsing.helpers import API_HELPER
 from .documents import convert_log_document
 from .queries import TIME
 from .search import Hit, OpenSearchClient, SearchResponse, TimeField
@@ -59,7 +60,7 @@ class OpenSearchLogs(LogPages[tuple[Before, ...]]):
             complaints = await self._complaints(Before(clock, end), start, _CHECKED_LINES, gaps)
             lines = await self._search.lines(clock, start, end, _CHECKED_LINES)
             gaps += self._partial(lines.trouble)
-            self._records(complaints.hits.hits or lines.hits.hits, gaps)
+            await self._parse(complaints.hits.hits or lines.hits.hits, gaps)
             counts.append(lines.count)
         return sum(count for count, _ in counts), any(more for _, more in counts), tuple(gaps)
 
@@ -77,7 +78,7 @@ class OpenSearchLogs(LogPages[tuple[Before, ...]]):
         if any(not each.seen for each in following):
             reason = f"{self.name} has over {A_PAGE:,} lines in one millisecond, and only those were read"
             gaps.append(self._gap(reason, "let the collector write times with milliseconds"))
-        records = await asyncio.to_thread(self._records, hits, gaps)
+        records = await self._parse(hits, gaps)
         return LogLinePage(records, tuple(following) or None, tuple(gaps))
 
     async def _clocks(self, start: int, end: int, gaps: list[Gap]) -> tuple[TimeField, ...]:
@@ -125,8 +126,8 @@ class OpenSearchLogs(LogPages[tuple[Before, ...]]):
             self._gap(f"{self.name} has no log lines with {TIME} for this period in {self._search.index}", _PATTERN)
         ]
 
-    def _records(self, hits: Sequence[Hit], gaps: list[Gap]) -> tuple[LogRecord, ...]:
-        read = [convert_log_document(hit.document, hit.sort[0] if hit.sort else None, self.name) for hit in hits]
+    async def _parse(self, hits: Sequence[Hit], gaps: list[Gap]) -> tuple[LogRecord, ...]:
+        read = await API_HELPER.run(partial(_convert_hits, hits, self.name), lines=len(hits))
         records = tuple(record for record in read if record is not None)
         if nameless := read.count(None):
             reason = f"{self.name}: {nameless} lines have no time or name no service"
@@ -135,6 +136,10 @@ class OpenSearchLogs(LogPages[tuple[Before, ...]]):
             reason = f"{self.name}: {empty} lines have no message"
             gaps.append(self._gap(reason, "store the text of each line in the field message"))
         return records
+
+
+def _convert_hits(hits: Sequence[Hit], source: str) -> list[LogRecord | None]:
+    return [convert_log_document(hit.document, hit.sort[0] if hit.sort else None, source) for hit in hits]
 
 
 def _next(clock: TimeField, found: SearchResponse) -> list[Before]:

@@ -10,6 +10,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, datetime
+from functools import partial
 
 from pydantic import AliasPath, BaseModel, Field
 
@@ -18,6 +19,7 @@ from incident_commander.core.aws.sdk.answers import AwsResponse
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import Gap, Incomplete, LogRecord, Window, mark_logs_as_sample
 from incident_commander.telemetry.log_parsing import search_words
+from incident_commander.telemetry.log_parsing.helpers import API_HELPER
 from incident_commander.telemetry.log_parsing.lines import read_line
 from incident_commander.telemetry.ttl_cache import TtlCache
 
@@ -175,7 +177,7 @@ class CloudWatchLogs(WindowReader[tuple[LogRecord, ...]]):
             reason = f"{self._place.name}: {matched:,} lines have errors or warnings, and the newest {read:,} were read"
             gaps.append(Gap(signal="logs", reason=reason, remedy="look at the earlier ones in Logs Insights"))
         by_name = {each.name: each for each in groups}
-        records = await asyncio.to_thread(_records, answer.results, by_name, source)
+        records = await API_HELPER.run(partial(_records, answer.results, by_name, source), lines=len(answer.results))
         is_complete = answer.status == "Complete"
         return records if is_complete and matched <= len(answer.results) else mark_logs_as_sample(records), is_complete
 
@@ -226,12 +228,16 @@ class CloudWatchLogs(WindowReader[tuple[LogRecord, ...]]):
                 "the rest is not read"
             )
             gaps.append(Gap(signal="logs", reason=reason, remedy="allow logs:StartQuery and logs:GetQueryResults"))
-        records = [
-            _line(each.message, at, group, each.log_stream_name, source)
-            for each in answer.events
-            if (at := convert_unix_seconds(each.timestamp / 1000)) is not None
-        ]
+        records = await API_HELPER.run(partial(_convert_events, answer.events, group, source), lines=len(answer.events))
         return mark_logs_as_sample(records) if answer.next_token else records
+
+
+def _convert_events(events: Sequence["_Event"], group: CloudWatchLogGroup, source: str) -> list[LogRecord]:
+    return [
+        _line(event.message, at, group, event.log_stream_name, source)
+        for event in events
+        if (at := convert_unix_seconds(event.timestamp / 1000)) is not None
+    ]
 
 
 def _records(

@@ -1,14 +1,13 @@
 """Fetches the chunks of logs from hosts, and keeps the finished ones so that a follow-up asks only for new ones."""
 
-import asyncio
 from collections.abc import Sequence
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from functools import partial
 
 from incident_commander.core.discovery.host_programs import has_role
 from incident_commander.core.hosts import HostLog, HostReport
 from incident_commander.core.telemetry import Window, convert_epoch_to_utc
+from incident_commander.telemetry.log_parsing.helpers import HOST_HELPER
 
 from ..client.client import ListedHost
 from .log_lines import ParsedChunk, parse_log_chunks
@@ -22,8 +21,6 @@ ENTRY_OVERHEAD_CHARACTERS = 200
 """The memory that an entry needs besides its text."""
 MIN_FINISHED_SECONDS = 60
 """The age from which a chunk no longer grows. The journal's chunks are whole minutes."""
-
-_THREADS = ThreadPoolExecutor(1, "host-logs")  # not shared, so that parsing cannot hold up notifications
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,7 +51,12 @@ class LogChunks:
     async def fetch(
         self, host: ListedHost, report: HostReport, offset_seconds: float, logs: Sequence[HostLog], window: Window
     ) -> dict[str, FetchedLog]:
-        """Return some logs of a host by their names, with at most one request. Raises ProbeFailed if that fails."""
+        """Return some logs of a host by their names, with at most one request.
+
+        Raises:
+            ProbeFailed: The request failed.
+            SourceUnavailable: The answer could not be parsed, because the helper process failed.
+        """
         start, end = (max(0.0, at.timestamp() + offset_seconds) for at in (window.start, window.end))
         kept = {each.name: log for each in logs if (log := self._kept(host, each, start))}
         current = {name for name, log in kept.items() if end - log.end < MAX_REUSE_SECONDS}
@@ -67,7 +69,7 @@ class LogChunks:
         for name, lines in {each.name: each for each in answer.logs if each.name in missing}.items():
             is_shared = has_role(missing[name].service, "syslog")
             parse = partial(parse_log_chunks, lines, report, offset_seconds, is_shared=is_shared)
-            new = await asyncio.wrap_future(_THREADS.submit(parse))
+            new = await HOST_HELPER.run(parse, lines=sum(len(chunk.lines) for chunk in lines.chunks))
             # The probe may have merged its last samples, so a new chunk can begin before the time that was asked for.
             boundary = min((first, *(chunk.after for chunk in new)))
             old = [each for each in kept[name].chunks if start <= each.until <= boundary] if name in kept else []

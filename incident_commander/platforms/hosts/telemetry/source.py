@@ -3,11 +3,12 @@
 import asyncio
 import math
 import time
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Callable, Iterable, KeysView, Mapping, Sequence
 from contextlib import nullcontext
 from copy import copy
 from datetime import datetime
+from functools import partial
 from typing import Self
 
 from incident_commander.core.alert import Alert
@@ -18,6 +19,7 @@ from incident_commander.core.ports import HostsReading, read_or
 from incident_commander.core.telemetry import Change, Gap, Incomplete, LogRecord, LogSearch, Topology, Window
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.texts.wording import format_count
+from incident_commander.telemetry.log_parsing.helpers import HOST_HELPER
 from incident_commander.telemetry.source import LastSeen, SourceState, summarise_gaps
 from incident_commander.telemetry.topology.assumed_calls import add_assumed_calls
 
@@ -25,6 +27,7 @@ from ..client.client import Fleet, ListedHost
 from .changes import list_host_changes
 from .choosing import MAX_BATCHED_HOSTS, MAX_HOSTS, choose_relevant_hosts, limit_hosts, rank_hosts_for_logs
 from .log_chunks import LogChunks
+from .log_records import convert_host_logs
 from .logs import HostLogs
 from .reports import HostProbeOutcome, Reports
 
@@ -109,7 +112,9 @@ class HostsSource:
             if host.report
         ]
         await asyncio.gather(*(each.fetch(self._chunks) for each in readings))
-        records = await asyncio.to_thread(_records_of, readings)
+        fetched = [reading.get_fetched() for reading in readings]
+        entries = sum(host.count_entries() for host in fetched)
+        records = await HOST_HELPER.run(partial(convert_host_logs, fetched), lines=entries)
         gaps = [gap for reading in readings for gap in reading.gaps]
         return Incomplete(records, (*gaps, *_describe_unread_logs(ranked[MAX_HOSTS:])))
 
@@ -214,11 +219,6 @@ def _list_batched(listed: Mapping[str, ListedHost]) -> KeysView[str]:
 def _with_names(state: HostState, known: HostsInTopology) -> HostState:
     named = known.hosts[state.name]
     return state.model_copy(update={"machine": named.machine, "services": named.services})
-
-
-def _records_of(readings: Sequence[HostLogs]) -> list[LogRecord]:
-    hosts_per_service = Counter(service for each in readings for service in set(dict(each.state.services).values()))
-    return sorted((record for each in readings for record in each.records(hosts_per_service)), key=lambda each: each.at)
 
 
 def _list_gaps(outcomes: Sequence[HostProbeOutcome]) -> list[Gap]:

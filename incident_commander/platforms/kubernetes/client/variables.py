@@ -38,9 +38,12 @@ class Redactors:
         self._made: dict[ServiceName, Redactor] = {}
 
     def __call__(self, service: ServiceName, text: str) -> str:
+        return self.of_service(service)(text)
+
+    def of_service(self, service: ServiceName) -> "Redactor":
         if service not in self._made:
             self._made[service] = Redactor(self._containers.get(service, ()))
-        return self._made[service](text)
+        return self._made[service]
 
 
 class Redactor:

@@ -6,20 +6,24 @@ Failing containers are read first, followed by the newest pod of each workload.
 import asyncio
 import re
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
+from functools import partial
 
+from incident_commander.core.base import ServiceName
 from incident_commander.core.kubernetes import ClusterState, KubernetesEvent, Pod
 from incident_commander.core.telemetry import LAST_WORDS, LogRecord, Window, mark_logs_as_sample
 from incident_commander.telemetry.fields import parse_time_field
 from incident_commander.telemetry.log_parsing.continuations import join_header_lines
+from incident_commander.telemetry.log_parsing.helpers import API_HELPER
 from incident_commander.telemetry.log_parsing.lines import read_line
 from incident_commander.telemetry.log_parsing.records import find_time_field, parse_line_fields
 
 from ..client.client import Kube
 from ..client.errors import KubeError
 from ..client.redaction import Redactors
+from ..client.variables import Redactor
 from .states import find_chronic_pods, has_failed
 
 MAX_LOGS = 48
@@ -41,6 +45,17 @@ class _Log:
     troubled: bool
 
 
+@dataclass(frozen=True, slots=True)
+class _Origin:
+    """What the parser needs to know about a log. The state of the whole cluster is too large to send to it."""
+
+    service: ServiceName
+    about: str
+    source: str
+    has_ended: bool
+    redact: Redactor
+
+
 async def read_container_logs(
     kube: Kube, state: ClusterState, window: Window
 ) -> tuple[list[LogRecord], list[KubeError]]:
@@ -49,23 +64,25 @@ async def read_container_logs(
     If several errors have the same remedy, only the first is returned.
     """
     wanted = await asyncio.to_thread(_choose_logs, state, window)
-    redact = await asyncio.to_thread(Redactors, state)
+    chosen = wanted[:MAX_LOGS]
+    origins = await asyncio.to_thread(_describe_origins, chosen, state)
     errors: dict[str, KubeError] = {}
 
-    async def read(log: _Log) -> list[LogRecord]:
+    async def read(log: _Log) -> str:
         try:
-            lines = _parse_stamped_lines(await _text(kube, log, window))
-            return await asyncio.to_thread(_records, log, lines, state, redact, window)
+            return await _text(kube, log, window)
         except KubeError as error:
             if log.troubled or error.status not in (400, 404):  # a healthy pod may have ended since the list
                 errors.setdefault(error.remedy, error)
-            return []
+            return ""
 
-    found = await asyncio.gather(*map(read, wanted[:MAX_LOGS]))
+    texts = await asyncio.gather(*map(read, chosen))
+    lines = sum(text.count("\n") for text in texts)
+    records = await API_HELPER.run(partial(_parse_logs, origins, texts, window), lines=lines)
     if left := sum(log.troubled for log in wanted[MAX_LOGS:]):
         reason = f"Kubernetes {kube.name}: the logs of {left} more failing containers were not read"
         errors[""] = KubeError(reason, "read fewer namespaces, or connect a log store")
-    return [record for records in found for record in records], list(errors.values())
+    return records, list(errors.values())
 
 
 def parse_dumped_logs(texts: Mapping[tuple[str, str], str], state: ClusterState, window: Window) -> list[LogRecord]:
@@ -82,7 +99,7 @@ def parse_dumped_logs(texts: Mapping[tuple[str, str], str], state: ClusterState,
         began = running and running.started_at
         at = (ended.finished_at if log.ended and ended else None if log.troubled else began) or state.at
         lines = _date_unstamped_lines(texts.get((log.pod.path, log.container), ""), at, state.at)
-        records += _records(log, lines, state, redact, window)
+        records += _records(_describe_origin(log, state, redact), lines, window)
     return records
 
 
@@ -136,6 +153,23 @@ async def _text(kube: Kube, log: _Log, window: Window) -> str:
     return text.decode("utf-8", "replace")
 
 
+def _describe_origins(logs: Sequence[_Log], state: ClusterState) -> list[_Origin]:
+    redactors = Redactors(state)
+    return [_describe_origin(log, state, redactors) for log in logs]
+
+
+def _describe_origin(log: _Log, state: ClusterState, redactors: Redactors) -> _Origin:
+    service, about = state.service(log.pod), f"container {log.container} of Pod {log.pod.path}"
+    return _Origin(service, about, state.source, log.ended, redactors.of_service(service))
+
+
+def _parse_logs(origins: Sequence[_Origin], texts: Sequence[str], window: Window) -> list[LogRecord]:
+    records: list[LogRecord] = []
+    for origin, text in zip(origins, texts, strict=True):
+        records += _records(origin, _parse_stamped_lines(text), window)
+    return records
+
+
 def _parse_stamped_lines(text: str) -> Iterator[tuple[datetime, str]]:
     return ((datetime.fromisoformat(stamp), line) for stamp, line in dict.fromkeys(_STAMPED.findall(text)))
 
@@ -153,20 +187,16 @@ def _date_unstamped_lines(text: str, undated: datetime, latest: datetime) -> Ite
             yield min(at, latest), stamped[2] if stamped else line
 
 
-def _records(
-    log: _Log, lines: Iterator[tuple[datetime, str]], state: ClusterState, redact: Redactors, window: Window
-) -> list[LogRecord]:
-    service = state.service(log.pod)
-    about = f"container {log.container} of Pod {log.pod.path}"
+def _records(origin: _Origin, lines: Iterator[tuple[datetime, str]], window: Window) -> list[LogRecord]:
     records, read = [], list(lines)
     for written, line in join_header_lines(read):
         at = written.astimezone(window.start.tzinfo)
         if window.start <= at < window.end:
-            record = read_line(redact(service, line), at, service, state.source)
-            records.append(replace(record, attributes=(*record.attributes, ("object", about))))
-    if log.ended and records:
+            record = read_line(origin.redact(line), at, origin.service, origin.source)
+            records.append(replace(record, attributes=(*record.attributes, ("object", origin.about))))
+    if origin.has_ended and records:
         last = _last_words(records)
-        records[last] = replace(records[last], attributes=(*records[last].attributes, (LAST_WORDS, about)))
+        records[last] = replace(records[last], attributes=(*records[last].attributes, (LAST_WORDS, origin.about)))
     return mark_logs_as_sample(records) if len(read) >= _LINES else records
 
 

@@ -11,9 +11,12 @@ from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import Gap, Incomplete, LogRecord
 from incident_commander.platforms.aws.telemetry.alarms.state_changes import AlarmHistory
 from incident_commander.platforms.aws.telemetry.logs import CloudWatchLogs
+from tests.telemetry.pickling import pickled_log_work
 
 from ..cloud import HOUR, LATER, NOON, WHERE, Cloud, Row, arn, metric, reader
 from ..front import Front, Trouble
+
+__all__ = ["pickled_log_work"]
 
 pytestmark = pytest.mark.loopback
 

@@ -1,5 +1,6 @@
 import json
 from datetime import timedelta
+from functools import partial
 from types import SimpleNamespace
 
 from incident_commander.core.diagnosis.risk import HISTORY
@@ -71,12 +72,16 @@ async def test_syslog_lines_go_to_the_service_in_their_tag_and_no_line_is_read_t
     ]
 
 
+def has_message_among(messages, line):
+    return line.message in messages
+
+
 async def test_a_search_is_applied_before_the_lines_are_sampled():
     system = System(host_with({LOG: [chunk(60, 10, *(f"2026-03-02 11:59:20 INFO id={n}" for n in range(2400)))]}))
     seen = await system.observed("shop")
     wanted = {f"INFO id={number}" for number in range(550, 558)}
 
-    searching = system.environment.hosts.apply_search(lambda line: line.message in wanted)
+    searching = system.environment.hosts.apply_search(partial(has_message_among, wanted))
     found = await searching.logs(seen.hosts, ["shop"], seen.window)
 
     assert wanted <= {each.message for each in found if not each.is_sampled}

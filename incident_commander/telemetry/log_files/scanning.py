@@ -1,0 +1,46 @@
+"""Scans the logs of all services in turns, and gives up on a disk that does not answer."""
+
+from collections import deque
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from itertools import chain, zip_longest
+
+from incident_commander.core.telemetry import Gap, LogRecord
+
+from ..source import SourceState
+from .service_logs import LogScan
+
+_THREADS = ThreadPoolExecutor(2, "log-files")  # A read that hangs cannot be interrupted, so it is left in its thread.
+
+
+@dataclass(frozen=True, slots=True)
+class ScanResult:
+    """What the scans of all services found. The records are in time order."""
+
+    gaps: tuple[Gap, ...]
+    readable_logs: int = 0
+    records: tuple[LogRecord, ...] = ()
+    newest_entries: tuple[SourceState, ...] = ()
+
+
+def run_log_scans(
+    scans: Sequence[LogScan], steps: Callable[[LogScan], Iterator[None]], max_seconds: float
+) -> ScanResult:
+    """Run the steps of each scan, and return what they have found when they end or the time is up."""
+    # The services take turns, so that one with many lines cannot use up the time of the others.
+    running = _THREADS.submit(lambda: deque(zip_longest(*map(steps, scans)), maxlen=0))
+    gaps: list[Gap] = []
+    try:
+        running.result(max_seconds)
+    except TimeoutError:
+        running.cancel()
+        gaps.append(Gap(signal="logs", reason="reading the log files did not finish", remedy="check their disk"))
+    gaps += chain.from_iterable(scan.gaps for scan in scans)
+    records = chain.from_iterable(scan.records for scan in scans)
+    return ScanResult(
+        gaps=tuple(dict.fromkeys(gaps)),
+        readable_logs=len(set[str]().union(*(scan.readable for scan in scans))),
+        records=tuple(sorted(records, key=lambda record: record.at)),
+        newest_entries=tuple(chain.from_iterable(scan.newest for scan in scans)),
+    )

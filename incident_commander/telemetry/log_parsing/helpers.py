@@ -1,0 +1,85 @@
+"""Runs the reading and parsing of logs in helper processes, so that it cannot slow down the process that pages.
+
+A command pages nobody and provides no processes, so it uses threads.
+"""
+
+import asyncio
+from collections.abc import Awaitable, Callable, Iterator
+from concurrent.futures import BrokenExecutor
+from contextlib import contextmanager
+from dataclasses import dataclass
+from typing import Protocol, TypeVar
+
+from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.telemetry import Gap
+
+T = TypeVar("T")
+T_co = TypeVar("T_co", covariant=True)
+
+MIN_LINES_FOR_PROCESS = 500
+"""Fewer lines are parsed in a thread. They take a twentieth of a second, and starting a process takes most of one."""
+
+
+class _Result(Protocol[T_co]):
+    @property
+    def value(self) -> T_co: ...
+
+
+class ProcessPool(Protocol):
+    """Processes that start when they are needed, and stop when they are idle."""
+
+    def run(self, function: Callable[[], T], /) -> Awaitable[_Result[T]]: ...
+
+    def close(self) -> None: ...
+
+
+@dataclass(frozen=True, slots=True)
+class LogHelper:
+    """One kind of work on logs. Each kind has its own processes, so that it does not use up the time limit of another.
+
+    Attributes:
+        subject: What it works on, as the object of a sentence.
+        processes: How many calls can run at the same time.
+    """
+
+    subject: str
+    processes: int
+
+    async def run(self, work: Callable[[], T], *, lines: int | None = None) -> T:
+        """Return the result of a function that has no side effects. The function and its result must be picklable.
+
+        Args:
+            lines: How many lines it parses, if that is known.
+
+        Raises:
+            SourceUnavailable: The process crashed twice, or could not be started.
+        """
+        if not _pools or (lines is not None and lines < MIN_LINES_FOR_PROCESS):
+            return await asyncio.to_thread(work)
+        try:
+            return (await _pools[-1][self].run(work)).value
+        except (BrokenExecutor, OSError) as error:
+            reason = f"the process that reads {self.subject} crashed or could not be started"
+            remedy = "check that the server has enough memory"
+            raise SourceUnavailable(Gap(signal="logs", reason=reason, remedy=remedy)) from error
+
+
+FILE_HELPER = LogHelper("log files", processes=2)  # A reading can take all of its time limit, so two can overlap.
+HOST_HELPER = LogHelper("the logs of hosts", processes=1)
+API_HELPER = LogHelper("the lines from log servers and clusters", processes=1)
+
+_pools: list[dict[LogHelper, ProcessPool]] = []
+"""The pools of the servers in this process. They are not passed to the sources, which plugins create too."""
+
+
+@contextmanager
+def use_log_processes(create_pool: Callable[[int], ProcessPool]) -> Iterator[None]:
+    """Give each helper a pool until the block ends. `create_pool` gets the number of processes."""
+    pools = {helper: create_pool(helper.processes) for helper in (FILE_HELPER, HOST_HELPER, API_HELPER)}
+    _pools.append(pools)
+    try:
+        yield
+    finally:
+        _pools.remove(pools)
+        for pool in pools.values():
+            pool.close()

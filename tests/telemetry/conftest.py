@@ -1,0 +1,5 @@
+"""The fixtures of the tests of sources."""
+
+from .pickling import pickled_log_work
+
+__all__ = ["pickled_log_work"]
