@@ -3,6 +3,7 @@
 import json
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from pathlib import Path
 from typing import Annotated
 
 import typer
@@ -13,6 +14,10 @@ from .input_files import BadData
 Json = Annotated[bool, typer.Option("--json", help="Print the result as JSON.")]
 FirstSeed = Annotated[int, typer.Option(min=0, help="The first seed. Further seeds count up from it.")]
 Runs = Annotated[int, typer.Option(min=1, help="How many times to repeat each measurement that has a limit.")]
+Previous = Annotated[
+    Path | None,
+    typer.Option(exists=True, file_okay=False, help="A checkout of another version to measure too, with its .venv."),
+]
 
 
 def print_figures(figures: Sequence[BenchmarkFigure], as_json: bool) -> None:

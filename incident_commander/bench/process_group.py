@@ -142,6 +142,15 @@ class ProcessGroup:
                     kib += int(line.split()[1])
         return kib / 1024
 
+    def cpu_seconds(self) -> float:
+        """Return the CPU time of the group's processes and of their ended children. This works only on Linux."""
+        ticks = 0
+        for pid in self.members():
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # it has just ended
+                fields = Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2].split()
+                ticks += sum(map(int, fields[11:15]))  # utime, stime, cutime and cstime
+        return ticks / os.sysconf("SC_CLK_TCK")
+
     def stop(self) -> None:
         """Send SIGTERM to the group, and SIGKILL to any process left after ten seconds.
 

@@ -26,6 +26,7 @@ _IN_HELP_ORDER = (
     timings.aws,
     timings.sources,
     server.start,
+    server.footprint,
     analysis.nab,
     analysis.petshop,
     analysis.rootcause,

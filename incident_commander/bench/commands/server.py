@@ -10,7 +10,7 @@ from typing import Annotated
 import typer
 
 from ..figures import BenchmarkFigure
-from ..options import Json, Runs, print_figures
+from ..options import Json, Previous, Runs, print_figures
 from ..process_group import ProcessGroup
 
 Server = Annotated[
@@ -136,6 +136,19 @@ def start(runs: Runs = 5, as_json: Json = False) -> None:
     from ..performance.start import measure_start_times
 
     print_figures(measure_start_times(runs), as_json)
+
+
+def footprint(
+    previous: Previous = None,
+    starts: Annotated[int, typer.Option(min=1, help="How many times to start each version.")] = 3,
+    settle: Annotated[int, typer.Option(min=0, help="How many seconds pass before the idle period begins.")] = 60,
+    idle: Annotated[int, typer.Option(min=1, help="How many seconds the idle period lasts.")] = 120,
+    as_json: Json = False,
+) -> None:
+    """Measure the time to a usable /ops, an idle server's memory and CPU, and the first page after the idle period."""
+    from ..footprint.idle import measure_footprint
+
+    print_figures(measure_footprint(previous, starts=starts, settle_seconds=settle, idle_seconds=idle), as_json)
 
 
 def viewers(

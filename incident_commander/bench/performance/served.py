@@ -37,12 +37,18 @@ class Product:
     group: ProcessGroup
 
 
+def find_program(checkout: Path | None = None) -> Path:
+    """Return the `incident-commander` program of this version, or the one in another checkout's `.venv`."""
+    return (checkout.resolve() / ".venv/bin" if checkout else Path(sys.executable).parent) / "incident-commander"
+
+
 @contextlib.contextmanager
 def open_temporary_server(
     prepare: Callable[[Path], None] | None = None,
     *,
     postgresql: bool = False,
     settings: Mapping[str, str] | None = None,
+    checkout: Path | None = None,
 ) -> Iterator[Product]:
     """Start a server on a free port with a temporary data folder, and stop it when the `with` block ends.
 
@@ -50,6 +56,7 @@ def open_temporary_server(
         prepare: A function that fills the data folder before the server starts.
         postgresql: Whether to store the data in a temporary PostgreSQL server instead of SQLite.
         settings: Additional environment variables.
+        checkout: A checkout of another version to start, which has its own `.venv`.
 
     Raises:
         NotInstalled: PostgreSQL is needed but is not installed.
@@ -62,14 +69,14 @@ def open_temporary_server(
         env = {**os.environ, **(settings or {})}
         if postgresql:
             env["IC_DATABASE_URL"] = stack.enter_context(servers.open_temporary_postgresql()).url
-        yield stack.enter_context(_up(folder, env, is_ops_page_served))
+        yield stack.enter_context(_up(folder, env, is_ops_page_served, checkout))
 
 
 @contextlib.contextmanager
-def open_temporary_workers(count: int, *, postgresql: bool) -> Iterator[list[Product]]:
+def open_temporary_workers(count: int, *, postgresql: bool, checkout: Path | None = None) -> Iterator[list[Product]]:
     """Start servers without pages that share a temporary database. The first one is the leader.
 
-    More than one server needs PostgreSQL. This raises the same errors as `open_temporary_server`.
+    More than one server needs PostgreSQL. `checkout` and the errors are those of `open_temporary_server`.
     """
     with contextlib.ExitStack() as stack:
         env = {**os.environ, **WITHOUT_PAGES}
@@ -77,7 +84,7 @@ def open_temporary_workers(count: int, *, postgresql: bool) -> Iterator[list[Pro
             env["IC_DATABASE_URL"] = stack.enter_context(servers.open_temporary_postgresql()).url
             env["IC_SECRET_KEY"] = secrets.token_hex(32)
         folders = [stack.enter_context(tempfile.TemporaryDirectory(prefix=_PREFIX)) for _ in range(count)]
-        yield [stack.enter_context(_up(Path(folder), env, _is_ready)) for folder in folders]
+        yield [stack.enter_context(_up(Path(folder), env, _is_ready, checkout)) for folder in folders]
 
 
 @contextlib.asynccontextmanager
@@ -105,9 +112,11 @@ def _is_ready(url: str) -> bool:
 
 
 @contextlib.contextmanager
-def _up(folder: Path, env: Mapping[str, str], is_ready: Callable[[str], bool]) -> Iterator[Product]:
+def _up(
+    folder: Path, env: Mapping[str, str], is_ready: Callable[[str], bool], checkout: Path | None
+) -> Iterator[Product]:
     port = find_free_port()
-    command: list[str | Path] = [Path(sys.executable).with_name("incident-commander"), "up", "--port", str(port)]
+    command: list[str | Path] = [find_program(checkout), "up", "--port", str(port)]
     with ProcessGroup(command, log=folder / "log", env={**env, "IC_DATA_DIR": str(folder / "data")}) as group:
         url = f"http://127.0.0.1:{port}"
         group.wait_until(lambda: is_ready(url), SERVED_SECONDS, "a server that answers")

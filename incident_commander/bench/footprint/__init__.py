@@ -1,0 +1,1 @@
+"""Measures what a server costs: its start, its idle memory and CPU, and its memory after many incidents."""
