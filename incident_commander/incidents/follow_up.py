@@ -198,6 +198,7 @@ class FollowUp:
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(LOOK_EVERY_SECONDS):
                     await self._hurry.wait()
+            await self._database.activity.wait_while_idle()
 
     async def look(self) -> None:
         """Follow up the incidents that changed or became due, one at a time and without a queue."""

@@ -100,7 +100,7 @@ class Lifecycle:
         pace: Callable[[StageContext, str], Awaitable[StageContext]] | None = None,
     ) -> None:
         self.queue = InvestigationQueue(1) if queue is None else queue
-        self.engine = Engine(workflow_database_url)
+        self.engine = Engine(workflow_database_url, database.activity)
         self.tracer: Tracer = NoOpTracer()
         self._database = database
         self._environments = environments

@@ -6,7 +6,7 @@ import math
 import secrets
 import time
 from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager
+from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from datetime import datetime
 from pathlib import Path
 from typing import Any, NamedTuple, TypeVar
@@ -25,6 +25,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession
 from sqlmodel import col
 
 from ..base import IncidentId, get_utc_now
+from ..utilities.activity import Activity
 from .data_version import read_data_version, refuse_newer_version
 from .dialect import (
     WRITES,
@@ -65,6 +66,7 @@ from .search.indexed_words import IndexedWords
 from .search.remasking import Remasking
 from .tables import DemoRunRow, EventRow
 from .upkeep.archive import Archive
+from .upkeep.change_mark import MIN_MARKS_APART_SECONDS, ReadMark, mark_change, open_change_mark
 from .upkeep.outage import is_outage
 from .url import SLOW_ANSWER_SECONDS, find_sqlite_file
 from .values import Values
@@ -197,6 +199,7 @@ class Database:
         now: A function that returns the time at which events are recorded. A backtest uses it to record past times.
 
     Attributes:
+        activity: Whether this process is idle. Each change that subscribers are notified of wakes it.
         failed_at: When a write last failed because of an outage, on the monotonic clock.
         committed_at: When a write last succeeded, on the monotonic clock.
     """
@@ -205,7 +208,8 @@ class Database:
         self.now = now
         self._url = url
         self._key_source = ledger_key
-        self.failed_at = self.committed_at = -math.inf
+        self.activity = Activity()
+        self.failed_at = self.committed_at = self._marked_at = -math.inf
         self._announced = self._demo_runs = 0
         self._engines: _Engines | None = None
         self._key: LedgerKey | None = None
@@ -278,7 +282,7 @@ class Database:
                 yield unit
                 await unit.flush()
                 await unit.ledger.sign_head()
-                await session.commit()  # also returns the connection
+                await self._commit(unit, session)
                 kept[IndexedWords] = session.info[IndexedWords]
             except BaseException as error:
                 if is_outage(error):
@@ -366,6 +370,10 @@ class Database:
         self._announced, self._demo_runs = max(newest, self._announced), runs
         self._tell(touched)
 
+    def open_change_mark(self) -> AbstractAsyncContextManager[ReadMark]:
+        """Provide a cheap function whose result changes when any process commits, other than with `try_write`."""
+        return open_change_mark(self._opened()[0].reading)
+
     def subscribe(self, listener: Listener) -> Callable[[], None]:
         """Call `listener` with the changed incidents after each commit and `announce_others`.
 
@@ -384,7 +392,18 @@ class Database:
             raise DatabaseClosed("the database is not open; call open() first")
         return self._engines, self._key
 
+    async def _commit(self, unit: Unit, session: AsyncSession) -> None:
+        """Commit in a way that other processes notice, and return the connection."""
+        now = time.monotonic()
+        needs_mark = not unit.ledger.written and now - self._marked_at >= MIN_MARKS_APART_SECONDS
+        if needs_mark:
+            await mark_change(unit.values)
+        await session.commit()
+        if needs_mark:
+            self._marked_at = now
+
     def _tell(self, touched: frozenset[IncidentId]) -> None:
+        self.activity.wake()
         for listener in tuple(self._listeners):
             try:
                 listener(touched)

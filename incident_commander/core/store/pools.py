@@ -15,7 +15,7 @@ MAX_URGENT_READERS = 3
 MAX_READERS = 5
 """The connections for all other reading. No reader asks for a second one, so they cannot deadlock."""
 MAX_ENGINE_CONNECTIONS = 4
-"""The pool of the workflow engine. Its background jobs hold one connection, and its migrations need three at once."""
+"""The pool of the workflow engine. Its migrations need three connections at once."""
 MAX_DISPATCHER_CONNECTIONS = 2
 """The connections with which the leader hands work to the followers."""
 

@@ -43,6 +43,8 @@ class ModelQueue:
             while is_connected():
                 if changed:
                     await self._take_next(changed, seen)
+                else:
+                    await self._database.activity.wait_while_idle()
                 await asyncio.sleep(LOOK_SECONDS)
         finally:
             unsubscribe()

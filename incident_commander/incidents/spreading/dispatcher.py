@@ -55,8 +55,9 @@ class Dispatcher:
         self._client = client = create_workflow_client(self._url, SCHEMA, connections)
         self._read_here, self._heard, tidy_at = read_here, {}, 0.0
         try:
-            while not await asyncio.to_thread(_has_follower, connections):  # noqa: ASYNC110 - there is no event
-                await asyncio.sleep(_LOOK_SECONDS)
+            async for _ in self._database.activity.repeat(_LOOK_SECONDS):
+                if await asyncio.to_thread(_has_follower, connections):
+                    break
             await sources.check()
             while True:
                 states = sources.list_states()

@@ -23,6 +23,9 @@ from incident_commander.core.store.pools import MAX_ENGINE_CONNECTIONS, Shrinkin
 from incident_commander.core.store.upkeep.outage import is_outage, summarise_database_error
 from incident_commander.core.store.upkeep.workflow_database import check_workflow_file
 from incident_commander.core.store.url import build_blocking_database_url, find_sqlite_file, make_folder
+from incident_commander.core.utilities.activity import Activity
+
+from .polling import limit_polling
 
 P = ParamSpec("P")
 Postponed = Callable[[Collection[str]], Awaitable[Collection[str]]]
@@ -49,6 +52,8 @@ _RESTART_SECONDS, _RESEND_SECONDS = 30.0, 0.25
 """How long a message waits for a workflow that does not exist, and how often it is sent again in that time."""
 _POLL_MESSAGES_SECONDS = 0.25
 """How often SQLite is asked for the answer that a workflow waits for. PostgreSQL reports it at once."""
+_FLUSH_EVENTS_SECONDS = 0.25
+"""How often DBOS announces events and streams on PostgreSQL. We use neither. Stopping the engine waits this long."""
 _THREADS = 64
 _LAUNCHER = ThreadPoolExecutor(1, "workflow-engine")
 """The thread that launches and stops DBOS, because both can block. A process has one DBOS, so they take turns."""
@@ -59,10 +64,11 @@ _log = logging.getLogger(__name__)
 
 
 class Engine:
-    """The workflow engine on the database at `url`."""
+    """The workflow engine on the database at `url`. With an `activity`, it polls rarely while the worker is idle."""
 
-    def __init__(self, url: str) -> None:
+    def __init__(self, url: str, activity: Activity | None = None) -> None:
         self.url = url
+        self._activity = activity or Activity()
         self.launched = False
         self._tasks: dict[asyncio.Task[object], str | None] = {}
         self._idle: set[str] = set()
@@ -101,11 +107,13 @@ class Engine:
                     "dbos_system_schema": schema or "dbos",
                     "use_listen_notify": schema is None,
                     "notification_listener_polling_interval_sec": _POLL_MESSAGES_SECONDS,
+                    "notification_coalesce_sec": _FLUSH_EVENTS_SECONDS,
                 }
             )
             if schema:
                 DBOS.listen_queues([executor_id])
             DBOS.launch()
+            limit_polling(dbos, self._activity)
             return dbos
 
         self._loop = asyncio.get_running_loop()
@@ -224,12 +232,12 @@ class Engine:
 
     async def watch(self) -> None:
         """Resume idle workflows until the engine's database fails or stops answering, and then raise that error."""
-        while self._failure is None:
+        async for _ in self._activity.repeat(CHECK_SECONDS):
+            if self._failure is not None:
+                raise self._failure
             async with asyncio.timeout(ANSWER_SECONDS):
                 await DBOS.delete_workflows_async(["probe"])  # deletes nothing, but fails like any other write
                 await self.resume_idle()
-            await asyncio.sleep(CHECK_SECONDS)
-        raise self._failure
 
     async def resume_idle(self) -> None:
         """Resume the pending workflows that were idle during both this call and the previous call.
@@ -238,6 +246,8 @@ class Engine:
         """
         pending = await DBOS.list_workflows_async(status="PENDING", load_input=False, load_output=False)
         idle = {each.workflow_id for each in pending}.difference(self._tasks.values())
+        if idle:
+            self._activity.wake()  # A resumed workflow waits in a queue, which is rarely polled on an idle worker.
         if stuck := idle & self._idle:
             await DBOS.resume_workflows_async(sorted(stuck))
         self._idle = idle - stuck

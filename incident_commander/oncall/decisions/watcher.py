@@ -36,6 +36,8 @@ duration.
 """
 TICK_SECONDS = 1.0
 """How often shifts, silences, trial mode and the active hours of routes are checked."""
+IDLE_TICK_SECONDS = 10.0
+"""The same while the worker is idle. A pass must end well within the time after which paging counts as stalled."""
 INCIDENTS_AT_ONCE = 20
 """How many incidents share a transaction. A critical incident waits for at most one such batch."""
 RETRY_AFTER = timedelta(seconds=5)
@@ -133,9 +135,10 @@ class Watcher:
     async def _until_needed(self) -> None:
         now = self._database.now()
         seconds = (min(self._deadlines.values(), default=now + timedelta(hours=1)) - now).total_seconds()
+        tick_seconds = IDLE_TICK_SECONDS if self._database.activity.is_idle else TICK_SECONDS
         # Not `wait_for`, which may swallow a cancellation in Python 3.11.
         with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(max(0.0, min(seconds, TICK_SECONDS))):
+            async with asyncio.timeout(max(0.0, min(seconds, tick_seconds))):
                 await self._changed.wait()
 
     async def _look_once(self) -> None:

@@ -76,9 +76,8 @@ class Reloader:
 
     async def run(self, leads: Callable[[], bool]) -> None:
         """Reload the routes file on every change, until cancelled. Only the leader writes to the ledger."""
-        while True:
+        async for _ in self._database.activity.repeat(LOOK_EVERY_SECONDS):
             await self.look(record=leads())
-            await asyncio.sleep(LOOK_EVERY_SECONDS)
 
     async def look(self, *, record: bool = True) -> None:
         """Load the file if it has changed.

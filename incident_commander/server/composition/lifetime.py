@@ -20,19 +20,18 @@ from incident_commander.oncall.trial_mode import switch
 from incident_commander.telemetry.log_parsing.helpers import use_log_processes
 from incident_commander.web.setup.live import RELOAD_SECONDS
 
-from ..operating import remasking, retention
+from ..operating import part_monitor, remasking, retention
 from ..operating.data_folder import prepare_data_folder
-from ..operating.jobs import Job, create_following_job, create_periodic_job, run_background_jobs
+from ..operating.jobs import Job, create_following_job, create_periodic_job, create_resting_job, run_background_jobs
 from ..operating.leader import create_leader_lock, join_election
 from ..operating.leadership import REPORT_SECONDS
 from ..process import ensure_installation_id
 from . import optional, spreading
 from .commander import Commander
+from .idling import OTHERS_SECONDS, IdleWatch
 
 TIDY_SECONDS = 1.0
 """How often alerts are expired, demo simulations are advanced and missing workflows are started."""
-OTHERS_SECONDS = 0.25
-"""How often a worker checks for changes that other processes have made."""
 LOG_HELPERS_REST_SECONDS = 120.0
 """How long the processes that parse logs stay alive after their last job. An open incident reads logs repeatedly."""
 
@@ -66,14 +65,19 @@ async def open_worker(commander: Commander, *, wait: bool = True) -> AsyncIterat
             pool.open()
             stack.callback(pool.close)
         stack.enter_context(use_log_processes(partial(Workers, idle_seconds=LOG_HELPERS_REST_SECONDS)))
+        every, idle_watch = partial(create_resting_job, database.activity), IdleWatch(commander)
+        commander.reloader.follow(lambda _: database.activity.wake())
+        commander.model.follow(database.activity.wake)
         jobs: list[Job] = [
-            create_periodic_job(OTHERS_SECONDS, database.announce_others),
-            create_periodic_job(TIDY_SECONDS, commander.company.tick),
-            create_periodic_job(LOAD_SECONDS, commander.overrides.load),
-            create_periodic_job(RELOAD_SECONDS, commander.sources.reload_saved),
-            create_periodic_job(RELOAD_SECONDS, commander.reloader.reload),
-            create_periodic_job(RELOAD_SECONDS, commander.operations.personal_channels.load),
-            create_periodic_job(RELOAD_SECONDS, commander.model.prepare),
+            idle_watch.run,
+            create_periodic_job(part_monitor.LOOK_SECONDS, idle_watch.look_at_files),
+            every(OTHERS_SECONDS, database.announce_others),
+            every(TIDY_SECONDS, commander.company.tick),
+            every(LOAD_SECONDS, commander.overrides.load),
+            every(RELOAD_SECONDS, commander.sources.reload_saved),
+            every(RELOAD_SECONDS, commander.reloader.reload),
+            every(RELOAD_SECONDS, commander.operations.personal_channels.load),
+            every(RELOAD_SECONDS, commander.model.prepare),
             *optional.create_part_watch_jobs(commander),
             commander.analysts.warm,
             partial(optional.check_new_sources, commander),
@@ -107,35 +111,34 @@ async def open_worker(commander: Commander, *, wait: bool = True) -> AsyncIterat
 async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[None]:
     """Run the jobs that only the leader may run."""
     settings, intake = commander.settings, commander.intake
+    activity = commander.database.activity
+    every = partial(create_resting_job, activity)
     jobs: list[Job] = [
         create_periodic_job(REPORT_SECONDS, commander.leadership.report),
-        create_periodic_job(TIDY_SECONDS, intake.expire),
-        create_periodic_job(remasking.LOOK_SECONDS, partial(remasking.mask_earlier_texts, commander.database)),
-        create_periodic_job(
-            expiry.LOOK_SECONDS, expiry.Expiry(commander.database, intake, commander.notifications.routing).look
-        ),
+        every(TIDY_SECONDS, intake.expire),
+        every(remasking.LOOK_SECONDS, partial(remasking.mask_earlier_texts, commander.database)),
+        every(expiry.LOOK_SECONDS, expiry.Expiry(commander.database, intake, commander.notifications.routing).look),
         investigations,
         create_following_job(
+            activity,
             PRICES_SECONDS,
             commander.assessor.read_prices,
             lambda: commander.reloader.loaded.settings.find_file("costs"),
         ),
-        create_periodic_job(STORE_SECONDS, partial(commander.operations.results.count_all, store=True)),
+        every(STORE_SECONDS, partial(commander.operations.results.count_all, store=True)),
         commander.notifications.run,
-        create_periodic_job(notices.LOOK_SECONDS, commander.operations.absences.look),
-        create_periodic_job(switch.LOOK_SECONDS, commander.operations.trial_mode.send_notices),
-        create_periodic_job(
-            notices.LOOK_SECONDS, partial(notices.send_notices, commander.database, commander.notifications)
-        ),
-        create_periodic_job(
+        every(notices.LOOK_SECONDS, commander.operations.absences.look),
+        every(switch.LOOK_SECONDS, commander.operations.trial_mode.send_notices),
+        every(notices.LOOK_SECONDS, partial(notices.send_notices, commander.database, commander.notifications)),
+        every(
             notices.LOOK_SECONDS,
             partial(commander.operations.personal_channels.announce_expired, commander.notifications),
         ),
         create_periodic_job(
             shadow.LOOK_EVERY_SECONDS, partial(shadow.send_weekly, commander.database, commander.notifications)
         ),
-        create_periodic_job(RELOAD_SECONDS, commander.sources.investigate_again),
-        create_periodic_job(TIDY_SECONDS, commander.operations.drills.advance),
+        every(RELOAD_SECONDS, commander.sources.investigate_again),
+        every(TIDY_SECONDS, commander.operations.drills.advance),
         commander.scanner.run,
     ]
     if settings.risk_scan_minutes:
@@ -153,6 +156,7 @@ async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[N
     if settings.ledger_mirror_table or settings.cloudwatch_installation:
         jobs.append(partial(optional.run_exports, commander))
     commander.leadership.leads = True
+    activity.wake()
     try:
         async with run_background_jobs(*jobs):
             try:
@@ -161,6 +165,7 @@ async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[N
                 commander.lifecycle.engine.halt()  # at once: the next leader may not wait until the jobs have stopped
     finally:
         commander.leadership.leads = False
+        activity.wake()
         await commander.company.lead(False)
 
 

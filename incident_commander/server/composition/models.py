@@ -1,11 +1,11 @@
 """Creates the services that use the connected language model, and replaces them when the model changes."""
 
-import asyncio
 from dataclasses import dataclass, replace
 from functools import partial
 
 from incident_commander.core.access.senders import is_sender_authenticated
 from incident_commander.core.ports import Environments
+from incident_commander.core.utilities.activity import Activity
 from incident_commander.incidents.model.advisor import AiAdvisor
 from incident_commander.incidents.model.investigations import ModelInvestigations
 from incident_commander.incidents.model.models_in_use import ModelsInUse
@@ -24,13 +24,13 @@ class ConnectedModels:
 
     live: LiveModel
     in_use: ModelsInUse
+    activity: Activity
 
     async def run_queue(self, stages: Stages, environments: Environments) -> None:
         """Have each connected model investigate the open incidents, until cancelled. Only the leader runs this."""
-        while True:
+        async for _ in self.activity.repeat(LOOK_SECONDS):
             if (investigations := self.in_use.investigations) is not None:
                 await self._run_with(investigations, stages, environments)
-            await asyncio.sleep(LOOK_SECONDS)
 
     async def _run_with(self, investigations: ModelInvestigations, stages: Stages, environments: Environments) -> None:
         await self.live.retry_unanswered()
@@ -65,4 +65,4 @@ def build_models(base: Foundation, reloader: SectionReloader, recorded: Recorded
         )
 
     live.follow(connect)
-    return ConnectedModels(live, in_use)
+    return ConnectedModels(live, in_use, base.database.activity)

@@ -11,7 +11,7 @@ from incident_commander.incidents.fixing.order_watch import OrderWatch
 from incident_commander.telemetry.sources import REFRESH_SECONDS
 
 from ..operating import part_monitor, retention
-from ..operating.jobs import Job, create_following_job, create_periodic_job, run_background_jobs
+from ..operating.jobs import Job, create_following_job, create_periodic_job, create_resting_job, run_background_jobs
 from ..operating.optional_parts import keep_part_running
 from ..operating.part_notices import PartNotices, Problems
 from ..operating.traces import open_tracer
@@ -41,10 +41,8 @@ def create_part_watch_jobs(commander: Commander) -> list[Job]:
     notices = partial(PartNotices, commander.database, commander.notifications)
     configuration = notices("configuration", find_in_configuration, FILE_SETTLE_SECONDS)
     services = notices("services", find_in_services, SERVICE_SETTLE_SECONDS)
-    return [
-        create_periodic_job(part_monitor.LOOK_SECONDS, parts.look),
-        create_periodic_job(part_monitor.LOOK_SECONDS, configuration.send, services.send),
-    ]
+    every = partial(create_resting_job, commander.database.activity, part_monitor.LOOK_SECONDS)
+    return [every(parts.look), every(configuration.send, services.send)]
 
 
 class Investigations:
@@ -91,14 +89,15 @@ class Investigations:
 
     async def _run(self, started: Callable[[], None]) -> None:
         commander, lifecycle, follow_up = self._commander, self._commander.lifecycle, self._commander.follow_up
+        activity = commander.database.activity
         jobs: list[Job] = [
-            create_periodic_job(self._take_up_seconds, lifecycle.take_up),
+            create_resting_job(activity, self._take_up_seconds, lifecycle.take_up),
             OrderWatch(commander.database, lifecycle.hurry_to_order).run,
             partial(follow_up.fill, lifecycle.queue),
             partial(lifecycle.queue.run, follow_up.follow),
             lambda: follow_up.watch(commander.sources),
             create_following_job(
-                REFRESH_SECONDS, commander.sources.refresh, lambda: commander.sources.sources.infrastructure
+                activity, REFRESH_SECONDS, commander.sources.refresh, lambda: commander.sources.sources.infrastructure
             ),
             create_periodic_job(retention.EVERY_SECONDS, lifecycle.engine.forget),
             partial(spreading.dispatch_work, commander),
@@ -119,11 +118,10 @@ async def check_new_sources(commander: Commander) -> None:
     """Test each source once, at the start or when it has been connected, until cancelled."""
     checked = commander.sources.sources.every
     await commander.sources.check()
-    while True:
+    async for _ in commander.database.activity.repeat(part_monitor.LOOK_SECONDS):
         present = commander.reloader.loaded.sources.every
         await asyncio.gather(*(source.check() for source in present if source not in checked))
         checked = present
-        await asyncio.sleep(part_monitor.LOOK_SECONDS)
 
 
 async def run_tracing(commander: Commander) -> None:

@@ -66,8 +66,9 @@ async def follow_leader(commander: Commander) -> None:
             await sources.check()
 
     async def until(*, leads: bool) -> None:
-        while (commander.leadership.leads or is_needed_by_leader()) != leads:  # noqa: ASYNC110 - there is no event
-            await asyncio.sleep(_ROLE_SECONDS)
+        async for _ in commander.database.activity.repeat(_ROLE_SECONDS):
+            if (commander.leadership.leads or is_needed_by_leader()) == leads:
+                return
 
     while True:
         await until(leads=False)

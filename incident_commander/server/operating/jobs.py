@@ -9,6 +9,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 from prometheus_client import Counter
 
 from incident_commander.core.store.upkeep.outage import is_outage, summarise_database_error
+from incident_commander.core.utilities.activity import Activity
 
 Job = Callable[[], Awaitable[object]]
 
@@ -47,16 +48,31 @@ def create_periodic_job(seconds: float, *steps: Job) -> Job:
     return repeat
 
 
-def create_following_job(seconds: float, step: Job, read_input: Callable[[], object]) -> Job:
+def create_resting_job(activity: Activity, seconds: float, *steps: Job) -> Job:
+    """Return a periodic job that rests while the worker is idle. A failing step keeps the worker awake.
+
+    Whatever gives the steps work must wake the worker; see `server/composition/idling.py`.
+    """
+
+    async def repeat() -> None:
+        async for _ in activity.repeat(seconds):
+            for step in steps:
+                if not await _succeeds(step):
+                    activity.wake()
+
+    return repeat
+
+
+def create_following_job(activity: Activity, seconds: float, step: Job, read_input: Callable[[], object]) -> Job:
     """Return a job that repeats a step after a pause, and as soon as `read_input` returns another value."""
 
     async def repeat() -> None:
-        while True:
-            used = read_input()
-            await _succeeds(step)
-            due_at = time.monotonic() + seconds
-            while read_input() == used and time.monotonic() < due_at:  # noqa: ASYNC110 - an input has no event
-                await asyncio.sleep(min(seconds, _INPUT_SECONDS))
+        used, due_at = read_input(), 0.0
+        async for _ in activity.repeat(min(seconds, _INPUT_SECONDS)):
+            if read_input() != used or time.monotonic() >= due_at:
+                used = read_input()
+                await _succeeds(step)
+                due_at = time.monotonic() + seconds
 
     return repeat
 

@@ -5,6 +5,7 @@ import json
 import logging
 import time
 from collections.abc import Hashable
+from itertools import chain
 
 from incident_commander.core.files.file_copy import FileSource
 from incident_commander.core.health import HealthRow
@@ -41,7 +42,7 @@ class PartMonitor:
     """
 
     def __init__(self, settings: Settings, database: Database, sections: SectionVersions) -> None:
-        self._settings, self._database = settings, database
+        self._settings, self._database, self._followed = settings, database, sections
         self._sections = {get_section_part(name).name: name for name in sections.names}
         self._versions, self._failure = sections.in_use, ""
         others = [part for part in _WATCHED if part.name not in self._sections]
@@ -63,6 +64,15 @@ class PartMonitor:
         """What is wrong now, by the name of the part."""
         of_sections = {get_section_part(name).name: problem.reason for name, problem in self._versions.problems.items()}
         return of_sections | self._problems | ({ALL_SECTIONS: self._failure} if self._failure else {})
+
+    @property
+    def is_file_settling(self) -> bool:
+        """Whether a section's file has changed, but may still be in the middle of being written."""
+        return self._followed.is_settling
+
+    def read_file_states(self) -> Hashable:
+        """Return a value that changes whenever a watched file does, including those of the sections. This blocks."""
+        return tuple(map(read_file_state, chain(self._followed.list_paths(), *self._files.values())))
 
     def note_sections(self, versions: VersionsInUse, failure: str) -> None:
         """Note which sections are in use and broken. `failure` says why their changes cannot be applied, if so."""

@@ -47,7 +47,11 @@ class PartNotices:
         causes = {name: cause for name, (cause, _) in problems.items()}
         if causes != self._seen:
             self._seen, self._seen_since = causes, time.monotonic()
-        if causes == self._reported or time.monotonic() - self._seen_since < self._settle_seconds:
+        if causes == self._reported:
+            return
+        if time.monotonic() - self._seen_since < self._settle_seconds:
+            if causes:
+                self._database.activity.wake()  # so that the notice is sent on time
             return
         digests = {name: self._database.seal(f"part {cause}".encode())[:16] for name, cause in causes.items()}
         async with self._database.write(urgent=True) as unit:

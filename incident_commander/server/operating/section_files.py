@@ -53,6 +53,10 @@ class SectionFiles:
         """Whether a file may be in the middle of being written."""
         return self._settles_at is not None
 
+    def list_paths(self) -> list[Path]:
+        """Return the watched files and folders, including the files that the section refers to."""
+        return list(self._states)
+
     def look(self, saved: FileCopy | None, keys: str) -> None:
         """Update `settled`, given the saved text and a digest of the made keys. Unchanged files are not read."""
         has_changed = any(read_file_state(path) != state for path, state in self._states.items())

@@ -111,9 +111,18 @@ class SectionVersions:
         self.in_use = VersionsInUse(settings.with_files(copies), self._list_problems())
 
     @property
+    def is_settling(self) -> bool:
+        """Whether any file could be in the middle of being written."""
+        return any(section.files.is_settling for section in self._sections)
+
+    @property
     def is_access_settling(self) -> bool:
         """Whether a file that decides what may be changed could be in the middle of being written."""
         return any(section.files.is_settling and SECTIONS[section.name].grants_access for section in self._sections)
+
+    def list_paths(self) -> list[Path]:
+        """Return the files and folders of the sections, and the files that these refer to."""
+        return [path for section in self._sections for path in section.files.list_paths()]
 
     def look(self, saved: SavedSections) -> VersionsInUse:
         """Check what has changed, and return `in_use`, which stays the same object if nothing has. This blocks."""

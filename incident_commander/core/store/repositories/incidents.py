@@ -222,6 +222,12 @@ class Incidents:
         query = _DOCUMENTS.where(*_filters((), False, None), col(IncidentRow.opened_at) < window.end)
         return await self._read(query.where(ended_at.is_(None) | (ended_at >= window.start)))
 
+    async def has_unfinished(self) -> bool:
+        """Return whether any incident, demo incident or fix of a risk has not ended."""
+        await self._flush_all()
+        query = select(col(IncidentRow.id)).where(col(IncidentRow.ended_at).is_(None)).limit(1)
+        return await self._session.scalar(query) is not None
+
     async def unfinished(self, practice: bool | None = None) -> tuple[Incident, ...]:
         """Return the incidents whose `ended_at` is None, oldest first. `practice` filters them as in `page`."""
         query = _DOCUMENTS.where(col(IncidentRow.ended_at).is_(None), *_filters((), practice, None))

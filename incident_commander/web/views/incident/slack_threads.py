@@ -92,14 +92,15 @@ class SlackThreads:
         """
         answering: dict[Posted, asyncio.Task[None]] = {}
         async with asyncio.TaskGroup() as tasks:
-            while True:
+            async for _ in self.operations.database.activity.repeat(LOOK_SECONDS):
                 answering = {thread: task for thread, task in answering.items() if not task.done()}
                 async with self.operations.database.read() as unit:
                     mentions = await list_unanswered_mentions(unit)
                 for each in mentions:
                     if each.thread not in answering:
                         answering[each.thread] = tasks.create_task(self._answer(each))
-                await asyncio.sleep(LOOK_SECONDS)
+                if mentions:  # The next question of a thread waits for the answer to this one.
+                    self.operations.database.activity.wake()
 
     async def _answer(self, mention: SlackMention) -> None:
         link = build_incident_url(self.page, mention.incident) if mention.incident else ""
