@@ -2,6 +2,7 @@
 
 import asyncio
 from datetime import timedelta
+from functools import partial
 
 import pytest
 
@@ -29,6 +30,7 @@ def patch(monkeypatch):
 
     patch("core.utilities.activity.QUIET_SECONDS", 0.3)
     patch("core.store.database.MIN_MARKS_APART_SECONDS", 0)
+    patch("server.composition.optional.FILE_SETTLE_SECONDS", 0)
     for name in (
         "server.composition.idling.AWAKE_SECONDS",
         "server.composition.idling.OTHERS_SECONDS",
@@ -61,6 +63,11 @@ async def until_resting(serving):
     await anext(turns)
     with pytest.raises(TimeoutError):
         await asyncio.wait_for(anext(turns), 0.5)
+
+
+async def has_incident(serving):
+    async with serving.database.read() as unit:
+        return await unit.incidents.has_unfinished()
 
 
 async def post_to_another_process(serving):
@@ -109,16 +116,15 @@ async def test_an_alert_is_paged_although_every_wake_up_is_lost(tmp_path, receiv
         assert serving.database.activity.is_idle
 
 
-async def test_a_heartbeat_that_another_process_stored_is_missed_without_the_slow_poll(home, receiver):
-    received, url = receiver
-    async with commander(home, notify_urls=[url]) as serving, opened(home) as other:
+async def test_a_heartbeat_that_another_process_stored_is_missed_without_the_slow_poll(home):
+    async with commander(home) as serving, opened(home) as other:
         await until_resting(serving)
         # It is overdue after ten minutes, which is long after the worker would have become idle again.
         last_at = get_utc_now() - timedelta(minutes=10, seconds=-1.5)
         async with other.write() as unit:
             heartbeat = Heartbeat(alert(), 100, last_at - timedelta(hours=1), last_at, timedelta(), missing=False)
             await unit.heartbeats.save(heartbeat)
-        await until(lambda: received)
+        await until(partial(has_incident, serving))
 
 
 async def test_an_idle_worker_notices_a_deadline_that_passed_while_its_machine_slept(tmp_path):
@@ -128,7 +134,7 @@ async def test_an_idle_worker_notices_a_deadline_that_passed_while_its_machine_s
             await unit.heartbeats.save(Heartbeat(alert(), 100, now - timedelta(hours=1), now, timedelta(), False))
         await until_resting(serving)
         serving.database.now = lambda: get_utc_now() + timedelta(hours=8)
-        await until(lambda: not serving.database.activity.is_idle)
+        await until(partial(has_incident, serving))
 
 
 async def test_an_idle_worker_applies_an_edited_file(tmp_path, receiver):
