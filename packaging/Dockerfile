@@ -1,10 +1,8 @@
 # From the top of the checkout: docker build -f packaging/Dockerfile -t incident-commander:0.6.0 .
 # scripts/image does the same with Docker or Podman, and can install a release wheel in place of the checkout.
 ARG BASE=python:3.11-slim-bookworm
-# The stage that installs the package: "checkout" or "release".
-ARG SOURCE=checkout
 
-FROM $BASE AS requirements
+FROM $BASE AS build
 # More extras, such as "bench". "ai" and "kubernetes" are always installed, because the Setup page can need them.
 ARG EXTRAS=""
 ENV PIP_NO_CACHE_DIR=1 IC_CACHE_DIR=/opt/incident-commander/cache
@@ -16,26 +14,19 @@ RUN python -m venv /opt/incident-commander \
     && for extra in ai kubernetes $EXTRAS; do \
         /opt/incident-commander/bin/pip install --no-deps --require-hashes -r "requirements/$extra.txt" || exit 1; \
     done
-
-FROM requirements AS checkout
-RUN python -m venv builder \
-    && builder/bin/pip install --no-deps --require-hashes -r requirements/build.txt
-COPY pyproject.toml README.md LICENSE rxconfig.py ./
-COPY reflex.lock reflex.lock/
-COPY assets assets/
-COPY docs docs/
-COPY incident_commander incident_commander/
-RUN builder/bin/hatchling build --target wheel \
-    && /opt/incident-commander/bin/pip install --no-deps --no-index dist/*.whl \
-    && /opt/incident-commander/bin/incident-commander build-pages \
-    && rm -r "$IC_CACHE_DIR/tools"
-
-# A release wheel already contains the pages and the manual.
-FROM requirements AS release
-COPY release dist/
-RUN /opt/incident-commander/bin/pip install --no-deps --no-index dist/*.whl
-
-FROM $SOURCE AS installed
+COPY . ./
+# A release's wheel, which already contains the pages and the manual. Without one, the checkout is built.
+ARG WHEEL=""
+RUN if [ -n "$WHEEL" ]; then \
+        /opt/incident-commander/bin/pip install --no-deps --no-index "$WHEEL"; \
+    else \
+        python -m venv builder \
+        && builder/bin/pip install --no-deps --require-hashes -r requirements/build.txt \
+        && builder/bin/hatchling build --target wheel \
+        && /opt/incident-commander/bin/pip install --no-deps --no-index dist/*.whl \
+        && /opt/incident-commander/bin/incident-commander build-pages \
+        && rm -r "$IC_CACHE_DIR/tools"; \
+    fi
 
 FROM $BASE
 # git reads the local clones of IC_REPOSITORIES. They are mounted, so they belong to another user.
@@ -46,7 +37,7 @@ RUN apt-get update \
     && rm -r /var/lib/apt/lists/* \
     && useradd --uid 10001 --no-create-home --home-dir /tmp --shell /usr/sbin/nologin incident-commander \
     && git config --system safe.directory '*'
-COPY --from=installed /opt/incident-commander /opt/incident-commander
+COPY --from=build /opt/incident-commander /opt/incident-commander
 RUN install -d -o 10001 -g 10001 -m 700 /data
 ENV PATH=/opt/incident-commander/bin:$PATH \
     HOME=/tmp \

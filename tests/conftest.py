@@ -2,7 +2,11 @@
 
 import gc
 import os
+import shutil
+import subprocess
+import sys
 from collections.abc import Callable, Iterator
+from pathlib import Path
 
 import pytest
 from hypothesis import HealthCheck, settings
@@ -16,7 +20,7 @@ from .defect_titles import built_titles, checked_titles
 from .forked import use_fork_server
 from .postgres import POSTGRESQL, PostgresServer, postgres_server
 from .real_run import real_run, stored_recording
-from .running import free_port
+from .running import REPOSITORY, free_port
 from .suites import unit_of
 
 __all__ = ["built_titles", "checked_titles", "real_run", "shortcuts", "stored_recording"]
@@ -97,6 +101,18 @@ def postgres(external_programs: None) -> Iterator[PostgresServer]:
     """A PostgreSQL server for the whole session; skips where none is installed."""
     with postgres_server() as server:
         yield server
+
+
+@pytest.fixture(scope="session")
+def release(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """The folder with a release's wheel, requirements and systemd unit. RELEASE_FOLDER names an existing one."""
+    if made := os.environ.get("RELEASE_FOLDER"):
+        return Path(made)
+    folder = tmp_path_factory.mktemp("release")
+    variables = {name: value for name, value in os.environ.items() if not name.startswith(("IC_", "REFLEX_"))}
+    subprocess.run([sys.executable, "packaging/build_wheel.py", folder], cwd=REPOSITORY, env=variables, check=True)
+    shutil.copy(REPOSITORY / "packaging/incident-commander.service", folder)
+    return folder
 
 
 def homes(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Callable[[], Home]:

@@ -43,13 +43,14 @@ class ConnectionCounts:
 def measure_connections(incidents: int, previous: Path | None = None) -> list[BenchmarkFigure]:
     """Return the figures of `count_connections`."""
     counts = count_connections(incidents, QUIET_SECONDS, previous)
+    samples = [*counts.busy, counts.idle]
     values = {
-        "three workers: peak": max(sum(sample.values()) for sample in counts.busy),
+        "three workers: peak": max(sum(sample.values()) for sample in samples),
         "three workers: idle": sum(counts.idle.values()),
     }
     for worker in WORKERS:
         name = worker.replace("_", " ")
-        values[f"{name}: peak"] = max(sample[worker] for sample in counts.busy)
+        values[f"{name}: peak"] = max(sample[worker] for sample in samples)
         values[f"{name}: idle"] = counts.idle[worker]
     detail = f"of {incidents} investigations; the others took {counts.busy_seconds:.0f} s"
     return [

@@ -77,16 +77,6 @@ def user(tmp_path) -> User:
     return User(tmp_path)
 
 
-@pytest.fixture(scope="module")
-def release(tmp_path_factory) -> Path:
-    """The folder with a release's wheel and its requirements."""
-    if made := os.environ.get("RELEASE_FOLDER"):
-        return Path(made)
-    folder = tmp_path_factory.mktemp("release")
-    run(REPOSITORY, sys.executable, "packaging/build_wheel.py", folder)
-    return folder
-
-
 @pytest.mark.parametrize("installer", ["pip", "uv", "pipx"])
 def test_a_release_runs_without_node_or_a_network(user, release, tmp_path, installer):
     if installer == "pip":
