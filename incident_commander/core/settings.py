@@ -84,6 +84,17 @@ def _paths(given: object) -> object:
     return [given] if isinstance(given, str | Path) else given
 
 
+def _folder_or_bucket(given: object) -> object:
+    """Convert a folder to a path, and leave a location in S3 as a string."""
+    if not isinstance(given, str):
+        return given
+    if "://" not in given and not given.lower().startswith("s3:"):
+        return Path(given)
+    if not re.fullmatch(r"s3://[a-z0-9][a-z0-9.-]{1,61}[a-z0-9](/[\w.=-]+)*/?", given):
+        raise ValueError("it must be a folder, or a location such as s3://bucket/prefix")
+    return given.rstrip("/")
+
+
 class Settings(BaseSettings):
     """The settings of one installation. The defaults work on a laptop with nothing configured."""
 
@@ -156,10 +167,17 @@ class Settings(BaseSettings):
         description="The number of days after which ended incidents move to the archive. If unset, they are never "
         "archived.",
     )
-    archive_dir: Path | None = Field(
+    summary_retention_days: int | None = Field(
         default=None,
-        description="The folder for archived incidents. With SQLite, the default is `archive` in `IC_DATA_DIR`. "
-        "With PostgreSQL, archiving needs this setting.",
+        ge=1,
+        le=MAX_RETENTION_DAYS,
+        description="The number of days after which an ended incident loses the telemetry of its Investigate tab. "
+        "The incident and its statistics stay. If unset, the telemetry never expires.",
+    )
+    archive_dir: Annotated[Path | str | None, BeforeValidator(_folder_or_bucket)] = Field(
+        default=None,
+        description="The folder for archived incidents, or a location such as `s3://bucket/prefix`. With SQLite, the "
+        "default is `archive` in `IC_DATA_DIR`. With PostgreSQL, archiving needs this setting.",
     )
     analysis_processes: int = Field(default=1, ge=1, description="The number of processes that analyse telemetry.")
     concurrent_investigations: int = Field(
@@ -791,13 +809,15 @@ class Settings(BaseSettings):
         """Return whether a setting has a value, or is switched off. In both cases, a saved value does not apply."""
         return bool(getattr(self, name)) or name in self._off
 
-    def resolved_archive_dir(self) -> Path:
-        """Return the folder for archived incidents.
+    def resolved_archive_dir(self) -> Path | str:
+        """Return the folder for archived incidents, or their location in S3 as a string.
 
         Raises BadSettings if PostgreSQL is used and no folder is configured.
         """
         if self.archive_dir is None and self.database_url.strip().startswith("postgres"):
-            raise BadSettings("with PostgreSQL, set IC_ARCHIVE_DIR to a durable folder that all workers share")
+            raise BadSettings(
+                "with PostgreSQL, set IC_ARCHIVE_DIR to a durable folder that all workers share, or to S3"
+            )
         return self.archive_dir or self.data_dir / "archive"
 
     @property

@@ -26,7 +26,7 @@ class Counting(Workers):
         self.runs += 1
         report = LedgerReport(valid=True, events=self.runs)
         await self.may_end.wait()
-        return Timed((report, self.cpu_seconds), datetime.now(UTC), 0)
+        return Timed(((report, None), self.cpu_seconds), datetime.now(UTC), 0)
 
 
 @pytest.fixture
@@ -57,7 +57,7 @@ async def test_a_small_ledger_is_verified_after_each_request_and_waiting_request
 
 @pytest.mark.usefixtures("processes")
 async def test_the_server_finds_tampering_without_reading_the_ledger_in_its_own_process(tmp_path, monkeypatch):
-    monkeypatch.delattr(Ledger, "verify")
+    monkeypatch.delattr(Ledger, "verify_from")
     async with (
         commander(sqlite_home(tmp_path)) as serving,
         httpx.AsyncClient(transport=httpx.ASGITransport(serving.api), base_url="http://localhost") as client,
@@ -65,5 +65,8 @@ async def test_the_server_finds_tampering_without_reading_the_ledger_in_its_own_
         await post(serving, {"alertname": "DiskFull", "service": "billing"})
         answer = await client.get("/api/ledger/verify")
         assert (answer.json()["valid"], answer.headers["Age"].isdigit()) == (True, True)
-        tamper(tmp_path, [("UPDATE ledger_events SET actor = 'somebody' WHERE sequence = 1", ())])
-        assert (await serving.operations.ledger_verifier.verify_now()).first_bad == 1
+        checkpoint = answer.json()["events"]
+        await post(serving, {"alertname": "QueueFull", "service": "mail"})
+        tamper(tmp_path, [(f"UPDATE ledger_events SET actor = 'somebody' WHERE sequence = {checkpoint + 1}", ())])
+        report = await serving.operations.ledger_verifier.verify_now()
+        assert (report.checked_from, report.first_bad) == (checkpoint, checkpoint + 1)

@@ -43,6 +43,7 @@ class LargeWindow:
     series: int
     lines: int
     end: datetime
+    lines_per_service: int = LINES_PER_SERVICE
 
     @property
     def onset(self) -> datetime:
@@ -95,9 +96,9 @@ class LargeWindow:
 
     def _logs(self) -> Iterator[LogRecord]:
         random, start = np.random.default_rng(0), self.window.start
-        apart = (self.end - start) / LINES_PER_SERVICE
-        for service in _services(self.lines // LINES_PER_SERVICE):
-            for place, number in enumerate(random.integers(10**6, size=LINES_PER_SERVICE).tolist()):
+        apart = (self.end - start) / self.lines_per_service
+        for service in _services(self.lines // self.lines_per_service):
+            for place, number in enumerate(random.integers(10**6, size=self.lines_per_service).tolist()):
                 at = start + place * apart
                 fields = {"thing": _THINGS[number % len(_THINGS)], "number": number, "small": number % 97}
                 if service == FAILING and at >= self.onset and not place % _FAULTS_APART:

@@ -37,7 +37,10 @@ class SignedHead(NamedTuple):
 
 
 class Archived(Value):
-    """The payload of `incidents.archived`: an archive file, and the gaps that it left in the ledger."""
+    """The payload of `incidents.archived`: an archive file, and the gaps that one transaction left in the ledger.
+
+    Several records may refer to one file. `incidents` are those that the transaction removed completely.
+    """
 
     file: str
     sha256: str

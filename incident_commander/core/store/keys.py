@@ -1,5 +1,7 @@
 """Defines the keys of named values. A key has the name of a value, its type, and the form in which it is stored."""
 
+import base64
+import bz2
 import logging
 from collections.abc import Callable
 from dataclasses import KW_ONLY, dataclass
@@ -7,7 +9,15 @@ from datetime import datetime
 from functools import cache
 from typing import Annotated, Any, Generic, Protocol, TypeVar
 
-from pydantic import BaseModel, BeforeValidator, PlainSerializer, TypeAdapter, ValidationError, WrapValidator
+from pydantic import (
+    AfterValidator,
+    BaseModel,
+    BeforeValidator,
+    PlainSerializer,
+    TypeAdapter,
+    ValidationError,
+    WrapValidator,
+)
 
 from ..base import JsonObject
 from ..privacy.masking import mask_json
@@ -16,6 +26,20 @@ T = TypeVar("T")
 T_co = TypeVar("T_co", covariant=True)
 
 _get_adapter: Callable[[Any], TypeAdapter[Any]] = cache(TypeAdapter)
+_COMPRESSED_START = '{"bzip2":'
+
+
+def _decompress(text: str) -> str:
+    try:
+        return bz2.decompress(base64.b64decode(text)).decode()
+    except OSError as error:
+        raise ValueError("it cannot be decompressed") from error
+
+
+class _Compressed(BaseModel):
+    """A compressed JSON text. For series of numbers, bzip2 needs less space than xz or gzip."""
+
+    bzip2: Annotated[str, AfterValidator(_decompress)]
 
 
 @dataclass(frozen=True)
@@ -26,6 +50,8 @@ class _Declaration(Generic[T]):
         kind: A type that Pydantic stores as an object. Use a `Value` to reject unknown fields, and a plain `BaseModel`
             to ignore them.
         is_masked: Whether reading removes the secrets that an earlier version may have stored in the texts.
+        is_compressed: Whether the value is written compressed, which is slow. Both forms are read.
+            Version 0.5 reads only the plain form, so a value that it knows needs another name to be compressed.
         empty_is_missing: Whether an empty object counts as a missing value, instead of as a damaged one.
         by_alias, exclude_defaults, exclude_none: Pydantic's options for writing the value.
     """
@@ -34,6 +60,7 @@ class _Declaration(Generic[T]):
     kind: type[T]
     _: KW_ONLY
     is_masked: bool = False
+    is_compressed: bool = False
     empty_is_missing: bool = False
     by_alias: bool | None = None
     exclude_defaults: bool = False
@@ -42,6 +69,8 @@ class _Declaration(Generic[T]):
     def parse(self, document: str) -> T:
         """Return the value in a stored JSON text. Raises ValidationError if it is damaged."""
         adapter: TypeAdapter[T] = _get_adapter(self.kind)
+        if self.is_compressed and document.startswith(_COMPRESSED_START):
+            document = _Compressed.model_validate_json(document).bzip2
         if not self.is_masked:
             return adapter.validate_json(document)
         fields = _get_adapter(JsonObject).validate_json(document)
@@ -52,6 +81,8 @@ class _Declaration(Generic[T]):
         document = _get_adapter(self.kind).dump_json(
             value, by_alias=self.by_alias, exclude_defaults=self.exclude_defaults, exclude_none=self.exclude_none
         )
+        if self.is_compressed:
+            return f'{_COMPRESSED_START}"{base64.b64encode(bz2.compress(document)).decode()}"}}'
         return document.decode()
 
 

@@ -51,7 +51,16 @@ from .chain import (
 from .dialect import insert_rows_in_bulk
 from .earlier_workers import has_earlier_worker
 from .ledger_key import LedgerKey
-from .ledger_verification import HEAD_ID, SIGNED_HEAD, LedgerReport, check_head, read_signed_head, verify_ledger
+from .ledger_verification import (
+    HEAD_ID,
+    SIGNED_HEAD,
+    ChainPosition,
+    LedgerReport,
+    check_head,
+    read_signed_head,
+    verify_chain,
+    verify_ledger,
+)
 from .repositories.incident_list import build_services_condition
 from .repository import is_for_limited_reader
 from .search.writing import add_notes
@@ -277,13 +286,14 @@ class Ledger:
         outside = frozenset(value for event in events for value in _find_outside_contacts(event, self._key))
         return outside and outside - find_responders(events)
 
-    async def archives(self) -> tuple[Archived, ...]:
-        """Return the archive files that the ledger records.
+    async def archives(self, after: int = 0, newest: int | None = None) -> tuple[Archived, ...]:
+        """Return the records of archived events after a sequence number, or the `newest` of them, oldest first.
 
         Invalid records are logged and skipped, and `verify` reports them.
         """
         found = []
-        for event in await self.of_kinds(("incidents.archived",)):
+        query = select(*_COLUMNS).where(_TABLE.c.kind == "incidents.archived", _TABLE.c.sequence > after)
+        for event in reversed(await self._read(query.order_by(_TABLE.c.sequence.desc()).limit(newest))):
             try:
                 found.append(Archived.model_validate(event.payload))
             except ValidationError:
@@ -297,6 +307,11 @@ class Ledger:
         """
         await self.flush()
         return await verify_ledger(self._session, self._key, self.archives)
+
+    async def verify_from(self, start: ChainPosition | None) -> tuple[LedgerReport, ChainPosition | None]:
+        """Verify the head and the events from a verified position. Return the report and the position reached."""
+        await self.flush()
+        return await verify_chain(self._session, self._key, self.archives, start)
 
     def sign_order(self, order: Order) -> Order:
         """Return the order with this installation's signature added."""

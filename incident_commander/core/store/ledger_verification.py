@@ -2,9 +2,11 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping, Sequence
+from datetime import datetime
+from typing import Any, NamedTuple
 
 from pydantic import BaseModel, ConfigDict
-from sqlalchemy import RowMapping, func, select
+from sqlalchemy import Connection, RowMapping, func, select
 from sqlalchemy.exc import DatabaseError
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlmodel import col
@@ -31,6 +33,7 @@ _TABLE, _HEAD_TABLE = (EventRow.metadata.tables[name] for name in ("ledger_event
 SIGNED_HEAD = select(*(_HEAD_TABLE.c[name] for name in SignedHead._fields)).where(_HEAD_TABLE.c.id == HEAD_ID)
 _FIELDS = tuple(Event.model_fields)
 _COLUMNS = tuple(_TABLE.c[name] for name in (*_FIELDS, "seal"))
+_MOVED = "moved: it does not follow the event before it"
 _BATCH = 500
 """The number of events to read at a time. A thread verifies this many in about 100 ms."""
 
@@ -43,6 +46,8 @@ class LedgerReport(BaseModel):
         first_bad: The sequence number of the first invalid or missing event. It is None if all events are valid, even
             if the signed head is wrong.
         reason: What is wrong, or empty if nothing is.
+        checked_from: The sequence number at which this check began. The events before it passed an earlier check.
+        full_check_at: When `ledger verify` last found the whole ledger valid, or None if that is unknown.
     """
 
     model_config = ConfigDict(frozen=True)
@@ -51,49 +56,81 @@ class LedgerReport(BaseModel):
     events: int
     first_bad: int | None = None
     reason: str = ""
+    checked_from: int = 1
+    full_check_at: datetime | None = None
 
 
-async def verify_ledger(
-    session: AsyncSession, key: LedgerKey, read_archives: Callable[[], Awaitable[Sequence[Archived]]]
-) -> LedgerReport:
-    """Verify all events and the head. `read_archives` returns the records of the events that were archived."""
-    previous = GENESIS
-    verified = 0
+class ChainPosition(NamedTuple):
+    """An event at which a verification can begin, with the hash that it must follow."""
+
+    sequence: int
+    previous_hash: Digest
+
+
+ReadArchives = Callable[[int], Awaitable[Sequence[Archived]]]
+"""Returns the records of archived events that were appended after a sequence number."""
+
+
+async def verify_ledger(session: AsyncSession, key: LedgerKey, read_archives: ReadArchives) -> LedgerReport:
+    """Verify all events and the head, and run the database's integrity check."""
+    report, _ = await verify_chain(session, key, read_archives, None)
+    if not report.valid:
+        return report
+    try:
+        problem = await _find_integrity_problem(session)
+    except DatabaseError as error:
+        problem = str(error.orig)
+    if problem is None:
+        return report
+    return LedgerReport(valid=False, events=report.events, reason=f"the database's integrity check failed: {problem}")
+
+
+async def verify_chain(
+    session: AsyncSession, key: LedgerKey, read_archives: ReadArchives, start: ChainPosition | None
+) -> tuple[LedgerReport, ChainPosition | None]:
+    """Verify the head and the events from `start`, which passed an earlier check, or else from the first event.
+
+    Return the report, and the position up to which the chain is known to be valid.
+    """
+    expected, previous = start or (1, GENESIS)
+    reached = start
     try:
         # The events that declare gaps are checked below, like all others.
-        gaps = {gap.first: gap for archived in await read_archives() for gap in archived.gaps}
-        while True:
-            query = (
-                select(*_COLUMNS)
-                # The first page has no lower bound, to find forged events with a number below 1.
-                .where(col(EventRow.sequence) > verified if verified else col(EventRow.sequence).is_not(None))
-                .order_by(col(EventRow.sequence))
-                .limit(_BATCH)
-            )
-            rows = [dict(row) for row in (await session.execute(query)).mappings()]
-            if not rows:
-                break
-            bad, previous = await asyncio.to_thread(_check, rows, verified + 1, previous, key, gaps)
+        gaps = _index_gaps(await read_archives(start.sequence if start else 0), expected)
+        while rows := await _read_events(session, expected if reached else None):
+            bad, previous = await asyncio.to_thread(_check, rows, expected, previous, key, gaps)
             if bad is not None:
-                return LedgerReport(valid=False, events=await _count_events(session), first_bad=bad[0], reason=bad[1])
-            verified = rows[-1]["sequence"]
-        report = check_head(await read_signed_head(session), verified, previous, key)
-        if report.valid and not verified and await _has_incidents(session):
-            reason = "all events and the signed head are missing, but there are incidents"
-            return LedgerReport(valid=False, events=0, first_bad=1, reason=reason)
-        problem = await _find_integrity_problem(session) if report.valid else None
-        if problem is not None:
-            return LedgerReport(
-                valid=False, events=verified, reason=f"the database's integrity check failed: {problem}"
-            )
-        return report
+                events = await _count_events(session)
+                return LedgerReport(valid=False, events=events, first_bad=bad[0], reason=bad[1]), reached
+            reached = ChainPosition(rows[-1]["sequence"], rows[-1]["previous_hash"])
+            expected = reached.sequence + 1
+        if start and expected == start.sequence:
+            return await _report_lost_tail(session, start.sequence), start
+        return await _check_end(session, key, expected - 1, previous), reached
     except DatabaseError as error:
-        return LedgerReport(
-            valid=False,
-            events=verified,
-            first_bad=verified + 1,
-            reason=f"the database cannot be read beyond event {verified}: {error.orig}",
-        )
+        reason = f"the database cannot be read beyond event {expected - 1}: {error.orig}"
+        return LedgerReport(valid=False, events=expected - 1, first_bad=expected, reason=reason), reached
+
+
+def find_damaged_event(connection: Connection, rows: Sequence[RowMapping], key: LedgerKey) -> tuple[int, str] | None:
+    """Check some rows of the ledger, and their links to the stored events directly before and after them.
+
+    Return the first invalid event's number and problem, or None if all are valid.
+    """
+    links = {row["sequence"]: (row["previous_hash"], row["hash"]) for row in rows}
+    neighbours = sorted(({number - 1 for number in links} | {number + 1 for number in links}) - links.keys())
+    query = select(_TABLE.c.sequence, _TABLE.c.previous_hash, _TABLE.c.hash)
+    for first in range(0, len(neighbours), _BATCH):
+        stored = connection.execute(query.where(_TABLE.c.sequence.in_(neighbours[first : first + _BATCH])))
+        links |= {sequence: (previous_hash, own_hash) for sequence, previous_hash, own_hash in stored}
+    for row in rows:
+        sequence = row["sequence"]
+        previous = links[sequence - 1][1] if sequence - 1 in links else row["previous_hash"]
+        if reason := _wrong_with(dict(row), previous, key):
+            return sequence, f"event {sequence}: {reason}"
+        if sequence + 1 in links and links[sequence + 1][0] != row["hash"]:
+            return sequence + 1, f"event {sequence + 1}: {_MOVED}"
+    return None
 
 
 async def read_signed_head(session: AsyncSession) -> SignedHead | None:
@@ -125,6 +162,36 @@ def check_head(head: SignedHead | None, events: int, last_hash: Digest, key: Led
             reason=f"the last event does not match the signed head, which is for {head.events} events",
         )
     return LedgerReport(valid=True, events=events)
+
+
+def _index_gaps(archives: Sequence[Archived], start: int) -> dict[int, ArchivedRange]:
+    """Return the gaps by the first sequence number in them that a verification from `start` expects."""
+    gaps = {}
+    for archived in archives:
+        gaps |= {max(gap.first, start): gap for gap in archived.gaps if gap.last >= start}
+    return gaps
+
+
+async def _read_events(session: AsyncSession, first: int | None) -> list[dict[str, Any]]:
+    """Read the next rows. Without `first`, there is no lower bound, to find forged events with a number below 1."""
+    query = select(*_COLUMNS).order_by(_TABLE.c.sequence).limit(_BATCH)
+    if first is not None:
+        query = query.where(_TABLE.c.sequence >= first)
+    return [dict(row) for row in (await session.execute(query)).mappings()]
+
+
+async def _check_end(session: AsyncSession, key: LedgerKey, events: int, last_hash: Digest) -> LedgerReport:
+    report = check_head(await read_signed_head(session), events, last_hash, key)
+    if report.valid and not events and await _has_incidents(session):
+        reason = "all events and the signed head are missing, but there are incidents"
+        return LedgerReport(valid=False, events=0, first_bad=1, reason=reason)
+    return report
+
+
+async def _report_lost_tail(session: AsyncSession, verified: int) -> LedgerReport:
+    left = await session.scalar(select(func.max(_TABLE.c.sequence))) or 0
+    reason = f"the tail is cut off: {verified} events were verified earlier and {left} are left"
+    return LedgerReport(valid=False, events=left, first_bad=left + 1, reason=reason)
 
 
 async def _find_integrity_problem(session: AsyncSession) -> str | None:
@@ -182,5 +249,5 @@ def _wrong_with(row: Mapping[str, object], previous: Digest, key: LedgerKey) -> 
     if not sealed:
         return "inserted or rewritten: it was not sealed with this installation's key"
     if event.previous_hash != previous:
-        return "moved: it does not follow the event before it"
+        return _MOVED
     return ""

@@ -40,6 +40,13 @@ class Values(Repository):
         names = select(name).where(name.startswith(prefix, autoescape=True), name.endswith(suffix, autoescape=True))
         return list(await self._session.scalars(names))
 
+    async def names_between(self, after: str, before: str, limit: int) -> list[str]:
+        """Return the first names in a range, in the database's order. This reads only that part of the index."""
+        name = col(ValueRow.name)
+        return list(
+            await self._session.scalars(select(name).where(name > after, name < before).order_by(name).limit(limit))
+        )
+
     async def documents(self, prefix: str, after: str, limit: int) -> dict[str, str]:
         """Return the JSON texts of the first objects with this prefix whose names follow `after`, in order of name."""
         name = col(ValueRow.name)

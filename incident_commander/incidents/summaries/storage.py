@@ -1,10 +1,11 @@
-"""Stores and loads the summary of an incident's telemetry.
+"""Stores, loads and expires the summary of an incident's telemetry.
 
-The results of live queries are stored separately, so that a new summary does not replace them. Both values are archived
+The results of live queries are stored separately, so that a new summary does not replace them. All values are archived
 with the incident, because their names contain its ID.
 """
 
-from datetime import timedelta
+import asyncio
+from datetime import datetime, timedelta
 from functools import lru_cache
 
 from incident_commander.core.base import IncidentId
@@ -12,7 +13,7 @@ from incident_commander.core.diagnosis.telemetry_summary import Item, TelemetryS
 from incident_commander.core.privacy.concealment import conceal_summary
 from incident_commander.core.privacy.log_access import get_current_log_access
 from incident_commander.core.store import Database, Unit
-from incident_commander.core.store.keys import KeyFamily, ValueKey
+from incident_commander.core.store.keys import KeyFamily, PresenceMarker, ValueKey
 from incident_commander.core.telemetry import MetricTrace
 
 MAX_QUERIED_ITEMS = 60
@@ -20,10 +21,17 @@ MAX_QUERIED_ITEMS = 60
 _CACHED_SUMMARIES = 16
 _MUCH_EARLIER = timedelta(minutes=45)
 """More than the difference between the window of an incident and that of its detailed metrics."""
+_NAMES_AT_ONCE = 200
+_EXPIRY_REST_SECONDS = 0.02
+"""The pause between two deletions, in which other processes can take the write lock."""
 
-
-_COLLECTED = KeyFamily("summary/{}", TelemetrySummary, is_masked=True)
+_COLLECTED = KeyFamily("summary/{}/compressed", TelemetrySummary, is_masked=True, is_compressed=True)
+_PLAIN = KeyFamily("summary/{}", TelemetrySummary, is_masked=True)
+"""The summary as version 0.5 stores it. Storing a compressed one deletes it, so it is the newer one if both exist."""
 _QUERIED = KeyFamily("summary/{}/queried", TelemetrySummary, is_masked=True)
+_EXPIRED = KeyFamily("expired/{}/summary", PresenceMarker)
+_FIRST_NAME, _END_OF_NAMES = "summary", "summarz"
+"""The range of the names of summaries. It has no slash, because some collations of PostgreSQL ignore punctuation."""
 
 
 async def load_summary(unit: Unit, incident_id: IncidentId) -> TelemetrySummary | None:
@@ -32,7 +40,7 @@ async def load_summary(unit: Unit, incident_id: IncidentId) -> TelemetrySummary 
     It has only the log lines that the current reader may see. Redrawing a page parses nothing.
     """
     whole = _combine_summaries(
-        await unit.values.document(_COLLECTED.of(incident_id)), await unit.values.document(_QUERIED.of(incident_id))
+        await _read_collected(unit, incident_id), await unit.values.document(_QUERIED.of(incident_id))
     )
     if whole is None or get_current_log_access() is None:
         return whole
@@ -41,14 +49,16 @@ async def load_summary(unit: Unit, incident_id: IncidentId) -> TelemetrySummary 
 
 async def load_collected(unit: Unit, incident_id: IncidentId) -> TelemetrySummary | None:
     """Return an incident's summary without the results of live queries, or None if none is stored."""
-    return _combine_summaries(await unit.values.document(_COLLECTED.of(incident_id)), None)
+    return _combine_summaries(await _read_collected(unit, incident_id), None)
 
 
 async def store_summary(database: Database, incident_id: IncidentId, summary: TelemetrySummary) -> None:
     """Replace an incident's summary, and redraw its page. Raises UnknownIncident."""
-    document = _COLLECTED.dump(summary)
+    document = await asyncio.to_thread(_COLLECTED.dump, summary)
     async with database.write() as unit:
         await _put(unit, incident_id, _COLLECTED.of(incident_id), document)
+        await unit.values.delete(_PLAIN.of(incident_id))
+        await unit.values.delete(_EXPIRED.of(incident_id))
 
 
 async def store_query_result(database: Database, incident_id: IncidentId, found: TelemetrySummary) -> None:
@@ -59,6 +69,44 @@ async def store_query_result(database: Database, incident_id: IncidentId, found:
         new = {each.id for each in found.items}
         items = (*found.items, *(each for each in earlier if each.id not in new))[:MAX_QUERIED_ITEMS]
         await _put(unit, incident_id, _QUERIED.of(incident_id), _QUERIED.dump(found.updated({"items": items})))
+
+
+async def has_expired_summary(unit: Unit, incident_id: IncidentId) -> bool:
+    """Return whether an incident had a summary that has expired."""
+    return await unit.values.has(_EXPIRED.of(incident_id))
+
+
+async def expire_summaries(database: Database, before: datetime) -> None:
+    """Delete the summaries and query results of the incidents that ended before a time, one incident at a time.
+
+    This looks only at the incidents that still have a summary.
+    """
+    after = _FIRST_NAME
+    while True:
+        async with database.read() as unit:
+            names = await unit.values.names_between(after, _END_OF_NAMES, _NAMES_AT_ONCE)
+            incidents = {name.split("/")[1] for name in names if name.startswith(_PLAIN.prefix)}
+            due = await unit.archive.select_ended(incidents, before)
+        if not names:
+            return
+        for incident_id in due:
+            await _expire(database, incident_id, before)
+            await asyncio.sleep(_EXPIRY_REST_SECONDS)
+        await asyncio.sleep(0)  # Reading from SQLite does not give other tasks a turn.
+        after = names[-1]
+
+
+async def _expire(database: Database, incident_id: IncidentId, before: datetime) -> None:
+    async with database.write() as unit:
+        if not await unit.archive.select_ended([incident_id], before):  # It was reopened or archived in the meantime.
+            return
+        for family in (_COLLECTED, _PLAIN, _QUERIED):
+            await unit.values.delete(family.of(incident_id))
+        await unit.values.put(_EXPIRED.of(incident_id), PresenceMarker())
+
+
+async def _read_collected(unit: Unit, incident_id: IncidentId) -> str | None:
+    return await unit.values.document(_PLAIN.of(incident_id)) or await unit.values.document(_COLLECTED.of(incident_id))
 
 
 async def _put(unit: Unit, incident_id: IncidentId, key: ValueKey[TelemetrySummary], document: str) -> None:

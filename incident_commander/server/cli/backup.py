@@ -19,6 +19,7 @@ from incident_commander.core.store import (
     LedgerReport,
     describe_database_url,
 )
+from incident_commander.core.store.upkeep.checkpoint import record_ledger_damage
 from incident_commander.core.store.upkeep.outage import summarise_database_error
 from incident_commander.core.terminal.exits import exit_with_message
 
@@ -70,7 +71,10 @@ def _origin(release: Release | None) -> str:
 
 async def _verify(settings: Settings) -> LedgerReport:
     async with open_database(settings) as database:
-        return await database.verify_ledger()
+        report = await database.verify_ledger()
+        if not report.valid:  # The restored checkpoint may lie beyond the damage.
+            await record_ledger_damage(database, report)
+        return report
 
 
 @contextlib.contextmanager

@@ -1,5 +1,6 @@
 """`incident-commander ledger`: verifies the ledger, and archives its old incidents."""
 
+import asyncio
 from functools import partial
 from typing import Annotated
 
@@ -8,9 +9,11 @@ import typer
 from incident_commander.core.configuration.installed import read_installed_settings
 from incident_commander.core.settings import read_settings
 from incident_commander.core.store import Database, LedgerBroken, LedgerReport, describe_database_url
+from incident_commander.core.store.upkeep.checkpoint import verify_whole_ledger
 from incident_commander.core.terminal.exits import exit_on_error, exit_with_message
 
 from ..operating import retention
+from ..operating.archive.files import find_archive_problems
 from .installed import run_on_database
 from .options import AsJson
 
@@ -64,19 +67,21 @@ def archive(
         files = run_on_database(
             "nothing was archived", lambda database: retention.archive_incidents(settings, database, before)
         )
-    incidents = sum(len(each.incidents) for each in files)
+    incidents = sum(map(len, files.values()))
     typer.echo(f"archived {incidents} incident(s) in {len(files)} file(s) in {settings.resolved_archive_dir()}")
 
 
 async def _verify(database: Database, with_archive: bool) -> LedgerReport:
+    report = await verify_whole_ledger(database)
+    if not (with_archive and report.valid):
+        return report
     async with database.read() as unit:
-        report = await unit.ledger.verify()
-        recorded = await unit.ledger.archives() if with_archive and report.valid else ()
-    if recorded and (
-        problems := list(retention.find_archive_problems(recorded, read_installed_settings().resolved_archive_dir()))
-    ):
-        return LedgerReport(valid=False, events=report.events, reason="; ".join(problems))
-    return report
+        recorded = await unit.ledger.archives()
+    if not recorded:
+        return report
+    location = read_installed_settings().resolved_archive_dir()
+    problems = await asyncio.to_thread(find_archive_problems, recorded, location)
+    return LedgerReport(valid=False, events=report.events, reason="; ".join(problems)) if problems else report
 
 
 async def _verify_mirror(report: LedgerReport, database: Database) -> LedgerReport:

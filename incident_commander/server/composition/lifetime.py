@@ -12,6 +12,7 @@ from incident_commander.incidents.impact.assessor import PRICES_SECONDS
 from incident_commander.incidents.impact.results import STORE_SECONDS
 from incident_commander.incidents.risks import notices as risk_notices
 from incident_commander.incidents.risks.routes import RiskRoutes
+from incident_commander.incidents.summaries.storage import expire_summaries
 from incident_commander.incidents.workers import Workers
 from incident_commander.oncall.duty import notices
 from incident_commander.oncall.duty.overrides import LOAD_SECONDS
@@ -153,6 +154,9 @@ async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[N
         jobs.append(commander.slack_threads.run)
     if (days := settings.retention_days) is not None:
         jobs.append(create_periodic_job(retention.EVERY_SECONDS, partial(_archive, commander, days)))
+    if (days := settings.summary_retention_days) is not None:
+        jobs.append(create_periodic_job(retention.EVERY_SECONDS, partial(_expire_summaries, commander, days)))
+    jobs.append(partial(_keep_checkpoint_recent, commander))
     if settings.ledger_mirror_table or settings.cloudwatch_installation:
         jobs.append(partial(optional.run_exports, commander))
     commander.leadership.leads = True
@@ -171,4 +175,15 @@ async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[N
 
 async def _archive(commander: Commander, days: int) -> None:
     verify = commander.operations.ledger_verifier.verify_now
-    await retention.archive_incidents(commander.settings, commander.database, retention.compute_cutoff(days), verify)
+    before = retention.compute_cutoff(days)
+    await retention.archive_incidents(commander.settings, commander.database, before, verify, commander.verifiers)
+
+
+async def _expire_summaries(commander: Commander, days: int) -> None:
+    await expire_summaries(commander.database, retention.compute_cutoff(days))
+
+
+async def _keep_checkpoint_recent(commander: Commander) -> None:
+    while True:
+        await asyncio.sleep(retention.EVERY_SECONDS)  # first, because a server that has just started has other work
+        await commander.operations.ledger_verifier.catch_up()

@@ -23,6 +23,7 @@ CONFIG_FOLDER = "/config"
 SET_BY_STACK = frozenset((
     "IC_DATABASE_URL", "IC_WORKFLOW_DATABASE_URL", "IC_HOST", "IC_PORT", "IC_DATA_DIR", "IC_CACHE_DIR", "IC_PUBLIC_URL",
     "IC_TRUSTED_PROXIES", "IC_OPERATOR_TOKEN", "IC_LEDGER_MIRROR_TABLE", "IC_CLOUDWATCH_INSTALLATION", "IC_BACKEND_URL",
+    "IC_ARCHIVE_DIR",
 ))  # fmt: skip
 
 _TYPES = {f"IC_{name.upper()}": str(field.annotation) for name, field in Settings.model_fields.items()}
@@ -170,8 +171,6 @@ def _refusal(table: str, variable: str, value: str) -> str:
         return f"unknown setting{suggest_similar_word(variable, list(_TYPES))}"
     if variable in SET_BY_STACK:
         return "the stack sets it automatically; remove it"
-    if variable in ("IC_RETENTION_DAYS", "IC_ARCHIVE_DIR"):
-        return "archives would be lost with a task's disk; remove it"
     is_secret = "SecretStr" in _TYPES[variable] or variable == "IC_NOTIFY_URLS" or re.search(r"://[^/]*:[^/]*@", value)
     if table == "settings" and is_secret:
         return "it would be readable in the template; store it in Secrets Manager and give its ARN under secrets"

@@ -116,4 +116,6 @@ def _missing_files(settings: Settings, backup: ZipFile) -> dict[str, Path]:
 
 
 def _folders(settings: Settings) -> dict[str, Path]:
-    return {"keys": settings.keys_dir, "archive": settings.archive_dir or settings.data_dir / "archive"}
+    """Return the folders that a backup includes. An archive in S3 stays there."""
+    archive = settings.archive_dir if isinstance(settings.archive_dir, Path) else settings.data_dir / "archive"
+    return {"keys": settings.keys_dir, "archive": archive}

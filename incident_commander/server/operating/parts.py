@@ -244,7 +244,7 @@ def _find_repositories_file(settings: Settings) -> list[Path]:
 
 
 def _check_retention(settings: Settings) -> None:
-    if settings.archive_dir is not None:
+    if isinstance(settings.archive_dir, Path):
         require_writable(settings.archive_dir, "IC_ARCHIVE_DIR")
     else:
         settings.resolved_archive_dir()
@@ -333,6 +333,12 @@ PARTS = (
         "No incident is archived.",
         _check_retention,
         off=_set(retention_days=None),
+    ),
+    OptionalPart(
+        "summary expiry",
+        ("summary_retention_days",),
+        "Telemetry does not expire.",
+        off=_set(summary_retention_days=None),
     ),
     OptionalPart(
         "policy",

@@ -1,30 +1,35 @@
 """Moves old incidents from the database to archive files.
 
-Each file is recorded in the ledger, so the ledger can still be verified.
+An incident is deleted only after its events have been verified, and their file has been stored and read back. Each
+deletion is recorded in the ledger, so the ledger can still be verified. If this is interrupted, the remaining incidents
+go into another file the next time.
 """
 
 import asyncio
-import gzip
-import hashlib
-import secrets
-from collections.abc import Awaitable, Callable, Iterator, Sequence
+import time
+from collections.abc import Awaitable, Callable
 from datetime import UTC, datetime, timedelta
-from pathlib import Path
 
 from incident_commander.core.base import IncidentId
 from incident_commander.core.event import INSTALLATION, NewEvent
-from incident_commander.core.files.private_files import open_atomic_file
 from incident_commander.core.settings import Settings
-from incident_commander.core.store import Database, LedgerBroken, LedgerReport
+from incident_commander.core.store import Database, LedgerBroken, LedgerReport, Unit
 from incident_commander.core.store.chain import Archived
-from incident_commander.core.store.upkeep.archive import export_incidents
+from incident_commander.core.store.upkeep.archive import DamagedEvent, RemovalStep
+from incident_commander.core.store.upkeep.checkpoint import (
+    move_checkpoint,
+    record_ledger_damage,
+    verify_from_checkpoint,
+)
+from incident_commander.incidents.workers import Workers
+
+from .archive.files import ArchiveFile, write_archive_file
 
 EVERY_SECONDS = 6 * 3600.0
 INCIDENTS_PER_FILE = 25
-"""The number of incidents in an archive file.
-
-The incidents of one file are deleted in a single transaction, and incoming alerts must wait for that transaction.
-"""
+REST_FACTOR = 2
+"""After a transaction, retention rests for this many times as long, so that other processes get the write lock."""
+_VACUUM_WAIT_SECONDS = 1.0
 
 
 async def archive_incidents(
@@ -32,31 +37,32 @@ async def archive_incidents(
     database: Database,
     before: datetime,
     verify: Callable[[], Awaitable[LedgerReport]] | None = None,
-) -> tuple[Archived, ...]:
-    """Archive the finished incidents that have had no event since `before`, and return the new archive files.
+    workers: Workers | None = None,
+) -> dict[str, list[IncidentId]]:
+    """Archive the finished incidents that have had no event since `before`, and return them by their file's name.
 
     Args:
-        verify: Verifies the ledger. A server must pass one that uses another process.
+        verify: Verifies the ledger from its checkpoint. A server must pass one that uses another process.
+        workers: The process that writes the files. A server must pass one.
 
     Raises:
-        LedgerBroken: the ledger is not valid. Nothing is archived, because removing events could hide the damage.
-        OSError: a file could not be written; its incidents stay in the database.
+        LedgerBroken: the ledger is not valid. Nothing more is archived, because removing events could hide the damage.
+        OSError: a file could not be written or read back; its incidents stay in the database.
     """
-    folder = settings.resolved_archive_dir()
-    verify = verify or database.verify_ledger
-    done: list[Archived] = []
+    settings.resolved_archive_dir()
+    archived: dict[str, list[IncidentId]] = {}
     while True:
         async with database.read() as unit:
             incidents = await unit.archive.due(before, INCIDENTS_PER_FILE)
         if not incidents:
-            return tuple(done)
-        if not done and not (report := await verify()).valid:
+            return archived
+        if not archived and not (report := await (verify() if verify else _verify_here(database))).valid:
             raise LedgerBroken(f"nothing is archived, because the ledger is not valid: {report.reason}")
-        written = await asyncio.to_thread(_write, settings.resolved_database_url(), incidents, folder)
-        if await _remove(database, written, before):
-            done.append(written)
-        else:
-            (folder / written.file).unlink()
+        file = await _write_file(settings, database, incidents, workers)
+        removed = [incident for incident in incidents if await _remove(database, incident, file, before)]
+        if not removed:  # Another process is archiving them, or they keep changing.
+            return archived
+        archived[file.name] = removed
 
 
 def compute_cutoff(days: int) -> datetime:
@@ -64,46 +70,65 @@ def compute_cutoff(days: int) -> datetime:
     return datetime.now(UTC) - timedelta(days=days)
 
 
-def find_archive_problems(recorded: Sequence[Archived], folder: Path) -> Iterator[str]:
-    """Describe each recorded archive file that has been modified or is missing from the folder."""
-    for each in recorded:
-        try:
-            if _sha256(folder / each.file) != each.sha256:
-                yield f"{folder / each.file} was changed after it was written"
-        except OSError as error:
-            yield f"{folder / each.file} cannot be read: {error.strerror}"
+async def _verify_here(database: Database) -> LedgerReport:
+    report, reached = await verify_from_checkpoint(database)
+    if reached is not None:
+        await move_checkpoint(database, reached)
+    return report
 
 
-def _write(url: str, incidents: tuple[IncidentId, ...], folder: Path) -> Archived:
-    path = folder / f"incidents-{datetime.now(UTC):%Y%m%dT%H%M%S}-{secrets.token_hex(4)}.ndjson.gz"
-    with open_atomic_file(path) as file, gzip.GzipFile("", "wb", fileobj=file) as packed:
-        gaps = export_incidents(url, incidents, packed)
-    return Archived(file=path.name, sha256=_sha256(path), incidents=incidents, gaps=gaps)
-
-
-async def _remove(database: Database, written: Archived, before: datetime) -> bool:
-    """Record an archive file in the ledger, and delete its incidents from the database.
-
-    Return False and do nothing if one of the incidents has changed, or if another process has already archived them.
-    """
-    async with database.write() as unit:
-        if await unit.archive.due(before, len(written.incidents)) != written.incidents:
-            return False
-        await unit.ledger.append(
-            NewEvent(
-                key=f"archive/{written.file}",
-                incident_id=INSTALLATION,
-                kind="incidents.archived",
-                actor="retention",
-                clock="wall",
-                occurred_at=datetime.now(UTC),
-                payload=written.model_dump(mode="json"),
-            )
+async def _write_file(
+    settings: Settings, database: Database, incidents: tuple[IncidentId, ...], workers: Workers | None
+) -> ArchiveFile:
+    location = settings.resolved_archive_dir()
+    try:
+        if workers is None:
+            return await asyncio.to_thread(write_archive_file, database.access, incidents, location)
+        return (await workers.run(write_archive_file, database.access, incidents, location)).value
+    except DamagedEvent as error:
+        sequence, reason = error.args
+        async with database.read() as unit:
+            events, _ = await unit.ledger.signed_head()
+        await record_ledger_damage(
+            database, LedgerReport(valid=False, events=events, first_bad=sequence, reason=reason)
         )
-        await unit.archive.remove(written.incidents)
-    return True
+        raise LedgerBroken(f"nothing more is archived, because the ledger is not valid: {reason}") from error
 
 
-def _sha256(path: Path) -> str:
-    with path.open("rb") as file:
-        return hashlib.file_digest(file, "sha256").hexdigest()
+async def _remove(database: Database, incident: IncidentId, file: ArchiveFile, before: datetime) -> bool:
+    """Delete an incident in small transactions. Return False if it has changed, or another process has archived it."""
+    while True:
+        async with database.write() as unit:
+            began_at = time.monotonic()
+            if not await unit.archive.is_due(incident, before):
+                return False
+            step = await unit.archive.plan_removal(incident)
+            if not file.rows.hashes.issuperset(step.hashes.values()):
+                return False
+            has_lock = await unit.archive.lock_events()
+            if has_lock:
+                await _take_step(unit, incident, file, step)
+        await asyncio.sleep(REST_FACTOR * (time.monotonic() - began_at) if has_lock else _VACUUM_WAIT_SECONDS)
+        if has_lock and step.is_last:
+            return True
+
+
+async def _take_step(unit: Unit, incident: IncidentId, file: ArchiveFile, step: RemovalStep) -> None:
+    """Record a step in the ledger, and delete its rows."""
+    record = Archived(file=file.name, sha256=file.sha256, incidents=(incident,) if step.is_last else (), gaps=step.gaps)
+    events, _ = await unit.ledger.signed_head()
+    await unit.ledger.append(
+        NewEvent(
+            key=f"archive/{events + 1}",
+            incident_id=INSTALLATION,
+            kind="incidents.archived",
+            actor="retention",
+            clock="wall",
+            occurred_at=datetime.now(UTC),
+            payload=record.model_dump(mode="json"),
+        )
+    )
+    if step.is_last:
+        await unit.archive.remove([incident], file.rows.value_names[incident])
+    else:
+        await unit.archive.remove_part(incident, step)

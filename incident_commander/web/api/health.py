@@ -69,9 +69,14 @@ def build_health_router(services: ApiServices, identity: Identity) -> APIRouter:
             commit=RELEASE.commit,
         )
 
-    @router.get("/api/ledger/verify", responses={503: {"model": Problem}}, summary="Check the whole ledger")
+    @router.get(
+        "/api/ledger/verify", responses={503: {"model": Problem}}, summary="Check the ledger since its checkpoint"
+    )
     async def verify(response: Response) -> LedgerReport:
-        """A large ledger is not verified again for every request. The header `Age` is the result's age in seconds."""
+        """The check covers the signed head and the events from `checked_from`; `ledger verify` covers all events.
+
+        A slow check is not repeated for every request. The header `Age` is the result's age in seconds.
+        """
         verification = await services.operations.ledger_verifier.verify_on_request()
         response.headers["Age"] = str(int(verification.age_seconds))
         return verification.report

@@ -177,3 +177,22 @@ async def test_results_of_queries_are_limited_outlast_a_new_summary_and_are_arch
     async with database.write() as unit:
         await unit.archive.remove([incident])
         assert await unit.values.names("summary/") == []
+
+
+async def test_a_summary_is_stored_compressed_beside_the_name_that_an_earlier_version_uses(team, summary):
+    incident, database = await team.incident("search"), team.commander.database
+    earlier = summary.updated({"lines_read": 123})
+
+    async def store_as_earlier_version():
+        async with database.write() as unit:
+            await unit.values.put(f"summary/{incident}", earlier.model_dump(mode="json"))
+
+    await store_as_earlier_version()
+    assert await stored(team, incident) == earlier
+    await store_summary(database, incident, summary)
+    assert await stored(team, incident) == summary
+    async with database.read() as unit:
+        assert await unit.values.names("summary/") == [f"summary/{incident}/compressed"]
+        assert len(await unit.values.document(f"summary/{incident}/compressed")) < len(summary.model_dump_json()) / 2
+    await store_as_earlier_version()
+    assert await stored(team, incident) == earlier

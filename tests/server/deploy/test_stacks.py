@@ -211,10 +211,18 @@ def test_the_mirror_refuses_updates_and_deletions_from_everybody(find):
     assert table["DeletionProtectionEnabled"]
 
 
+def test_the_archive_keeps_every_version_and_is_all_that_the_tasks_can_write_in_s3(find):
+    (bucket,) = find("S3::Bucket", "Archive")
+    assert bucket["VersioningConfiguration"] == {"Status": "Enabled"}
+    statements = find("IAM::Policy", "TaskTask")[0]["PolicyDocument"]["Statement"]
+    (writing,) = (statement for statement in statements if "s3:PutObject" in statement["Action"])
+    assert re.search(r"Archive.*/incidents-\*", json.dumps(writing["Resource"]))
+
+
 def test_each_role_has_only_what_its_part_needs(find):
     assert actions(*find("IAM::Policy", "TaskTask")) - set(READING.actions) == {
         "sqs:ReceiveMessage", "sqs:DeleteMessage", "sqs:ChangeMessageVisibility", "apigateway:GET",
-        "dynamodb:PutItem", "dynamodb:Query", "cloudwatch:PutMetricData",
+        "dynamodb:PutItem", "dynamodb:Query", "cloudwatch:PutMetricData", "s3:GetObject", "s3:PutObject",
     }  # fmt: skip
     starting = actions(*find("IAM::Policy", "TaskExecution"))
     assert {each.partition(":")[0] for each in starting} == {"ecr", "logs", "secretsmanager"}
@@ -222,7 +230,7 @@ def test_each_role_has_only_what_its_part_needs(find):
 
 
 def test_cloudfront_serves_each_page_from_a_private_bucket(find):
-    assert [all(each["PublicAccessBlockConfiguration"].values()) for each in find("S3::Bucket")] == [True, True]
+    assert [all(each["PublicAccessBlockConfiguration"].values()) for each in find("S3::Bucket")] == [True] * 3
     config = find("CloudFront::Distribution")[0]["DistributionConfig"]
     assert "OriginAccessControlId" in config["Origins"][0]
     assert config["DefaultCacheBehavior"]["ViewerProtocolPolicy"] == "redirect-to-https"

@@ -34,7 +34,7 @@ def test_a_file_from_windows_gives_the_same_stage(tmp_path, encoding):
         (SETTING, 'IC_AWS_REGION = "eu-west-1"', ":26: .*do you mean 'IC_AWS_REGIONS'"),
         (SETTING, 'IC_AI = "yes"', "IC_AI: .*'aws'"),
         (SETTING, "IC_PORT = 80", "the stack sets it"),
-        (SETTING, "IC_RETENTION_DAYS = 30", "would be lost"),
+        (SETTING, 'IC_ARCHIVE_DIR = "archive"', "the stack sets it"),
         (SETTING, 'IC_POLICY_FILE = "missing.toml"', "missing.toml is not in the folder"),
         (SETTING, 'IC_LOKI_TOKEN = "hunter2"', "Secrets Manager"),
         (SETTING, 'IC_LOKI_URL = "https://me:hunter2@loki.test"', "Secrets Manager"),
@@ -77,3 +77,8 @@ def test_the_command_names_a_missing_file_and_the_missing_extra(capsys, monkeypa
 def test_every_key_is_documented():
     text = (REPOSITORY / "docs/reference/file-formats.md").read_text().partition("## Stages file")[2]
     assert [key for key in DeploymentStage.model_fields if f"| `{key}` |" not in text] == ["name"]
+
+
+def test_a_stage_can_turn_retention_on(tmp_path):
+    (tmp_path / "stages.toml").write_text(EXAMPLE.read_text().replace(SETTING, "IC_RETENTION_DAYS = 30"))
+    assert load_stage(tmp_path / "stages.toml", "production").environment()["IC_RETENTION_DAYS"] == "30"

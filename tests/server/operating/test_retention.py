@@ -5,13 +5,17 @@ import gzip
 import json
 from datetime import UTC, datetime
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 from sqlalchemy.exc import DatabaseError
 
+from incident_commander.core.settings import Settings
 from incident_commander.core.store.dialect import open_database_snapshot
-from tests.core.store.databases import Home, tamper
+from incident_commander.core.store.upkeep.archive import Archive
+from tests.core.store.databases import Home, opened, tamper
 from tests.incidents.serving import commander, first
+from tests.postgres import POSTGRESQL
 
 from .commands import Command
 
@@ -32,7 +36,7 @@ def test_ended_incidents_move_to_a_file_that_the_ledger_vouches_for(command: Com
     assert left < before == left | {each["row"]["hash"] for each in lines if each["table"] == "ledger_events"}
     assert column(restored, "SELECT name FROM alerts") == {"mail"}
     assert command("memory", "list") == memory
-    assert f"valid: {len(before) + 1} events" in command("ledger", "verify", "--archive")[1]
+    assert f"valid: {len(before) + 2} events" in command("ledger", "verify", "--archive")[1]
     with pytest.raises(DatabaseError, match="append-only"):
         column(restored, "DELETE FROM ledger_events")
     file.write_bytes(gzip.compress(b"{}"))
@@ -55,10 +59,48 @@ def test_a_change_after_archiving_is_found(command: Command, restored: str, stat
 
 
 @pytest.mark.parametrize("restored", ["sqlite"], indirect=True)
-def test_archiving_does_not_hide_an_earlier_change(command: Command, restored: str) -> None:
+def test_archiving_does_not_hide_a_change_before_the_checkpoint(command: Command, restored: str) -> None:
+    assert command("ledger", "verify")[0] == 0
     tamper(Home(restored, Path()), [("UPDATE ledger_events SET actor = 'x' WHERE sequence = 1", ())])
     assert "the ledger is not valid" in command("ledger", "archive", "--days", "0")[1]
     assert not Path("archive").exists()
+    assert (
+        "nothing is archived, because the ledger is not valid: event 1"
+        in command("ledger", "archive", "--days", "0")[1]
+    )
+
+
+def test_a_large_incident_is_removed_in_steps_that_each_leave_a_valid_ledger(
+    command: Command, restored: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("incident_commander.core.store.upkeep.archive.MAX_ROWS_PER_STEP", 1)
+    with monkeypatch.context() as patch:
+        patch.setattr(Archive, "remove", Mock(side_effect=OSError("the last step fails")))
+        assert command("ledger", "archive", "--days", "0")[0] == 1
+    assert (len(column(restored, "SELECT id FROM incidents")), len(column(restored, "SELECT id FROM alerts"))) == (3, 2)
+    assert command("ledger", "verify", "--archive")[0] == 0
+    assert "archived 2 incident(s)" in command("ledger", "archive", "--days", "0")[1]
+    assert column(restored, "SELECT name FROM alerts") == {"mail"}
+    assert "archived 0 incident(s)" in command("ledger", "archive", "--days", "0")[1]
+    assert command("ledger", "verify", "--archive")[0] == 0
+
+
+@pytest.mark.parametrize("restored", [POSTGRESQL], indirect=True)
+def test_retention_does_not_queue_behind_a_vacuum(restored: str) -> None:
+    async def can_lock() -> bool:
+        async with opened(Home(restored, Path(".data/keys/ledger.pem"))) as database, database.write() as unit:
+            return await unit.archive.lock_events()
+
+    with open_database_snapshot(restored) as vacuum:
+        vacuum.exec_driver_sql("LOCK TABLE ledger_events IN SHARE UPDATE EXCLUSIVE MODE")
+        assert not asyncio.run(can_lock())
+    assert asyncio.run(can_lock())
+
+
+@pytest.mark.parametrize("location", ["s3://", "s3:/bucket", "s3://Bucket/a", "s3://bucket/*", "gs://bucket"])
+def test_a_mistyped_location_is_not_taken_for_a_folder(location: str) -> None:
+    with pytest.raises(ValueError, match="s3://bucket/prefix"):
+        Settings(archive_dir=location)
 
 
 @pytest.mark.usefixtures("processes")

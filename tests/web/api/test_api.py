@@ -42,7 +42,7 @@ async def test_an_alert_becomes_an_incident_with_its_timeline(served: Served) ->
     first, second = timeline["events"]
     assert second["previous_hash"] == first["hash"]
     assert (await served.client.get("/api/ledger/verify")).json() == {
-        "valid": True, "events": 2, "first_bad": None, "reason": "",
+        "valid": True, "events": 2, "first_bad": None, "reason": "", "checked_from": 1, "full_check_at": None,
     }  # fmt: skip
 
 

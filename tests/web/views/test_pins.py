@@ -14,7 +14,7 @@ from incident_commander.core.store.manual_changes import NotPossible, record_man
 from incident_commander.core.telemetry import Window
 from incident_commander.core.texts.reader_zone import use_reader_zone
 from incident_commander.incidents.people.pins import MAX_PINS
-from incident_commander.incidents.summaries.storage import store_summary
+from incident_commander.incidents.summaries.storage import expire_summaries, load_summary, store_summary
 from incident_commander.web.ui.ops.incident.commands import run_incident_command
 from incident_commander.web.views.pages.address import INCIDENT_VIEWS, PageAddress
 from incident_commander.web.views.pages.loading import Pages
@@ -193,3 +193,27 @@ async def test_pins_are_limited_but_a_merge_keeps_those_of_both_incidents(cart):
     await cart.run("merge", other=other.incident)
     assert len(await cart.pins()) == MAX_PINS + 1
     assert [row.item for row in await other.pins()] == ["deploy"]
+
+
+async def test_the_summary_of_an_ended_incident_expires_and_everything_else_stays(cart, monkeypatch):
+    monkeypatch.setattr("incident_commander.incidents.summaries.storage._NAMES_AT_ONCE", 1)
+    still_open = await Pinning.open(cart.team, "mail")
+    await cart.run("pin", "log")
+    async with cart.database.write() as unit:
+        ended_at = cart.database.now()
+        incident = await unit.incidents.get(cart.incident)
+        await unit.incidents.update(incident.updated({"status": "closed", "ended_at": ended_at}))
+
+    async def has_summary(pinning):
+        async with cart.database.read() as unit:
+            return await load_summary(unit, pinning.incident) is not None
+
+    await expire_summaries(cart.database, ended_at)
+    assert await has_summary(cart)
+    pins = await cart.pins()
+    await expire_summaries(cart.database, ended_at + timedelta(days=1))
+    assert (await has_summary(cart), await has_summary(still_open)) == (False, True)
+    assert (await cart.tab("investigate")).investigate.nothing == "The telemetry of this incident has expired"
+    assert await cart.pins() == pins != []
+    async with cart.database.read() as unit:
+        assert (await unit.incidents.get(cart.incident)).ended_at == ended_at

@@ -14,6 +14,8 @@ from incident_commander.platforms.platform import Platform, get_platform
 from incident_commander.server.operating import mirror
 from incident_commander.server.operating.cloudwatch.definitions import NAMESPACE
 
+from ...operating.archive.locations import S3_PERMISSIONS
+
 
 class NoAccount(ValueError):
     """Raised when an account has no role. The message lists the accounts that have a role."""
@@ -110,6 +112,9 @@ def _exports(settings: Settings, where: Where) -> list[IamStatement]:
     if table := settings.ledger_mirror_table:
         arn = where.fill("arn:{partition}:dynamodb:{region}:{account}:table/{table}", {"table": table})
         statements.append(IamStatement(sid="MirrorLedger", actions=mirror.PERMISSIONS, resources=(arn,)))
+    if isinstance(settings.archive_dir, str):
+        arn = where.fill("arn:{partition}:s3:::") + settings.archive_dir.removeprefix("s3://") + "/*"
+        statements.append(IamStatement(sid="ArchiveIncidents", actions=S3_PERMISSIONS, resources=(arn,)))
     if settings.cloudwatch_installation:
         ours = {"StringEquals": {"cloudwatch:namespace": (NAMESPACE,)}}
         statements.append(IamStatement(sid="PublishMetrics", actions=("cloudwatch:PutMetricData",), condition=ours))

@@ -200,6 +200,7 @@ async def _commander_for_one_run(
             voter_keys="files",
             secret_key=None,
             retention_days=None,
+            summary_retention_days=None,
             otlp_endpoint="",
             ai="aws" if "aws" in services else "off",
             ai_practice=services != "local",

@@ -15,6 +15,7 @@ from aws_cdk import aws_secretsmanager as secretsmanager
 
 from incident_commander.core.aws.permission import IamStatement
 from incident_commander.server.operating import mirror
+from incident_commander.server.operating.archive.locations import S3_PERMISSIONS
 from incident_commander.server.operating.cloudwatch.definitions import MetricOrigin
 
 from ..stages import DeploymentStage
@@ -92,7 +93,12 @@ def _task(stack: cdk.Stack, blueprint: Blueprint, net: StackNetwork, stored: Dat
     acknowledge_nag_finding(task.execution_role, "IAM5[Resource::*]", "ecr:GetAuthorizationToken takes no resource.")
 
     mirroring = IamStatement(sid="MirrorLedger", actions=mirror.PERMISSIONS, resources=(stored.mirror_arn,))
-    for statement in (*blueprint.permissions, mirroring):
+    archive_files = f"{cdk.Fn.import_value(stored.archive_export)}/incidents-*"
+    archiving = IamStatement(sid="ArchiveIncidents", actions=S3_PERMISSIONS, resources=(archive_files,))
+    acknowledge_nag_finding(
+        task.task_role, f"IAM5[Resource::{stored.archive_export}/incidents-*]", "Each archive file has a new name."
+    )
+    for statement in (*blueprint.permissions, mirroring, archiving):
         task.add_to_task_role_policy(iam.PolicyStatement.from_json(statement.as_iam()))
     for pattern in sorted({arn for each in blueprint.permissions for arn in each.resources if "*" in arn}):
         acknowledge_nag_finding(

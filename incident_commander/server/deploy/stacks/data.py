@@ -1,4 +1,4 @@
-"""Defines the persistent resources: Aurora, the ledger's mirror, the secrets and the log group."""
+"""Defines the persistent resources: Aurora, the ledger's mirror, the archive, the secrets and the log group."""
 
 from dataclasses import dataclass
 
@@ -9,6 +9,7 @@ from aws_cdk import aws_ecs as ecs
 from aws_cdk import aws_iam as iam
 from aws_cdk import aws_logs as logs
 from aws_cdk import aws_rds as rds
+from aws_cdk import aws_s3 as s3
 from aws_cdk import aws_secretsmanager as secretsmanager
 
 from incident_commander.server.operating.cloudwatch.definitions import MetricOrigin
@@ -25,11 +26,16 @@ _NOT_ROTATED = "Tasks read secrets only when they start, and the ledger's key mu
 
 @dataclass(frozen=True, slots=True)
 class Data:
-    """The persistent resources that the tasks need access to."""
+    """The persistent resources that the tasks need access to.
+
+    Attributes:
+        archive_export: The name under which the archive bucket's ARN is exported. cdk-nag's finding contains it.
+    """
 
     environment: dict[str, str]
     secrets: dict[str, ecs.Secret]
     mirror_arn: str
+    archive_export: str
     log: logs.LogGroup
     database_metrics: MetricOrigin
 
@@ -43,6 +49,8 @@ def define_data_resources(stack: cdk.Stack, stage: DeploymentStage, net: StackNe
         "IC_ALERT_SECRETS": _secret(stack, "AlertSecrets", secret_string_template="{}", generate_string_key="default"),
     }
     database, mirror = _database(stack, stage, net, generated["PGPASSWORD"]), _mirror(stack)
+    archive, archive_export = _archive(stack), f"{stage.prefix}-ArchiveArn"
+    stack.export_value(archive.bucket_arn, name=archive_export)
     log = logs.LogGroup(stack, "TaskLog", retention=logs.RetentionDays.THREE_MONTHS, removal_policy=_KEEP)
     cdk.CfnOutput(stack, "OperatorTokenArn", value=generated["IC_OPERATOR_TOKEN"].secret_arn)
     cdk.CfnOutput(stack, "AlertSecretsArn", value=generated["IC_ALERT_SECRETS"].secret_arn)
@@ -55,9 +63,11 @@ def define_data_resources(stack: cdk.Stack, stage: DeploymentStage, net: StackNe
             # After a failover, the name points at the old writer for some seconds.
             "PGTARGETSESSIONATTRS": "read-write",
             "IC_LEDGER_MIRROR_TABLE": mirror.table_name,
+            "IC_ARCHIVE_DIR": f"s3://{archive.bucket_name}",
         },
         secrets={name: ecs.Secret.from_secrets_manager(secret) for name, secret in generated.items()},
         mirror_arn=mirror.table_arn,
+        archive_export=archive_export,
         log=log,
         database_metrics=MetricOrigin("AWS/RDS", {"DBClusterIdentifier": database.cluster_identifier}),
     )
@@ -122,3 +132,18 @@ def _mirror(stack: cdk.Stack) -> dynamodb.Table:
         resource_policy=iam.PolicyDocument(statements=[unchangeable]),
         deletion_protection=True,
     )
+
+
+def _archive(stack: cdk.Stack) -> s3.Bucket:
+    bucket = s3.Bucket(
+        stack,
+        "Archive",
+        block_public_access=s3.BlockPublicAccess.BLOCK_ALL,
+        encryption=s3.BucketEncryption.S3_MANAGED,
+        enforce_ssl=True,
+        versioned=True,  # The right to add a file would otherwise be enough to destroy one.
+        removal_policy=_KEEP,
+    )
+    acknowledge_nag_finding(bucket, "S1", "Only the tasks have access, and the ledger records each file's hash.")
+    cdk.CfnOutput(stack, "ArchiveBucket", value=bucket.bucket_name)
+    return bucket

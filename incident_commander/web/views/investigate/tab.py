@@ -20,6 +20,7 @@ from .service_states import decide_service_states
 _NOT_FOUND = "The linked item is not shown. It is no longer stored, or it belongs to a service that you cannot read."
 _ONLY_OWN_SERVICES = "You see only the services that you have access to."
 _ONLY_PUBLIC = "You see the metrics and changes of this incident's services. You do not have access to anything else."
+_STILL_STORED = "Its diagnosis, pins and postmortem are still available."
 _ONLY_QUERIED = "Part of this time range was read only by live queries, so other rows may be missing."
 
 
@@ -99,6 +100,8 @@ def build_investigate_view(data: IncidentData, address: PageAddress) -> Investig
 def _why_nothing(data: IncidentData, address: PageAddress) -> tuple[str, str]:
     if data.record.incident.risk is not None:
         return "There is nothing to investigate", "This page tracks a fix for a predicted outage, not an incident."
+    if data.has_expired_summary:
+        return "The telemetry of this incident has expired", _STILL_STORED
     if data.is_blind:
         return "There is no telemetry for this incident", ""
     if _is_being_summarised(data):
@@ -123,6 +126,8 @@ def _notices(
     notices = []
     if _is_being_summarised(data):
         notices.append("The logs and the other metrics appear here when they have been summarised.")
+    elif data.has_expired_summary:
+        notices.append(f"The logs and most metrics of this incident have expired. {_STILL_STORED}")
     elif summary.is_partial:
         notices.append("Only the plots and changes of the diagnosis are stored for this incident, and not its logs.")
     if data.access.is_limited:

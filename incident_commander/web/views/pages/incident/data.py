@@ -22,7 +22,7 @@ from incident_commander.incidents.backtest.rerun import read_round_state
 from incident_commander.incidents.collecting.observe import has_telemetry, lacked_telemetry
 from incident_commander.incidents.collecting.snapshots import load_snapshot, select_anomalies_to_plot
 from incident_commander.incidents.last_check import read_last_check
-from incident_commander.incidents.summaries.storage import load_summary
+from incident_commander.incidents.summaries.storage import has_expired_summary, load_summary
 from incident_commander.oncall.silences import read_silences_at
 from incident_commander.web.views.incident.alerts import index_latest_alerts
 from incident_commander.web.views.limited import Within, redact_events
@@ -42,6 +42,7 @@ class IncidentData:
         live: The currently connected environment. It is None unless the incident is real.
         summary: The items of the Investigate tab that the viewer may read. It is None if they were not loaded.
         access: The access for which the summary was filtered.
+        has_expired_summary: Whether the stored summary was deleted because of its age.
     """
 
     name: str
@@ -54,6 +55,7 @@ class IncidentData:
     live: Environment | None = None
     summary: TelemetrySummary | None = None
     access: TelemetryAccess = FULL_ACCESS
+    has_expired_summary: bool = False
 
     @property
     def is_blind(self) -> bool:
@@ -104,8 +106,19 @@ class IncidentData:
             alerts, snapshot = await unit.alerts.of_incident(key), await load_snapshot(unit, key)
             checked, counts = await read_last_check(unit, key), await unit.alerts.counts_by_rule(key)
             summary = await load_summary(unit, key) if needs_summary else None
+            has_expired = needs_summary and await has_expired_summary(unit, key)
         live = await environments.environment(None) if record.incident.traits.own_monitoring else None
-        data = cls(name, record, alerts, snapshot, group, checked.at if checked else None, counts, live)
+        data = cls(
+            name,
+            record,
+            alerts,
+            snapshot,
+            group,
+            checked.at if checked else None,
+            counts,
+            live,
+            has_expired_summary=has_expired,
+        )
         return data.with_summary(summary, within) if needs_summary else data
 
     @classmethod
