@@ -8,7 +8,7 @@ import signal
 import threading
 import time
 from collections.abc import Callable
-from concurrent.futures import ProcessPoolExecutor
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from concurrent.futures.process import BrokenProcessPool
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -23,6 +23,10 @@ files there.
 """
 _NICENESS = 10
 """The niceness of low-priority workers. On a busy machine they still get a tenth of a CPU, so that they finish."""
+WAKE_SECONDS = 1.0
+"""How long `wake` waits before it starts the workers, so that their imports take no CPU time from a first page."""
+MAX_THREAD_SERIES, MAX_THREAD_RECORDS, MAX_THREAD_HOSTS = 500, 5_000, 20
+"""The size of a case that may be examined in a thread. An agent needs well under a second for such a case."""
 
 if TYPE_CHECKING:
     from incident_commander.fixes.agents.case import Case
@@ -48,9 +52,13 @@ class Workers:
             addition.
         idle_seconds: Idle workers are stopped after this time and started again when needed. None disables this.
         patient: Whether the workers run at low priority, for results that nobody is waiting for.
+        bridges_start: Whether a small case of a real incident is examined in a thread of this process while no worker
+            is ready. A first page waits for the diagnosis, and a worker needs over a second to start.
     """
 
-    def __init__(self, processes: int, idle_seconds: float | None = None, patient: bool = False) -> None:
+    def __init__(
+        self, processes: int, idle_seconds: float | None = None, patient: bool = False, *, bridges_start: bool = False
+    ) -> None:
         self.processes = processes
         self._patient = patient
         self._idle_seconds = idle_seconds
@@ -59,6 +67,10 @@ class Workers:
         self._idle_timer: asyncio.TimerHandle | None = None
         self._closed = False
         self._pool: ProcessPoolExecutor | None = None
+        self._is_ready = False
+        self._waking: asyncio.Task[None] | None = None
+        self._thread = ThreadPoolExecutor(1, "analyst") if bridges_start else None
+        self._calls_in_thread = 0
 
     async def run(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> Timed[T]:
         """Run `function(*args, **kwargs)` in a worker process. The function, arguments and result must be picklable.
@@ -81,8 +93,21 @@ class Workers:
 
         Demo runs have a separate queue, so they never delay real incidents.
         """
-        async with self._places[case.incident.traits.world]:
+        world = case.incident.traits.world
+        if self._thread is not None and not self._is_ready and world == "live" and _is_small(case):
+            return await self._run_in_thread(partial(function, case, *args, **kwargs))
+        async with self._places[world]:
             return await self._run(function, case, *args, **kwargs)
+
+    async def _run_in_thread(self, call: Callable[[], T]) -> Timed[T]:
+        self._require_open()
+        if self._calls_in_thread:  # There is more work than the thread should do beside the event loop.
+            self.wake()
+        self._calls_in_thread += 1
+        try:
+            return await asyncio.get_running_loop().run_in_executor(self._thread, _time_call, call)
+        finally:
+            self._calls_in_thread -= 1
 
     async def _run(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> Timed[T]:
         self._busy += 1
@@ -95,8 +120,19 @@ class Workers:
             self._busy -= 1
             self._stop_when_idle()
 
+    def wake(self) -> None:
+        """Start the workers in the background, because work is coming. This applies only with `bridges_start`."""
+        is_waking = self._waking is not None and not self._waking.done()
+        if self._thread is not None and not (self._is_ready or is_waking or self._closed):
+            self._waking = asyncio.create_task(self._warm_soon())
+
+    async def _warm_soon(self) -> None:
+        await asyncio.sleep(WAKE_SECONDS)
+        if self._pool is None:
+            await self.warm()
+
     async def warm(self) -> None:
-        """Start the workers and import the agents in them, so that the first incident is not delayed."""
+        """Start the workers and import the agents in them."""
         async with self._places["practice"]:  # or a first demo run would start a second process meanwhile
             await asyncio.gather(*(self.run(_import_agents) for _ in range(self.processes)))
 
@@ -107,10 +143,13 @@ class Workers:
     def close(self) -> None:
         """Stop the workers without waiting for running computations, and accept no more work."""
         self._closed = True
+        if self._waking is not None:
+            self._waking.cancel()
         self._stop()
 
     def _stop(self) -> None:
         pool, self._pool = self._pool, None
+        self._is_ready = False
         if pool is not None:
             # A worker in a long computation would delay the exit of this process.
             workers = tuple(pool._processes.values())
@@ -128,9 +167,12 @@ class Workers:
         if self._busy == 0:
             self._stop()
 
-    async def _submit(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> Timed[T]:
+    def _require_open(self) -> None:
         if self._closed:
             raise asyncio.CancelledError("the workers are closed")
+
+    async def _submit(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> Timed[T]:
+        self._require_open()
         if self._pool is None:
             self._pool = ProcessPoolExecutor(
                 2 * self.processes,  # each is started only when all others are busy
@@ -138,7 +180,17 @@ class Workers:
                 initializer=_initialise,
                 initargs=(self._patient,),
             )
-        return await asyncio.wrap_future(self._pool.submit(_time_call, partial(function, *args, **kwargs)))
+        result = await asyncio.wrap_future(self._pool.submit(_time_call, partial(function, *args, **kwargs)))
+        self._is_ready = self._pool is not None
+        return result
+
+
+def _is_small(case: "Case") -> bool:
+    seen = case.observations
+    series = len(seen.metrics) + len(seen.instances) + len(seen.discovered) + len(seen.quiet_days)
+    records = len(seen.logs) + len(seen.traces) + len(seen.changes) + len(case.alerts)
+    is_within_limits = series <= MAX_THREAD_SERIES and records <= MAX_THREAD_RECORDS
+    return is_within_limits and len(seen.hosts) <= MAX_THREAD_HOSTS and not (seen.clusters or seen.accounts)
 
 
 def _time_call(function: Callable[[], T]) -> Timed[T]:

@@ -16,8 +16,6 @@ return a 502. The longest common timeout is 600 seconds (Google's load balancer)
 """
 STOP_SECONDS = 13
 """How long the server's worker may take to stop before it is killed."""
-KILL_SECONDS = 20
-"""When the worker's parent is killed too. It must outlive the worker, because a frozen worker cannot end itself."""
 _INSTALLATION_ID = "installation-id"
 _OPEN_FILES = 10_240
 MAX_CONNECTIONS = _OPEN_FILES - 2_048

@@ -11,8 +11,9 @@ from types import SimpleNamespace
 
 import pytest
 
+from incident_commander.core.telemetry import Observations
 from incident_commander.core.traits import get_environment_traits
-from incident_commander.incidents.workers import Workers
+from incident_commander.incidents.workers import MAX_THREAD_RECORDS, Workers
 
 pytestmark = pytest.mark.usefixtures("processes")
 
@@ -121,5 +122,27 @@ async def test_a_real_incident_does_not_wait_behind_practice_runs(tmp_path: Path
         assert not practice.done()
         (tmp_path / "go").touch()
         await practice
+    finally:
+        workers.close()
+
+
+def pid_for_case(case) -> int:
+    return os.getpid()
+
+
+async def test_only_a_small_real_case_is_examined_here_and_only_until_a_worker_is_ready() -> None:
+    def case(run=None, lines=0):
+        seen = Observations(window=None, onset_hint=None, logs=("a line",) * lines)
+        incident = SimpleNamespace(traits=get_environment_traits(run))
+        return SimpleNamespace(incident=incident, observations=seen, alerts=())
+
+    workers = Workers(1, idle_seconds=0.01, bridges_start=True)
+    try:
+        assert (await workers.examine(pid_for_case, case())).value == os.getpid()
+        worker = (await workers.examine(pid_for_case, case(lines=MAX_THREAD_RECORDS + 1))).value
+        assert worker != os.getpid()
+        assert (await workers.examine(pid_for_case, case())).value == worker
+        await until_gone(worker)
+        assert (await workers.examine(pid_for_case, case())).value == os.getpid()
     finally:
         workers.close()

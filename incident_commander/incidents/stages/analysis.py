@@ -17,7 +17,7 @@ from incident_commander.fixes.agents.supported import select_supported_plans
 from incident_commander.fixes.policy.former_targets import retarget_plan_to_listing
 
 from ..agent_runs import run_and_record_agent
-from ..collecting.observe import NO_TELEMETRY
+from ..collecting.observe import NO_TELEMETRY, has_telemetry
 from ..collecting.snapshots import renew_snapshot, take_snapshot
 from ..last_check import note_check, note_investigation, read_incident_conditions
 from ..learning.examples import store_candidate_causes
@@ -43,6 +43,8 @@ class AnalysisStages(BaseStages):
             return "go_on"
         if await context.is_test() or (self.advisor is None and await self._skips_vote(context)):
             return "go_on"
+        if has_telemetry(context.environment):
+            self.analysts.wake()  # They start while the telemetry is read.
         case = await self._case(context)
         done = await run_and_record_agent(
             context, "detection", case, obtain_agent_answer(self.analysts, detection.examine, case, context.reading)

@@ -1,4 +1,8 @@
-"""Runs the server process of `up`. It is like `reflex run --env prod`, but works in any folder and builds only once."""
+"""Runs the server of `up`. It is like `reflex run --env prod`, but works in any folder and builds only once.
+
+Granian's parent process only waits for its workers, and analysis processes import this module again. It therefore
+imports almost nothing until a worker starts.
+"""
 
 import contextlib
 import gc
@@ -7,36 +11,31 @@ import os
 import signal
 import sys
 import threading
-import time
 from functools import partial
+from importlib import import_module
+from multiprocessing.connection import Connection
 from pathlib import Path
+from typing import TYPE_CHECKING
 
-from starlette.types import ASGIApp
+from ..process import KEEP_ALIVE_SECONDS, MAX_CONNECTIONS, STOP_SECONDS
 
-from incident_commander.core.settings import read_valid_settings
-from incident_commander.web.ui.hosting.build import (
-    BASE_PLACEHOLDER,
-    ensure_pages_built,
-    locate_pages_folder,
-)
-from incident_commander.web.ui.hosting.cache import get_cache_folder
-from incident_commander.web.ui.hosting.pending import PendingPages, open_empty_build
+if TYPE_CHECKING:
+    from starlette.types import ASGIApp
 
-from ..process import KEEP_ALIVE_SECONDS, KILL_SECONDS, MAX_CONNECTIONS, STOP_SECONDS
-
-_WATCH_SECONDS = 0.2
+ANNOUNCE = "--announce"
+"""The argument with which the server prints its address when it is ready, and then builds the manual."""
+_UNUSED_EXTRAS = {"mako.exceptions": ("pygments",), "redis": ("opentelemetry",), "socketio": ("aiohttp", "websocket")}
+"""Modules that import optional packages if those are installed, for features that the server does not use."""
 
 
-def serve(host: str, port: int) -> None:
+def serve(host: str, port: int, *, announces: bool = False) -> None:
     """Run the server with the current folder's settings until a signal stops it. Missing pages are built meanwhile."""
-    # Analysis processes import the main module again, and need neither Granian nor Reflex.
     from granian.constants import Interfaces, RuntimeModes
     from granian.http import HTTP1Settings
     from granian.log import LogLevels
     from granian.server import Server
 
     os.environ.update(
-        REFLEX_FRONTEND_PATH=BASE_PLACEHOLDER,
         REFLEX_BACKEND_HOST=host,
         REFLEX_BACKEND_PORT=str(port),
         REFLEX_ENV_MODE="prod",
@@ -56,17 +55,53 @@ def serve(host: str, port: int) -> None:
         # A stopping worker waits for every unfinished request, and freezes at its third stop signal.
         workers_kill_timeout=STOP_SECONDS,
     )
+    # Granian would restart its workers at SIGHUP, so the server would outlive its terminal.
+    server.on_startup(partial(signal.signal, signal.SIGHUP, signal.getsignal(signal.SIGHUP)))
+    reader, writer = multiprocessing.Pipe(duplex=False)
+    with reader, writer:
+        if announces:
+            os.write(writer.fileno(), b"!")
+        server.serve(target_loader=partial(_start_worker, reader, writer), wrap_loader=False)
+
+
+def _start_worker(reader: Connection, writer: Connection) -> "ASGIApp":
+    """Return a worker's application. The arguments are the ends of a pipe from the parent to all workers."""
+    writer.close()
+    is_loaded = threading.Event()
+    threading.Thread(target=_follow_parent, args=(reader, is_loaded), name="parent", daemon=True).start()
+    signal.signal(signal.SIGHUP, lambda *_: None)  # It ends the parent, and this worker then stops in order.
+    import_without_unused_extras()
+
+    from incident_commander.core.settings import read_valid_settings
+    from incident_commander.web.ui.hosting.build import BASE_PLACEHOLDER, ensure_pages_built, locate_pages_folder
+    from incident_commander.web.ui.hosting.cache import get_cache_folder
+    from incident_commander.web.ui.hosting.pending import open_empty_build
+
     cache = get_cache_folder(read_valid_settings()[0])
     is_built = os.path.exists(locate_pages_folder(cache, os.environ))
     with contextlib.ExitStack() as stack:
         pages = ensure_pages_built(cache) if is_built else stack.enter_context(open_empty_build())
-        os.environ["REFLEX_WEB_WORKDIR"] = str(pages)
-        server.serve(target_loader=partial(_application, None if is_built else cache), wrap_loader=False)
+        os.environ.update(REFLEX_FRONTEND_PATH=BASE_PLACEHOLDER, REFLEX_WEB_WORKDIR=str(pages))
+        application = _load_application(None if is_built else cache)
+    is_loaded.set()
+    return application
 
 
-def _application(build_into: Path | None) -> ASGIApp:
-    if (server := multiprocessing.parent_process()) is not None:
-        threading.Thread(target=_stop_after, args=(server.pid, STOP_SECONDS), daemon=True).start()
+def import_without_unused_extras() -> None:
+    """Import some modules as if their extras were not installed. Other modules can still import those afterwards."""
+    for module, extras in _UNUSED_EXTRAS.items():
+        hidden = [name for name in extras if name not in sys.modules]
+        sys.modules.update(dict.fromkeys(hidden))  # type: ignore[arg-type]  # None makes an import fail.
+        try:
+            import_module(module)
+        finally:
+            for name in hidden:
+                del sys.modules[name]
+
+
+def _load_application(build_into: Path | None) -> "ASGIApp":
+    from incident_commander.web.ui.hosting.pending import PendingPages
+
     # The build starts in the worker, because a process that is forked during a build would keep its lock.
     pending = PendingPages(build_into) if build_into else None
 
@@ -85,18 +120,29 @@ def _application(build_into: Path | None) -> ASGIApp:
         return app()
 
 
-def _stop_after(parent: int, seconds: int) -> None:
-    """Shut this process down if its parent is killed. Otherwise it would hold the port and block the next start."""
-    while os.getppid() == parent:
-        time.sleep(_WATCH_SECONDS)
-    signal.alarm(seconds)  # the kernel ends the process then, even if it is frozen or is still loading the application
+def _follow_parent(pipe: Connection, is_loaded: threading.Event) -> None:
+    """Announce the server if this worker receives the parent's one byte, and shut down when the parent has ended.
+
+    A worker that outlived a killed parent would hold the port and block the next start.
+    """
+    while os.read(pipe.fileno(), 1):
+        threading.Thread(target=_announce, args=(is_loaded,), name="announcement", daemon=True).start()
+    signal.alarm(STOP_SECONDS)  # the kernel ends the process then, even if it is frozen or is still loading
     os.kill(os.getpid(), signal.SIGTERM)
 
 
+def _announce(is_loaded: threading.Event) -> None:
+    is_loaded.wait()
+    from incident_commander.incident_commander import settings
+
+    from .announcement import announce_when_ready
+
+    announce_when_ready(settings)
+
+
 if __name__ == "__main__":
-    threading.Thread(target=_stop_after, args=(os.getppid(), KILL_SECONDS), daemon=True).start()
     gc.set_threshold(100_000)  # for the imports; the app sets its own when it has started
     try:
-        serve(os.environ["IC_HOST"], int(os.environ["IC_PORT"]))
+        serve(os.environ["IC_HOST"], int(os.environ["IC_PORT"]), announces=ANNOUNCE in sys.argv)
     except KeyboardInterrupt:
         sys.exit(130)

@@ -2,15 +2,10 @@
 
 import os
 import re
-import signal
-import subprocess
 import sys
-import threading
-import time
-import urllib.error
-import urllib.request
-from http import HTTPStatus
+from collections.abc import Mapping
 from pathlib import Path
+from typing import NoReturn
 
 import typer
 
@@ -20,21 +15,18 @@ from incident_commander.core.settings import PROJECT, Settings, read_settings
 from incident_commander.core.store import DatabaseUnusable, check_database, upgrade_schema
 from incident_commander.core.terminal.exits import exit_with_message
 from incident_commander.web.ui.hosting.build import ensure_pages_built
-from incident_commander.web.ui.hosting.cache import BuildFailed, get_cache_folder
+from incident_commander.web.ui.hosting.cache import get_cache_folder
 
-from ..manual.build import ensure_manual_built
 from ..operating.data_folder import prepare_data_folder
 from ..operating.preflight import describe_ignored_settings
 from ..operating.startup import prepare_start, read_server_settings, wait_for_port
-from ..process import KILL_SECONDS
+from .announcement import build_manual
+from .server import ANNOUNCE
 
 ROOT = PROJECT
 """The folder that contains rxconfig.py."""
-HEARD_SECONDS = 3.0
-"""How long to wait after a stop signal before terminating the server.
-
-The server may have received the same signal, in which case it is already shutting down.
-"""
+MAX_MEMORY_ARENAS = 2
+"""By default, glibc gives each thread its own pool of memory, and each pool stays as large as it has ever been."""
 
 
 def up(
@@ -59,10 +51,16 @@ def up(
     environment = os.environ | {"IC_HOST": host, "IC_PORT": str(port), "IC_DATA_DIR": str(settings.data_dir.resolve())}
     if problem := wait_for_port(checked):  # or another server on that port would be mistaken for the new one
         exit_with_message(problem, 1)
-    server = subprocess.Popen([sys.executable, "-P", "-m", f"{__package__}.server"], env=environment)
-    _forward_signals(server)
-    threading.Thread(target=_when_ready, args=(server, host, port, settings), daemon=True).start()
-    raise typer.Exit(server.wait())
+    _become_server(environment)
+
+
+def _become_server(environment: Mapping[str, str]) -> NoReturn:
+    """Replace this process with the server's, which releases the memory of everything that the checks imported."""
+    sys.stdout.flush()
+    sys.stderr.flush()
+    # Without the column numbers for tracebacks, the loaded code is several MiB smaller.
+    command = [sys.executable, "-P", "-X", "no_debug_ranges", "-m", f"{__package__}.server", ANNOUNCE]
+    os.execve(sys.executable, command, {"MALLOC_ARENA_MAX": str(MAX_MEMORY_ARENAS), **environment})
 
 
 def format_new_token_message(token: str) -> str:
@@ -98,14 +96,7 @@ def build_pages() -> None:
     """Build the pages and the manual before the first start, for example in a container image."""
     settings = read_settings()
     typer.echo(ensure_pages_built(get_cache_folder(settings)))
-    _build_manual(settings)
-
-
-def _build_manual(settings: Settings) -> None:
-    try:
-        ensure_manual_built(get_cache_folder(settings))
-    except BuildFailed as error:
-        typer.echo(f"{error}\nThe manual will be served without search.", err=True)
+    build_manual(settings)
 
 
 def _find_settings() -> None:
@@ -119,63 +110,3 @@ def _find_settings() -> None:
         typer.echo(f"no settings in {Path.cwd()}; using {ROOT / '.env'}", err=True)
         os.environ["IC_DATA_DIR"] = str(read_server_settings()[0].data_dir.resolve())
         os.chdir(ROOT)
-
-
-def _forward_signals(server: "subprocess.Popen[bytes]") -> None:
-    """Stop the server when this process is signalled to stop.
-
-    The server receives Ctrl-C and process group signals directly, and a second signal would disrupt its shutdown. The
-    signal is therefore forwarded only if the server has not stopped after a few seconds.
-    """
-
-    def stop(signum: int, frame: object) -> None:
-        for seconds, tell in ((HEARD_SECONDS, server.terminate), (KILL_SECONDS, server.kill)):
-            timer = threading.Timer(seconds, tell)
-            timer.daemon = True
-            timer.start()
-
-    signal.signal(signal.SIGTERM, stop)
-    signal.signal(signal.SIGINT, stop)
-
-
-def _when_ready(server: "subprocess.Popen[bytes]", host: str, port: int, settings: Settings) -> None:
-    """Wait until the server is ready. Then print its address and suggested next steps, and build the manual."""
-    shown = "127.0.0.1" if host in ("0.0.0.0", "::") else host
-    address = f"http://{f'[{shown}]' if ':' in shown else shown}:{port}"
-    told = False
-    while (status := _status_of(f"{address}/")) in (None, HTTPStatus.SERVICE_UNAVAILABLE):
-        if server.poll() is not None:
-            return
-        if status and not told:
-            typer.echo(f"Alerts are accepted at {address}. The web pages are still being built.")
-            told = True
-        time.sleep(0.2)
-    if status == HTTPStatus.INTERNAL_SERVER_ERROR:
-        typer.echo(f"Alerts are accepted at {address}, but the web pages could not be built. See the error above.")
-        return
-    bound, address = address, (settings.backend_url or settings.public_url).rstrip("/") or address
-    typer.echo(
-        f"\nIncident Commander serves at {bound}\n"
-        f"  {address}/demo          what it saves: the same incident with and without it\n"
-        f"  {address}/ops           your incidents, live\n"
-        f"  {address}/ops/setup     connect your alerts, your team and your systems\n"
-        f"  {address}/ops/practice  start an incident in a simulated company\n"
-        f"  {address}/transparency  how it decides: recorded runs with evidence, votes and certificates\n"
-        f"  {address}/manual/       the manual\n"
-        f"  {address}/docs          the API reference\n"
-        f"  alerts: point Alertmanager's webhook at {address}/api/alerts/alertmanager\n"
-        f"  or run one now:  {find_program_command()} scenario run memory_leak --seed 3 --server {address}\n"
-        "Ctrl-C stops it.\n"
-    )
-    _build_manual(settings)
-
-
-def _status_of(url: str) -> int | None:
-    """Return the status of the response to a GET request, or None if there is no response."""
-    try:
-        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=5) as response:
-            return int(response.status)
-    except urllib.error.HTTPError as error:
-        return error.code
-    except OSError:
-        return None

@@ -26,6 +26,8 @@ from ..operating.leadership import Leadership
 from ..operating.part_monitor import PartMonitor
 from ..operating.section_versions import SectionVersions
 
+ANALYSTS_REST_SECONDS = 600.0
+"""How long the agents' processes stay alive after their last job. Most incidents are checked again within this time."""
 JUDGES_REST_SECONDS = 30.0
 """How long the processes that score demo runs and verify the ledger stay alive after their last job."""
 
@@ -71,7 +73,8 @@ def build_foundation(settings: Settings, *, awaited: bool) -> Foundation:
 
     If `awaited` is true, demo runs are scored immediately rather than when the machine is idle.
     """
-    database, catalogue, analysts = build_database(settings), load_catalogue(), Workers(settings.analysis_processes)
+    database, catalogue = build_database(settings), load_catalogue()
+    analysts = Workers(settings.analysis_processes, idle_seconds=ANALYSTS_REST_SECONDS, bridges_start=True)
     load_all(settings)
     sections = SectionVersions(settings)
     return Foundation(

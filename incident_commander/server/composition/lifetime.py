@@ -80,7 +80,6 @@ async def open_worker(commander: Commander, *, wait: bool = True) -> AsyncIterat
             every(RELOAD_SECONDS, commander.operations.personal_channels.load),
             every(RELOAD_SECONDS, commander.model.prepare),
             *optional.create_part_watch_jobs(commander),
-            commander.analysts.warm,
             partial(optional.check_new_sources, commander),
             commander.lost_alerts.run,
             lambda: commander.notifications.stand_by(lambda: leadership.leads),

@@ -19,7 +19,7 @@ from incident_commander.core.switched_off import SwitchedOff
 from incident_commander.oncall.routes.documents import build_routes_document
 from incident_commander.oncall.routes.stored import SAVED_ROUTES
 
-from ..process import KILL_SECONDS, has_installation_id
+from ..process import has_installation_id
 from .last_good import NothingStored, read_snapshot
 from .leadership import STATUS
 from .parts import ESSENTIAL, PARTS, ROUTES, URLS, OptionalPart
@@ -29,8 +29,8 @@ from .saved_settings import read_saved_settings
 T = TypeVar("T")
 
 RETRY_SECONDS = 2.0
-PORT_WAIT_SECONDS = KILL_SECONDS
-"""How long to wait for a port that is in use. The previous server may take this long to stop."""
+PORT_WAIT_SECONDS = 20
+"""How long to wait for a port that is in use. The previous server may take almost this long to stop."""
 
 _log = logging.getLogger(__name__)
 

@@ -63,8 +63,12 @@ def test_idle_connections_outlast_those_of_load_balancers(tmp_path):
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("is_ready", [True, False], ids=["serving", "starting"])
-def test_every_process_ends_if_up_and_its_child_are_killed(tmp_path, is_ready):
+@pytest.mark.parametrize(
+    ("is_ready", "stop"),
+    [(True, signal.SIGKILL), (False, signal.SIGKILL), (True, signal.SIGHUP)],
+    ids=["killed while serving", "killed while starting", "terminal closed"],
+)
+def test_every_process_ends_with_up(tmp_path, is_ready, stop):
     def child_of(parent):
         return next((pid for pid, its_parent, _ in list_running_processes() if its_parent == parent), None)
 
@@ -77,11 +81,9 @@ def test_every_process_ends_if_up_and_its_child_are_killed(tmp_path, is_ready):
         ProcessGroup(command, log=tmp_path / "log", cwd=tmp_path, env=env) as up,
         httpx.Client(timeout=http_client.HUNG_AFTER_SECONDS) as client,  # its connection stays open
     ):
-        server = up.wait_until(lambda: child_of(up.pid), 120, "the server")
-        up.wait_until(lambda: child_of(server), 120, "the worker")
+        up.wait_until(lambda: child_of(up.pid), 120, "the worker")
         if is_ready:
             up.wait_until(lambda: client.get(f"http://127.0.0.1:{port}/health/ready").is_success, 240, "readiness")
-        os.kill(server, signal.SIGKILL)
-        os.kill(up.pid, signal.SIGKILL)
+        os.kill(up.pid, stop)
         wait_until(lambda: not up.members(), 120, "every process to end")
         assert not find_port_problem("127.0.0.1", port)

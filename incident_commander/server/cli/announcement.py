@@ -1,0 +1,64 @@
+"""Tells the person who ran `up` when the server is ready, and where its pages are."""
+
+import time
+import urllib.error
+import urllib.request
+from http import HTTPStatus
+
+import typer
+
+from incident_commander.core.configuration.origins import find_program_command
+from incident_commander.core.settings import Settings
+from incident_commander.web.ui.hosting.cache import BuildFailed, get_cache_folder
+
+from ..manual.build import ensure_manual_built
+
+
+def announce_when_ready(settings: Settings) -> None:
+    """Wait until the server is ready. Then print its address and suggested next steps, and build the manual."""
+    host, port = settings.host, settings.port
+    shown = "127.0.0.1" if host in ("0.0.0.0", "::") else host
+    address = f"http://{f'[{shown}]' if ':' in shown else shown}:{port}"
+    told = False
+    while (status := _status_of(f"{address}/")) in (None, HTTPStatus.SERVICE_UNAVAILABLE):
+        if status and not told:
+            typer.echo(f"Alerts are accepted at {address}. The web pages are still being built.")
+            told = True
+        time.sleep(0.2)
+    if status == HTTPStatus.INTERNAL_SERVER_ERROR:
+        typer.echo(f"Alerts are accepted at {address}, but the web pages could not be built. See the error above.")
+        return
+    bound, address = address, (settings.backend_url or settings.public_url).rstrip("/") or address
+    typer.echo(
+        f"\nIncident Commander serves at {bound}\n"
+        f"  {address}/demo          what it saves: the same incident with and without it\n"
+        f"  {address}/ops           your incidents, live\n"
+        f"  {address}/ops/setup     connect your alerts, your team and your systems\n"
+        f"  {address}/ops/practice  start an incident in a simulated company\n"
+        f"  {address}/transparency  how it decides: recorded runs with evidence, votes and certificates\n"
+        f"  {address}/manual/       the manual\n"
+        f"  {address}/docs          the API reference\n"
+        f"  alerts: point Alertmanager's webhook at {address}/api/alerts/alertmanager\n"
+        f"  or run one now:  {find_program_command()} scenario run memory_leak --seed 3 --server {address}\n"
+        "Ctrl-C stops it.\n"
+    )
+    build_manual(settings)
+
+
+def build_manual(settings: Settings) -> None:
+    """Build the manual unless it is already built. If that fails, print why."""
+    try:
+        ensure_manual_built(get_cache_folder(settings))
+    except BuildFailed as error:
+        typer.echo(f"{error}\nThe manual will be served without search.", err=True)
+
+
+def _status_of(url: str) -> int | None:
+    """Return the status of the response to a GET request, or None if there is no response."""
+    try:
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=5) as response:
+            return int(response.status)
+    except urllib.error.HTTPError as error:
+        return error.code
+    except OSError:
+        return None
