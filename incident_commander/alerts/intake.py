@@ -219,11 +219,11 @@ class Intake:
                 await unit.alerts.prefetch(seen.alert.fingerprint for seen in batch)
                 for seen in batch:
                     context = contexts[runs[seen.incident_id]]
-                    for stored in await unit.alerts.by_fingerprint(seen.alert.fingerprint):
-                        # It may have been sent again between the two transactions.
-                        if stored.incident_id == seen.incident_id and _is_past_end(stored, context.now):
-                            await AlertPlacement(unit, context).expire(stored)
-                            expired.append(stored.incident_id)
+                    stored = await unit.alerts.find_copy(seen.alert.fingerprint, seen.incident_id)
+                    # It may have been sent again between the two transactions.
+                    if stored and _is_past_end(stored, context.now):
+                        await AlertPlacement(unit, context).expire(stored)
+                        expired.append(stored.incident_id)
                 await split_left_over(unit, live, {each for each in expired if each})
         if len(due) > MAX_EXPIRED_PER_TRANSACTION:
             # Thousands of alerts may stay due while their sender is silent; checking them must not delay new alerts.

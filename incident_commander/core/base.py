@@ -25,6 +25,11 @@ def get_utc_now() -> datetime:
     return datetime.now(UTC)
 
 
+def find_day_start(moment: datetime) -> datetime:
+    """Return the midnight in UTC with which the day of a time begins."""
+    return moment.astimezone(UTC).replace(hour=0, minute=0, second=0, microsecond=0)
+
+
 def _as_utc(value: datetime) -> datetime:
     if value.tzinfo is None:
         raise ValueError(f"the time {value.isoformat()!r} has no time zone; write it with an offset, such as Z")

@@ -54,6 +54,9 @@ CHECK_OTHER_FIX_EVERY = timedelta(seconds=15)
 ASK_SOURCES_EVERY = timedelta(seconds=30)
 """How often to retry an unresponsive telemetry source while an incident is waiting for its next investigation."""
 
+NOTE_POSTMORTEMS_SECONDS = 3600.0
+"""How often to store which postmortems are missing. A start checks the incidents that have ended since then."""
+
 _LAST_ROUNDS = 20
 """The number of recent voting events to read. One investigation produces fewer events than this."""
 _LAST_RESULTS = 20
@@ -351,6 +354,17 @@ class FollowUp:
         if self._started.get(incident_id) != round:
             await self._respond(incident_id, round)
             self._started[incident_id] = round
+
+
+async def note_missing_postmortems(database: Database) -> None:
+    """Store which incidents still need a postmortem, so that a start checks only those and the ones that end later."""
+    async with database.read() as unit:
+        sequence = await unit.ledger.last_of_kinds(("incident.status_changed",))
+        if not await unit.backlog.has_unnoted_changes(sequence):
+            return
+        missing = await unit.backlog.without_postmortem()
+    async with database.write() as unit:
+        await unit.backlog.note_missing_postmortems(sequence, missing)
 
 
 async def open_round_for_order(database: Database, incident_id: IncidentId) -> int | None:

@@ -87,5 +87,5 @@ async def find_resolving_senders(unit: Unit, alerts: Sequence[Alert]) -> set[str
         for event in await unit.ledger.recent("alert.resolved", _RESOLUTIONS_READ, f'"source":"{source}"')
     }
     await unit.alerts.prefetch(resolved)
-    stored = [stored for each in resolved for stored in await unit.alerts.by_fingerprint(each)]
+    stored = [stored for each in resolved for stored in await unit.alerts.list_latest_copies(each)]
     return found | {identify_resolving_sender(each.alert) for each in stored}

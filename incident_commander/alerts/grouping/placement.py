@@ -105,7 +105,7 @@ class AlertPlacement:
         alert = self._unit.masked_values.mask(alert)
         new, known = (
             identify_alert_subject(alert, self._context.paths),
-            await self._unit.alerts.by_fingerprint(alert.fingerprint),
+            await self._unit.alerts.list_latest_copies(alert.fingerprint),
         )
         return await (self._fires(new, known) if alert.status == "firing" else self._is_over(new.alert, known))
 
@@ -113,15 +113,15 @@ class AlertPlacement:
         """Return the stored copies of an alert, including copies stored under an earlier version's fingerprint."""
         for before in alert.earlier_fingerprints:
             if await find_firing_alert(self._unit, before):
-                return await self._unit.alerts.by_fingerprint(before)
-        known = await self._unit.alerts.by_fingerprint(alert.fingerprint)
+                return await self._unit.alerts.list_latest_copies(before)
+        known = await self._unit.alerts.list_latest_copies(alert.fingerprint)
         if known:
             return known
         sent = select_sent_labels(alert.as_sent)
         earlier = compute_legacy_fingerprint(sent)
         if alert.fingerprint == earlier or alert.fingerprint != compute_fingerprint(sent):
             return ()
-        return await self._unit.alerts.by_fingerprint(earlier)
+        return await self._unit.alerts.list_latest_copies(earlier)
 
     async def _record_only(self, alert: Alert, known: Sequence[StoredAlert]) -> AlertOutcome:
         """Store an alert that only monitors or controls the alerting system, without opening an incident."""
@@ -510,7 +510,7 @@ class AlertPlacement:
 
 async def find_firing_alert(unit: Unit, fingerprint: Fingerprint) -> StoredAlert | None:
     """Return the stored alert with this fingerprint if it is firing in an incident. Otherwise, return None."""
-    known = await unit.alerts.by_fingerprint(fingerprint)
+    known = await unit.alerts.list_latest_copies(fingerprint)
     return next((stored for stored in known if stored.alert.status == "firing" and stored.incident_id), None)
 
 

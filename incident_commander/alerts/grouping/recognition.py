@@ -37,9 +37,9 @@ async def find_stored_fingerprint(unit: Unit, sent: Recognition) -> Fingerprint:
     alert that an earlier version stored also keeps the family's fingerprint.
     """
     own = compute_family_fingerprint(sent.family, sent.place)
-    if await unit.alerts.by_fingerprint(own):
+    if await unit.alerts.list_latest_copies(own):
         return own
-    first = next(iter(await unit.alerts.by_fingerprint(sent.family)), None)
+    first = next(iter(await unit.alerts.list_latest_copies(sent.family)), None)
     if sent.by_id:
         return sent.family if first is None or _agree(_place(first.alert), sent.place) else own
     is_earlier = first is not None and first.alert.status == "firing" and first.alert.recognition is None
@@ -58,7 +58,7 @@ async def find_other_resolved_alerts(unit: Unit, sent: Recognition, known: Seque
         return []
     if has_fired and sent.place and not sent.by_id:
         return []
-    family = [each for each in await unit.alerts.by_fingerprint(sent.family) if each.alert.status == "firing"]
+    family = [each for each in await unit.alerts.list_latest_copies(sent.family) if each.alert.status == "firing"]
     family += await unit.alerts.firing_with(list_family_prefixes(sent.family, sent.place))
     others = {
         each.alert.fingerprint: each

@@ -236,8 +236,7 @@ async def _taken_out(
     moved = [
         stored
         for fingerprint in dict.fromkeys(fingerprints)
-        for stored in await unit.alerts.by_fingerprint(fingerprint)
-        if stored.incident_id == incident_id
+        if (stored := await unit.alerts.find_copy(fingerprint, incident_id))
     ]
     if missing := set(fingerprints) - {stored.alert.fingerprint for stored in moved}:
         raise CannotRegroup(f"incident {incident_id!r} has no alert {min(missing)!r}; its page lists its alerts")

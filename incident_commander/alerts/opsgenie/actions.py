@@ -133,7 +133,9 @@ class OwnAlerts:
 
     async def _own(self, unit: Unit, fingerprint: Fingerprint) -> Sequence[StoredAlert]:
         return [
-            each for each in await unit.alerts.by_fingerprint(fingerprint) if belongs_to_api_key(each.alert, self.key)
+            each
+            for each in await unit.alerts.list_latest_copies(fingerprint)
+            if belongs_to_api_key(each.alert, self.key)
         ]
 
 

@@ -61,9 +61,10 @@ from .ledger_verification import (
     verify_chain,
     verify_ledger,
 )
-from .repositories.incident_list import build_services_condition
+from .repositories.incident_list import NOT_A_FIX, build_services_condition
 from .repository import is_for_limited_reader
 from .search.writing import add_notes
+from .sqlite import SCANS
 from .tables import EventRow, IncidentRow
 
 AnyEvent = TypeVar("AnyEvent", bound=NewEvent)
@@ -106,6 +107,8 @@ _SAME = ("incident_id", "kind", "actor", "clock", "payload")
 _log = logging.getLogger(__name__)
 _BATCH = 500
 """The number of keys to look up at a time."""
+_LATEST_INCIDENTS = 20
+"""How many of a role's latest incidents, and of its latest open ones, are searched for the newest events."""
 
 
 class KeyReused(Exception):
@@ -201,6 +204,8 @@ class Ledger:
 
     async def of_incidents(self, incidents: Collection[IncidentId], kinds: Sequence[EventKind]) -> tuple[Event, ...]:
         """Return the events of these kinds for up to a few hundred incidents, oldest first."""
+        if not incidents:  # SQLite would read all events of these kinds
+            return ()
         query = select(*_COLUMNS).where(_TABLE.c.incident_id.in_(list(incidents)), _TABLE.c.kind.in_(kinds))
         return await self._read(query.order_by(_TABLE.c.sequence))
 
@@ -241,8 +246,28 @@ class Ledger:
         Args:
             within: Only events of real incidents with one of these services, or None for all events.
         """
+        if within is not None and not after:
+            return await self._find_newest_of_services(kinds, within)
         query = _newest_by_kind(tuple(kinds), None if within is None else tuple(within))
         rows = await self._session.execute(query, {"after": after})
+        return {kind: (sequence, incident) for kind, sequence, incident in rows}
+
+    async def _find_newest_of_services(
+        self, kinds: Sequence[EventKind], within: Sequence[str]
+    ) -> dict[EventKind, tuple[int, IncidentId]]:
+        """Look only at the latest incidents of some services, because they may never have had an event of a kind."""
+        own = select(col(IncidentRow.id)).where(
+            col(IncidentRow.practice_run).is_(None), NOT_A_FIX, build_services_condition(within)
+        )
+        latest = own.order_by(col(IncidentRow.recorded_at).desc()).limit(_LATEST_INCIDENTS)
+        incidents = set(await self._session.scalars(latest, execution_options={SCANS: True}))
+        incidents.update(await self._session.scalars(latest.where(col(IncidentRow.ended_at).is_(None))))
+        if not incidents:
+            return {}
+        newest = _NEWEST_OF_KINDS.group_by(_TABLE.c.kind)
+        query = select(_TABLE.c.kind, _TABLE.c.sequence, _TABLE.c.incident_id).where(_TABLE.c.sequence.in_(newest))
+        wanted = {"incidents": list(incidents), "kinds": list(kinds)}
+        rows = await self._session.execute(query.order_by(_TABLE.c.sequence), wanted)
         return {kind: (sequence, incident) for kind, sequence, incident in rows}
 
     async def after(self, sequence: int, limit: int) -> tuple[Event, ...]:

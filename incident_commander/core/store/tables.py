@@ -5,7 +5,19 @@ The ledger is the exception: each field has its own column, with exactly the tex
 
 from datetime import UTC, datetime
 
-from sqlalchemy import BigInteger, Column, DateTime, Dialect, ForeignKey, Index, Integer, String, Text, UniqueConstraint
+from sqlalchemy import (
+    BigInteger,
+    Column,
+    DateTime,
+    Dialect,
+    ForeignKey,
+    Index,
+    Integer,
+    String,
+    Text,
+    UniqueConstraint,
+    text,
+)
 from sqlalchemy.types import TypeDecorator
 from sqlmodel import Field, SQLModel
 
@@ -40,7 +52,10 @@ class IncidentRow(SQLModel, table=True):
     """
 
     __tablename__ = "incidents"
-    __table_args__ = (Index("ix_incidents_ended", "practice_run", "ended_at", "recorded_at"),)
+    __table_args__ = (
+        Index("ix_incidents_ended", "practice_run", "ended_at", "recorded_at"),
+        Index("ix_incidents_recorded", "practice_run", "recorded_at"),
+    )
 
     id: str = Field(primary_key=True)
     title: str = Field(default="", sa_column=Column(Text, nullable=False, server_default="", index=True))
@@ -71,6 +86,7 @@ class AlertRow(SQLModel, table=True):
         Index("ix_alerts_incident_id_status", "incident_id", "status"),
         Index("ix_alerts_status_ends_at", "status", "ends_at"),
         Index("ix_alerts_service_starts_at", "service", "starts_at"),
+        Index("ix_alerts_status_fingerprint", "status", "fingerprint", "id"),
     )
 
     id: int | None = Field(default=None, sa_column=Column(_BigInteger, primary_key=True, autoincrement=True))
@@ -313,6 +329,19 @@ class IncidentFactsRow(SQLModel, table=True):
     incident_id: str = Field(primary_key=True)
     counted_at: datetime = Field(sa_column=Column(UtcTime, nullable=False, index=True))
     document: str = Field(sa_column=Column(Text, nullable=False))
+
+
+_IS_OUTDATED = text("document IS NULL")
+
+
+class DayTotalsRow(SQLModel, table=True):
+    """The totals of the facts that are counted on a day in UTC. `document` is None while they are outdated."""
+
+    __tablename__ = "day_totals"
+    __table_args__ = (Index("ix_day_totals_outdated", "day", sqlite_where=_IS_OUTDATED, postgresql_where=_IS_OUTDATED),)
+
+    day: datetime = Field(sa_column=Column(UtcTime, primary_key=True))
+    document: str | None = Field(default=None, sa_column=Column(Text, nullable=True))
 
 
 class ValueRow(SQLModel, table=True):

@@ -2,6 +2,7 @@
 
 from typing import TypeVar, cast
 
+from sqlalchemy import ColumnElement, collate
 from sqlmodel import col, select
 
 from ..base import JsonObject
@@ -11,6 +12,7 @@ from .tables import ValueRow
 
 T = TypeVar("T")
 K = TypeVar("K")
+_LAST_CHARACTER = "\U0010ffff"
 
 
 class Values(Repository):
@@ -35,10 +37,10 @@ class Values(Repository):
         return None if row is None else row.document
 
     async def names(self, prefix: str, suffix: str = "") -> list[str]:
-        """Return the names with this prefix and suffix. This might scan all names, so avoid calling it often."""
-        name = col(ValueRow.name)
-        names = select(name).where(name.startswith(prefix, autoescape=True), name.endswith(suffix, autoescape=True))
-        return list(await self._session.scalars(names))
+        """Return the names with this prefix and suffix."""
+        name = self._get_bytewise_name()
+        names = select(col(ValueRow.name)).where(name >= prefix, name < prefix + _LAST_CHARACTER)
+        return list(await self._session.scalars(names.where(name.endswith(suffix, autoescape=True))))
 
     async def names_between(self, after: str, before: str, limit: int) -> list[str]:
         """Return the first names in a range, in the database's order. This reads only that part of the index."""
@@ -49,9 +51,14 @@ class Values(Repository):
 
     async def documents(self, prefix: str, after: str, limit: int) -> dict[str, str]:
         """Return the JSON texts of the first objects with this prefix whose names follow `after`, in order of name."""
-        name = col(ValueRow.name)
-        rows = select(name, col(ValueRow.document)).where(name.startswith(prefix, autoescape=True), name > after)
+        name = self._get_bytewise_name()
+        is_next = name > after if after >= prefix else name >= prefix
+        rows = select(col(ValueRow.name), col(ValueRow.document)).where(is_next, name < prefix + _LAST_CHARACTER)
         return {row.name: row.document for row in await self._session.execute(rows.order_by(name).limit(limit))}
+
+    def _get_bytewise_name(self) -> ColumnElement[str]:
+        """Return the column of names in the order in which an index has those with the same prefix side by side."""
+        return collate(col(ValueRow.name), "BINARY" if self._session.get_bind().dialect.name == "sqlite" else "C")
 
     async def put(self, name: ValueKey[T], value: T) -> None:
         """Store the value of a key, replacing any existing one."""

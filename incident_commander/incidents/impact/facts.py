@@ -157,6 +157,12 @@ class IncidentFacts:
         """The time from the start until the incident was resolved or closed, or None if it was not."""
         return self.seconds_until(self.ended_at) if self.ended_at and not self.handed_over else None
 
+    @property
+    def ticked_at(self) -> datetime | None:
+        """When the postmortem was last edited, or None if it has no done follow-up."""
+        review = self.review
+        return (review.edited_at or self.opened_at) if review and review.done_follow_ups else None
+
     def is_within(self, services: Collection[str] | None) -> bool:
         """Return whether a role for these services covers the incident. None stands for all services."""
         established = self.services if self.former_services is None else self.former_services

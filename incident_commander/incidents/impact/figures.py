@@ -3,11 +3,10 @@
 `core/times.py` defines the start and end of each duration.
 """
 
-from collections.abc import Callable, Iterable, Sequence
-from datetime import datetime
+from collections.abc import Iterable
 from decimal import Decimal
 from functools import partial
-from statistics import fmean
+from operator import itemgetter
 from typing import NamedTuple
 
 from incident_commander.core.diagnosis.risk import RiskScore
@@ -16,38 +15,28 @@ from incident_commander.core.provenance import Figure, Provenance
 from incident_commander.core.texts.wording import format_count, join_sentences
 from incident_commander.core.times import MEANINGS, TO_ACKNOWLEDGE, TO_DETECT, TO_RESOLVE
 
-from .facts import Amounts, Bounds, IncidentFacts
+from .facts import Amounts, Bounds
+from .totals import MICROSECONDS_PER_SECOND, DurationTotal, IncidentCounts, IncidentTotals, MoneyTotal
 
 LIVE = Provenance(kind="live", source="local", reason="computed from the ledger's real incidents")
 SIMULATED = Provenance(kind="simulated", source="practice company", reason="computed from the ledger's demo incidents")
 _SEVERITIES = {"incident": " of any severity", "outage": " of high or critical severity"}
 _OF_OUTAGES = ("recovery", "mttr_all")
-DURATIONS: dict[str, Callable[[IncidentFacts], float | None]] = {
-    "recovery": lambda facts: facts.recovery_seconds if facts.is_outage else None,
-    "mttd": lambda facts: facts.seconds_until(facts.opened_at) if facts.onset_known else None,
-    "mtta": lambda facts: facts.acknowledge_seconds,
-    "mttr": lambda facts: facts.resolution_seconds,
-    "mttr_all": lambda facts: facts.resolution_seconds if facts.is_outage else None,
-    "time_to_person": lambda facts: facts.escalation_seconds,
-}
-"""The seconds that an incident adds to each mean duration, by the figure's key. None means that it does not count."""
 
 
 def compute_incident_figures(
-    incidents: Sequence[IncidentFacts], *, is_demo: bool, amounts: Amounts = "measured"
+    totals: IncidentTotals, *, is_demo: bool, amounts: Amounts = "measured"
 ) -> dict[str, Figure]:
-    """Compute the figures for a list of incidents, which must not mix real and demo incidents.
+    """Compute the figures of some real incidents, or of some demo incidents.
 
     By default, `amounts` includes only the costs that are suitable for display.
     """
     provenance = SIMULATED if is_demo else LIVE
-    genuine = [each for each in incidents if each.ending == "outage"]
-    dismissed = [facts for facts in incidents if facts.ending == "no_outage"]
-    found = _durations(genuine, dismissed, provenance) | _counts(incidents, provenance)
+    figures = _durations(totals, provenance) | _counts(totals.counts, provenance)
     if is_demo:
-        del found["mtbf"], found["mttr_all"]  # each run is a world of its own, and ends when a person is called
-        return found | _demo_money(genuine)
-    return found | _real_money(genuine, amounts)
+        del figures["mtbf"], figures["mttr_all"]  # each run is a world of its own, and ends when a person is called
+        return figures | _demo_money(totals.money.get("all", MoneyTotal()))
+    return figures | _real_money(totals, amounts)
 
 
 def compute_risk_figures(score: RiskScore) -> dict[str, Figure]:
@@ -92,37 +81,33 @@ def describe_dismissed(count: int) -> str:
 
 
 class _Measured(NamedTuple):
-    """The seconds behind a mean duration, and sentences about the incidents that it does or does not include."""
+    """The total behind a mean duration, and sentences about the incidents that it does or does not include."""
 
-    seconds: Sequence[float]
+    samples: int
+    microseconds: int
     caveat: str = ""
 
 
-def _measure(key: str, incidents: Sequence[IncidentFacts], dismissed: Sequence[IncidentFacts]) -> _Measured:
-    measure = DURATIONS[key]
-    caveat = describe_dismissed(sum(measure(facts) is not None for facts in dismissed))
-    if key == "mtta" and (withheld := sum(facts.was_unpaged for facts in incidents if facts.acknowledged_at)):
+def _measure(key: str, totals: IncidentTotals) -> _Measured:
+    total = totals.durations.get(key, DurationTotal())
+    caveat = describe_dismissed(total.dismissed)
+    if key == "mtta" and (withheld := totals.counts.withheld):
         caveat = join_sentences(caveat, f"It leaves out {format_count(withheld, 'incident')} from trial mode.")
     if key in _OF_OUTAGES:
-        cleared = sum(facts.has_cleared_by_itself and measure(facts) is not None for facts in incidents)
-        caveat = f"This includes {cleared:,} that cleared without a fix." if cleared else ""
-    return _Measured([seconds for seconds in map(measure, incidents) if seconds is not None], caveat)
+        caveat = f"This includes {total.cleared:,} that cleared without a fix." if total.cleared else ""
+    return _Measured(total.incidents, total.microseconds, caveat)
 
 
-def _durations(
-    incidents: Sequence[IncidentFacts], dismissed: Sequence[IncidentFacts], provenance: Provenance
-) -> dict[str, Figure]:
+def _durations(totals: IncidentTotals, provenance: Provenance) -> dict[str, Figure]:
     def mean(name: str, measured: _Measured, meaning: str, missing: str, of: str = "incident") -> Figure:
-        seconds = measured.seconds
-        counted = f"Mean time {meaning} ({format_count(len(seconds), of)}{_SEVERITIES.get(of, '')})."
-        detail = join_sentences(counted if seconds else missing, measured.caveat)
+        count = measured.samples
+        counted = f"Mean time {meaning} ({format_count(count, of)}{_SEVERITIES.get(of, '')})."
+        detail = join_sentences(counted if count else missing, measured.caveat)
         # Rounding to less than the clock's precision could change the whole seconds that a page shows.
-        value = round(fmean(seconds), 6) if seconds else None
-        return Figure(
-            name=name, value=value, unit="seconds", provenance=provenance, detail=detail, sample_size=len(seconds)
-        )
+        value = round(measured.microseconds / (count * MICROSECONDS_PER_SECOND), 6) if count else None
+        return Figure(name=name, value=value, unit="seconds", provenance=provenance, detail=detail, sample_size=count)
 
-    measure = partial(_measure, incidents=incidents, dismissed=dismissed)
+    measure = partial(_measure, totals=totals)
 
     return {
         "recovery": mean(
@@ -147,12 +132,12 @@ def _durations(
             measure("time_to_person"),
             "from the agents' request for help until a person responded",
             "No response to an escalation has been recorded yet."
-            if any(each.asked_at for each in incidents)
+            if totals.counts.asked
             else "The agents have not asked for help.",
         ),
         "mtbf": mean(
             "MTBF",
-            _Measured(_pauses([each for each in incidents if each.is_outage])),
+            _measure_pauses(totals.outages),
             "from the end of one outage to the start of the next",
             "At least two separate outages are needed to calculate this.",
             "interval",
@@ -160,99 +145,89 @@ def _durations(
     }
 
 
-def _pauses(outages: Sequence[IncidentFacts]) -> list[float]:
-    """Return the lengths of the gaps between outages."""
-    pauses: list[float] = []
-    busy_until: datetime | None = None
-    for each in sorted(outages, key=lambda each: each.began_at):
-        if busy_until is not None and each.began_at > busy_until:
-            pauses.append((each.began_at - busy_until).total_seconds())
-        if each.ended_at is None:
+def _measure_pauses(outages: Iterable[tuple[int, int | None]]) -> _Measured:
+    """Return the total of the gaps between outages."""
+    pauses: list[int] = []
+    busy_until: int | None = None
+    for start, end in sorted(outages, key=itemgetter(0)):
+        if busy_until is not None and start > busy_until:
+            pauses.append(start - busy_until)
+        if end is None:
             break
-        busy_until = max(busy_until or each.ended_at, each.ended_at)
-    return pauses
+        busy_until = max(busy_until or end, end)
+    return _Measured(len(pauses), sum(pauses))
 
 
-def _counts(incidents: Sequence[IncidentFacts], provenance: Provenance) -> dict[str, Figure]:
+def _counts(counts: IncidentCounts, provenance: Provenance) -> dict[str, Figure]:
     def figure(name: str, value: float | None, unit: str, detail: str) -> Figure:
         return Figure(name=name, value=value, unit=unit, provenance=provenance, detail=detail)
 
-    ended = sum(each.ended_at is not None for each in incidents)
-    alone = sum(each.resolved and not each.by_people for each in incidents)
-    scored = [each.scored for each in incidents if each.scored is not None]
-    averted = sum(each.ended_at <= by for each in incidents if each.resolved and each.ended_at for by in each.averted)
-    alerts = sum(max(1, each.alerts) for each in incidents)
+    incidents, ended, alerts = counts.incidents, counts.ended, counts.alerts
     return {
-        "handled": figure("incidents handled", ended, "count", f"Still open: {len(incidents) - ended:,}."),
+        "handled": figure("incidents handled", ended, "count", f"Still open: {incidents - ended:,}."),
         "efficiency": figure(
             "efficiency",
-            alone / ended if ended else None,
+            counts.fixed_alone / ended if ended else None,
             "ratio",
-            f"Fixed automatically: {alone:,} of {ended:,}." if ended else "No incident has ended.",
+            f"Fixed automatically: {counts.fixed_alone:,} of {ended:,}." if ended else "No incident has ended.",
         ),
         "prevented": figure(
             "prevented",
-            averted if scored else None,
+            counts.averted if counts.scored else None,
             "count",
-            f"Predicted problems that were avoided: {averted:,} of {sum(scored):,}."
-            if scored
+            f"Predicted problems that were avoided: {counts.averted:,} of {counts.predictions:,}."
+            if counts.scored
             else "No forecast of a risk has been scored yet.",
         ),
         "noise_reduction": figure(
             "alert noise reduction",
-            1 - len(incidents) / alerts if alerts else None,
+            1 - incidents / alerts if alerts else None,
             "ratio",
-            f"{format_count(alerts, 'alert')} became {format_count(len(incidents), 'incident')}."
+            f"{format_count(alerts, 'alert')} became {format_count(incidents, 'incident')}."
             if alerts
             else "No alert has been received.",
         ),
     }
 
 
-def _demo_money(incidents: Sequence[IncidentFacts]) -> dict[str, Figure]:
-    compared = format_count(sum(each.cost_usd is not None for each in incidents), "demo incident")
+def _demo_money(money: MoneyTotal) -> dict[str, Figure]:
+    compared = format_count(money.priced, "demo incident")
     cost, saved = f"Simulated cost of {compared}.", f"Compared with a simulated engineer in {compared}."
-    return {
-        "cost": build_money_figure(
-            "cost of incidents", sum_known_amounts(each.cost_usd for each in incidents), SIMULATED, cost
-        ),
-        "cost_avoided": build_money_figure(
-            "cost saved", sum_known_amounts(each.avoided_usd for each in incidents), SIMULATED, saved
-        ),
-    }
+    return _build_cost_figures(money, SIMULATED, cost, saved)
 
 
-def _real_money(incidents: Sequence[IncidentFacts], amounts: Amounts) -> dict[str, Figure]:
-    priced = [each for each in incidents if each.cost(amounts)]
-    by_default = sum(each.default_prices for each in priced)
-    sources = ("cost file",) * (by_default < len(priced)) + (DEFAULT_SOURCE,) * (by_default > 0)
+def _real_money(totals: IncidentTotals, amounts: Amounts) -> dict[str, Figure]:
+    counts, money = totals.counts, totals.money.get(amounts, MoneyTotal())
+    sources = ("cost file",) * (money.by_default < money.priced) + (DEFAULT_SOURCE,) * (money.by_default > 0)
     assumed = Provenance(kind="assumed", source=" and ".join(sources) or "no prices used")
-    cost = saved = _why_no_cost(incidents)
-    fixed = sum(each.avoided_usd is not None for each in priced)
-    if priced:
+    cost = saved = _why_no_cost(totals)
+    if money.priced:
+        by_default, fixed = format_count(money.by_default, "incident"), format_count(money.saving, "incident")
         caveat = (
-            f" This is an estimate: industry default prices were used for {format_count(by_default, 'incident')}."
-            if by_default
-            else ""
+            f" This is an estimate: industry default prices were used for {by_default}." if money.by_default else ""
         )
-        cost = f"Covers {len(priced):,} of {format_count(len(incidents), 'incident')}.{caveat}"
-        saved = f"Estimated for {format_count(fixed, 'incident')}, compared with an engineer's assumed response time."
-        saved = saved if fixed else "No incident with a known cost was fixed automatically."
-    spent = [each.ai_usd for each in incidents if each.ai_usd is not None]
-    ai = Decimal(str(round(sum(spent), 6)))
-    on = f"Spent on AI services for {format_count(len(spent), 'incident')}." if spent else "No incident has ended."
+        cost = f"Covers {money.priced:,} of {format_count(counts.genuine, 'incident')}.{caveat}"
+        saved = f"Estimated for {fixed}, compared with an engineer's assumed response time."
+        saved = saved if money.saving else "No incident with a known cost was fixed automatically."
+    ai = build_money_figure("AI spend", None, LIVE, "No incident has ended.")
+    if counts.with_ai:
+        spent, on = round(counts.ai_usd, 6), f"Spent on AI services for {format_count(counts.with_ai, 'incident')}."
+        ai = build_money_figure("AI spend", Bounds(spent, spent), LIVE, on)
+    return _build_cost_figures(money, assumed, cost, saved) | {"ai_spend": ai}
+
+
+def _build_cost_figures(
+    money: MoneyTotal, provenance: Provenance, cost_detail: str, saved_detail: str
+) -> dict[str, Figure]:
+    cost = Bounds(money.cost_low, money.cost_high) if money.priced else None
+    saved = Bounds(money.saved_low, money.saved_high) if money.saving else None
     return {
-        "cost": build_money_figure(
-            "cost of incidents", sum_known_amounts(each.cost(amounts) for each in priced), assumed, cost
-        ),
-        "cost_avoided": build_money_figure(
-            "cost saved", sum_known_amounts(each.avoided_usd for each in priced), assumed, saved
-        ),
-        "ai_spend": build_money_figure("AI spend", Bounds(ai, ai) if spent else None, LIVE, on),
+        "cost": build_money_figure("cost of incidents", cost, provenance, cost_detail),
+        "cost_avoided": build_money_figure("cost saved", saved, provenance, saved_detail),
     }
 
 
-def _why_no_cost(incidents: Sequence[IncidentFacts]) -> str:
-    if not any(each.ended_at for each in incidents):
+def _why_no_cost(totals: IncidentTotals) -> str:
+    if not totals.counts.genuine_ended:
         return "No incident has ended."
-    return "No prices are set." if any(each.cost("estimated") for each in incidents) else "Impact was not measured."
+    return "No prices are set." if totals.money["estimated"].priced else "Impact was not measured."

@@ -4,17 +4,22 @@ The database has one row of facts for each incident, and a checkpoint with the l
 process loads only the rows of the periods that it is asked for, and applies the events after the checkpoint in memory.
 Only the leader stores facts, so showing a figure never writes to the database.
 
-To change the meaning of stored facts, add a migration that deletes the rows and the checkpoint.
+The database also has the totals of each day. Changing a row of facts marks them as outdated, until the leader has added
+them up again. For such a day, a process uses the facts.
+
+To change the meaning of stored facts, add a migration that deletes the rows, the totals and the checkpoint.
 """
 
 import asyncio
+import contextlib
 import logging
 from collections.abc import Collection, Sequence
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
+from functools import lru_cache
 
 from pydantic import BaseModel, TypeAdapter, ValidationError
 
-from incident_commander.core.base import IncidentId
+from incident_commander.core.base import IncidentId, find_day_start
 from incident_commander.core.impact import Costs
 from incident_commander.core.privacy.log_access import limit_logs_to
 from incident_commander.core.store import Database
@@ -25,16 +30,20 @@ from incident_commander.core.utilities.time_slices import PAUSE_SECONDS, iterate
 
 from .facts import ImpactHistory, IncidentFacts
 from .model_fixes import read_model_fix_results
+from .periods import Period
 from .review import REVIEWED_AFTER, read_incident_review
+from .selection import select_incidents
+from .totals import TimeTotals, sum_time
 
 EVENTS_AT_ONCE = 500
 """How many events are applied in one step. It limits the time in the event loop, and the parameters of a query."""
 MAX_EVENTS_BEHIND = 5000
 """How many events a page may apply before it is shown. With more, it says that the counting is not finished."""
+MAX_CACHED_DAYS = 4000
+"""For how many days the totals are parsed only once. It is more than ten years."""
 _EVER = datetime.min.replace(tzinfo=UTC)
-_FACTS = TypeAdapter(IncidentFacts)
-_FOLLOW_UPS = 'follow_ups":['
-"""The text that stored facts contain if they have open or done follow-ups. Empty lists are not stored."""
+_DAY = timedelta(days=1)
+_FACTS, _TOTALS = TypeAdapter(IncidentFacts), TypeAdapter(TimeTotals)
 _log = logging.getLogger(__name__)
 
 
@@ -47,7 +56,7 @@ class _Checkpoint(BaseModel):
     last_at: datetime | None = None
 
 
-_CHECKPOINT = ValueKey("incident facts", _Checkpoint)
+FACTS_CHECKPOINT = ValueKey("incident facts", _Checkpoint)
 
 
 class StoredHistory:
@@ -68,9 +77,9 @@ class StoredHistory:
     def _start_at(self, checkpoint: _Checkpoint) -> None:
         self.history = ImpactHistory({}, checkpoint.costs, checkpoint.archived_at, checkpoint.last_at)
         self._read = self._stored = checkpoint.sequence
-        self._loaded_since: datetime | None = None
-        self._has_follow_ups = False
+        self._loaded_days: set[datetime] = set()
         self._changed: set[IncidentId] = set()
+        self._changed_days: set[datetime] = set()
         self._archived: set[IncidentId] = set()
         self.revision += 1
 
@@ -89,22 +98,39 @@ class StoredHistory:
             await self._apply(min(newest, self._read + EVENTS_AT_ONCE))
         return self._read < newest
 
-    async def load(self, since: datetime | None) -> None:
-        """Load the stored facts of the incidents that are counted from this time on, or of all incidents."""
-        since = since or _EVER
-        if self._loaded_since is None or since < self._loaded_since:
-            async with self._database.read() as unit:
-                documents = await unit.milestones.read_facts_between(since, self._loaded_since)
-            self._adopt(await asyncio.to_thread(_parse, documents))
-            self._loaded_since = since
+    async def load(self, start: datetime | None, end: datetime) -> None:
+        """Load the stored facts of the incidents that are counted between two times."""
+        await self.load_days(start, end, _EVER)
 
-    async def load_follow_ups(self) -> None:
-        """Load the stored facts of the incidents that have follow-ups, however old they are."""
-        if not self._has_follow_ups:
+    async def load_days(self, start: datetime | None, end: datetime, totals_until: datetime) -> list[TimeTotals]:
+        """Return the valid totals of the days from `start` to `totals_until`, and load the facts of other days."""
+        first = find_day_start(start) if start else _EVER
+        async with self._database.read() as unit:
+            checkpoint = await unit.values.get(FACTS_CHECKPOINT)
+            documents = await unit.milestones.read_day_totals(first, end, totals_until)
+        if checkpoint and checkpoint.sequence >= self._read:
+            self._forget_changes()  # The leader has stored them.
+        usable = {day: document for day, document in documents.items() if document and day not in self._changed_days}
+        totals = await asyncio.to_thread(lambda: list(filter(None, map(_parse_totals, usable.values()))))
+        await self.load_facts(documents.keys() - {day.start for day in totals})
+        return totals
+
+    async def load_incidents(self, incidents: Collection[IncidentId]) -> None:
+        """Load the stored facts of up to a few hundred incidents."""
+        if missing := set(incidents) - self.history.incidents.keys():
             async with self._database.read() as unit:
-                documents = await unit.milestones.read_facts_between(_EVER, self._loaded_since, _FOLLOW_UPS)
-            self._adopt(await asyncio.to_thread(_parse, documents))
-            self._has_follow_ups = True
+                self._adopt(_parse(await unit.milestones.read_facts_of(missing)))
+
+    async def load_facts(self, days: Collection[datetime]) -> None:
+        """Load the stored facts of some days."""
+        if not (days := sorted(set(days) - self._loaded_days)):
+            return
+        documents: list[str] = []
+        async with self._database.read() as unit:
+            async for day in iterate_in_time_slices(days):
+                documents += await unit.milestones.read_facts_between(day, day + _DAY)
+        self._adopt(await asyncio.to_thread(_parse, documents))
+        self._loaded_days.update(days)
 
     async def store(self) -> None:
         """Store the facts that have changed, unless another process has stored newer ones."""
@@ -119,17 +145,33 @@ class StoredHistory:
             sequence=self._read, costs=history.costs, archived_at=history.archived_at, last_at=history.last_at
         )
         async with self._database.write() as unit:
-            if (await unit.values.get(_CHECKPOINT) or _Checkpoint()).sequence < self._read:
+            if (await unit.values.get(FACTS_CHECKPOINT) or _Checkpoint()).sequence < self._read:
                 await unit.milestones.replace_facts(self._changed, rows)
-                await unit.values.put(_CHECKPOINT, checkpoint)
-        self._stored, self._changed = self._read, set()
+                await unit.values.put(FACTS_CHECKPOINT, checkpoint)
+        self._forget_changes()
+
+    async def store_next_day(self, before: datetime) -> bool:
+        """Store the totals of one outdated day that began before a time. Return whether there may be more."""
+        async with self._database.read() as unit:
+            if (day := await unit.milestones.find_outdated_day(before)) is None:
+                return False
+            checkpoint = await unit.values.document(FACTS_CHECKPOINT)
+            documents = await unit.milestones.read_facts_between(day, day + _DAY)
+        totals = await asyncio.to_thread(_sum_day, day, documents)
+        async with self._database.write() as unit:
+            if await unit.values.document(FACTS_CHECKPOINT) != checkpoint:
+                return False  # Another process is storing facts.
+            return await unit.milestones.put_day_totals(day, totals, len(documents))
+
+    def _forget_changes(self) -> None:
+        self._stored, self._changed, self._changed_days = self._read, set(), set()
 
     async def _find_newest(self) -> int:
         """Return the ledger's last sequence number. If the stored facts are far ahead, continue from those."""
         async with self._database.read() as unit:
             newest = await unit.milestones.newest()
             if self._read == 0 < newest or newest - self._read > EVENTS_AT_ONCE:
-                checkpoint = await unit.values.get(_CHECKPOINT)
+                checkpoint = await unit.values.get(FACTS_CHECKPOINT)
                 if checkpoint and checkpoint.sequence > self._read:
                     self._start_at(checkpoint)
         return newest
@@ -141,10 +183,13 @@ class StoredHistory:
             events = await unit.milestones.between(self._read, last)
             scopes = await unit.milestones.scopes(self._read, last)
             touched = {event.incident_id for event in events} | {scope.incident_id for scope in scopes}
+            touched.update(*map(_list_archived, events))
             if missing := touched - incidents.keys():
                 self._adopt(_parse(await unit.milestones.read_facts_of(missing)))
+        self._note_days(touched)  # before archived incidents are dropped
         for event in events:
             self._add(event)
+        self._note_days(touched)
         rescoped = sum(map(self.history.rescope, scopes))
         self._changed |= touched & incidents.keys()
         self.revision += bool(events or rescoped)
@@ -161,14 +206,16 @@ class StoredHistory:
             return
         try:
             self.history.add(event)
-            if event.kind == "incidents.archived":
-                archived = Archived.model_validate(event.payload).incidents
-                self._archived.update(archived)
-                self._changed.update(archived)
+            self._archived.update(archived := _list_archived(event))
+            self._changed.update(archived)
         except (ValueError, KeyError, AttributeError) as error:  # one damaged event must not stop /metrics for good
             _log.error(f"sequence=<{event.sequence}> | left out of the results; run `ledger verify`: {error!r}")
         if facts := self.history.incidents.get(event.incident_id):
             facts.last_sequence = event.sequence
+
+    def _note_days(self, changed: Collection[IncidentId]) -> None:
+        known = filter(None, map(self.history.incidents.get, changed))
+        self._changed_days.update(find_day_start(facts.counted_at) for facts in known)
 
     def _adopt(self, stored: Sequence[IncidentFacts]) -> None:
         for facts in stored:
@@ -195,6 +242,29 @@ class StoredHistory:
         async with self._database.read() as unit:
             async for incident, _ in iterate_in_time_slices(await unit.paging.states(ended)):
                 ended[incident.id].review = await read_incident_review(unit, incident)
+
+
+def _list_archived(event: Milestone) -> Sequence[IncidentId]:
+    """Return the incidents that an event has archived. `ImpactHistory.add` reports a damaged event."""
+    with contextlib.suppress(ValidationError):
+        if event.kind == "incidents.archived":
+            return Archived.model_validate(event.payload).incidents
+    return ()
+
+
+def _sum_day(day: datetime, documents: Sequence[str]) -> str:
+    history = ImpactHistory({facts.id: facts for facts in _parse(documents)})
+    incidents = select_incidents(history, Period(name="", start=day, end=day + _DAY))
+    return _TOTALS.dump_json(sum_time(day, incidents), exclude_defaults=True).decode()
+
+
+@lru_cache(maxsize=MAX_CACHED_DAYS)
+def _parse_totals(document: str) -> TimeTotals | None:
+    try:
+        return _TOTALS.validate_json(document)
+    except ValidationError as error:
+        _log.error(f"error=<{error.errors()[0]['msg']}> | the totals of a day are damaged, so its facts are used")
+        return None
 
 
 def _parse(documents: Sequence[str]) -> list[IncidentFacts]:

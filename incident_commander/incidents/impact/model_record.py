@@ -4,15 +4,15 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence
 from decimal import Decimal
 from heapq import nlargest
+from itertools import chain
 from typing import NamedTuple
 
 from incident_commander.core.base import IncidentId, UtcDatetime, Value
-from incident_commander.core.diagnosis.stated_faults import Review
 from incident_commander.core.llm.usage import Usd
 from incident_commander.core.times import measure_seconds_between
 
 from .facts import IncidentFacts
-from .model_facts import ModelKey, ModelWork
+from .model_facts import ModelFacts, ModelKey
 from .model_fixes import FixResult
 from .usage import compute_rank_percentile
 
@@ -94,62 +94,113 @@ class ModelRecord(Value):
     cost: ModelCost
 
 
-class _Investigated(NamedTuple):
-    incident: IncidentFacts
-    work: ModelWork
-    review: Review | None
-    fixes: Sequence[FixResult]
+class ModelTotals(NamedTuple):
+    """What one model did in some incidents. The totals of different incidents can be combined.
+
+    Attributes:
+        corrected: The newest of the corrected incidents, newest first.
+        waited, worked: For each concluded incident, the seconds from its detection and from the start of the
+            investigation until the first conclusion.
+    """
+
+    key: ModelKey
+    incidents: int
+    reviews: dict[str, int]
+    corrected: list[CorrectedIncident]
+    proposed: int
+    fixes: dict[FixResult, int]
+    waited: list[float]
+    worked: list[float]
+    usd: Decimal
+    priced_calls: int
+    unpriced_calls: int
 
 
-def compute_model_records(incidents: Iterable[IncidentFacts]) -> tuple[ModelRecord, ...]:
-    """Return the record of each model that investigated any of these incidents, the most used model first."""
-    by_model: dict[ModelKey, list[_Investigated]] = defaultdict(list)
+def sum_model_work(incidents: Iterable[IncidentFacts]) -> list[ModelTotals]:
+    """Return the totals of each model that investigated any of these incidents."""
+    parts: list[ModelTotals] = []
     for incident in incidents:
         if facts := incident.of_models:
-            for key, work in facts.work.items():
-                by_model[key].append(_Investigated(incident, work, facts.review(work), facts.fixes_of(key)))
-    records = (_record(key, investigated) for key, investigated in by_model.items())
-    return tuple(sorted(records, key=lambda each: (-each.incidents, each.model, each.source)))
+            parts += (_sum_incident(incident, facts, key) for key in facts.work)
+    return combine_model_totals(parts)
 
 
-def _record(key: ModelKey, investigated: Sequence[_Investigated]) -> ModelRecord:
-    concluded = [each for each in investigated if each.work.conclusions]
-    corrected = [each.incident for each in concluded if each.review == "corrected"]
-    newest = nlargest(MAX_CORRECTED_INCIDENTS, corrected, key=lambda each: each.counted_at)
+def combine_model_totals(parts: Iterable[ModelTotals]) -> list[ModelTotals]:
+    """Return one total for each model."""
+    by_model: dict[ModelKey, list[ModelTotals]] = defaultdict(list)
+    for part in parts:
+        by_model[part.key].append(part)
+    return [_combine(key, own) for key, own in by_model.items()]
+
+
+def compute_model_records(totals: Iterable[ModelTotals]) -> tuple[ModelRecord, ...]:
+    """Return the record of each model, the most used model first."""
+    return tuple(
+        sorted(map(_build_record, totals), key=lambda record: (-record.incidents, record.model, record.source))
+    )
+
+
+def _sum_incident(incident: IncidentFacts, facts: ModelFacts, key: ModelKey) -> ModelTotals:
+    work = facts.work[key]
+    first, review = work.conclusions[:1], facts.review(work) if work.conclusions else None
+    listed = CorrectedIncident(id=incident.id, title=incident.title, opened_at=incident.counted_at)
+    return ModelTotals(
+        key=key,
+        incidents=1,
+        reviews={review: 1} if review else {},
+        corrected=[listed] if review == "corrected" else [],
+        proposed=work.has_proposed,
+        fixes=Counter(facts.fixes_of(key)),
+        waited=[measure_seconds_between(incident.opened_at, conclusion.at) for conclusion in first],
+        worked=[measure_seconds_between(conclusion.started_at, conclusion.at) for conclusion in first],
+        usd=work.usd,
+        priced_calls=work.priced_calls,
+        unpriced_calls=work.unpriced_calls,
+    )
+
+
+def _combine(key: ModelKey, parts: Sequence[ModelTotals]) -> ModelTotals:
+    reviews, fixes = Counter[str](), Counter[FixResult]()
+    for part in parts:
+        reviews.update(part.reviews)
+        fixes.update(part.fixes)
+    corrected = chain.from_iterable(part.corrected for part in parts)
+    return ModelTotals(
+        key=key,
+        incidents=sum(part.incidents for part in parts),
+        reviews=dict(reviews),
+        corrected=nlargest(MAX_CORRECTED_INCIDENTS, corrected, key=lambda incident: incident.opened_at),
+        proposed=sum(part.proposed for part in parts),
+        fixes=dict(fixes),
+        waited=list(chain.from_iterable(part.waited for part in parts)),
+        worked=list(chain.from_iterable(part.worked for part in parts)),
+        usd=sum((part.usd for part in parts), Decimal(0)),
+        priced_calls=sum(part.priced_calls for part in parts),
+        unpriced_calls=sum(part.unpriced_calls for part in parts),
+    )
+
+
+def _build_record(totals: ModelTotals) -> ModelRecord:
+    reviews, fixes, waited = Counter(totals.reviews), Counter(totals.fixes), sorted(totals.waited)
     return ModelRecord(
-        model=key.model,
-        source=key.source,
-        incidents=len(investigated),
-        concluded=len(concluded),
-        confirmed=sum(each.review == "confirmed" for each in concluded),
-        corrected=len(corrected),
-        corrected_incidents=tuple(
-            CorrectedIncident(id=each.id, title=each.title, opened_at=each.counted_at) for each in newest
+        model=totals.key.model,
+        source=totals.key.source,
+        incidents=totals.incidents,
+        concluded=len(waited),
+        confirmed=reviews["confirmed"],
+        corrected=reviews["corrected"],
+        corrected_incidents=tuple(totals.corrected),
+        fixes=ModelFixes(
+            incidents=totals.proposed, held=fixes["held"], reopened=fixes["reopened"], failed=fixes["failed"]
         ),
-        fixes=_fixes(investigated),
-        time_to_answer=_answer_times(concluded),
-        cost=_cost([each.work for each in investigated]),
+        time_to_answer=AnswerTimes(
+            median_seconds=compute_rank_percentile(waited, 0.5),
+            p90_seconds=compute_rank_percentile(waited, 0.9),
+            median_investigation_seconds=compute_rank_percentile(sorted(totals.worked), 0.5),
+        ),
+        cost=ModelCost(
+            usd=totals.usd if totals.priced_calls else None,
+            calls=totals.priced_calls + totals.unpriced_calls,
+            unpriced_calls=totals.unpriced_calls,
+        ),
     )
-
-
-def _fixes(investigated: Sequence[_Investigated]) -> ModelFixes:
-    results = Counter(result for each in investigated for result in each.fixes)
-    proposed = sum(each.work.has_proposed for each in investigated)
-    return ModelFixes(incidents=proposed, held=results["held"], reopened=results["reopened"], failed=results["failed"])
-
-
-def _answer_times(concluded: Sequence[_Investigated]) -> AnswerTimes:
-    first = [(each.incident.opened_at, each.work.conclusions[0]) for each in concluded]
-    waited = sorted(measure_seconds_between(opened_at, conclusion.at) for opened_at, conclusion in first)
-    worked = sorted(measure_seconds_between(conclusion.started_at, conclusion.at) for _, conclusion in first)
-    return AnswerTimes(
-        median_seconds=compute_rank_percentile(waited, 0.5),
-        p90_seconds=compute_rank_percentile(waited, 0.9),
-        median_investigation_seconds=compute_rank_percentile(worked, 0.5),
-    )
-
-
-def _cost(work: Sequence[ModelWork]) -> ModelCost:
-    priced, unpriced = sum(each.priced_calls for each in work), sum(each.unpriced_calls for each in work)
-    usd = sum((each.usd for each in work), Decimal(0)) if priced else None
-    return ModelCost(usd=usd, calls=priced + unpriced, unpriced_calls=unpriced)

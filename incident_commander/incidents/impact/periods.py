@@ -3,7 +3,7 @@
 import re
 from datetime import UTC, datetime, time, timedelta
 
-from incident_commander.core.base import UtcDatetime, Value
+from incident_commander.core.base import UtcDatetime, Value, find_day_start
 
 ALL = "all"
 EXAMPLES = "all, 7d, week, last-month, 2026-W47, 2026-11, 2026-Q4, 2026-11-23 or 2026-11-01..2026-11-15"
@@ -35,6 +35,11 @@ class Period(Value):
         return moment < self.end and (self.start is None or self.start <= moment)
 
     @property
+    def has_whole_days(self) -> bool:
+        """Whether the period starts and ends at midnight."""
+        return self.end.time() == time.min and (self.start is None or self.start.time() == time.min)
+
+    @property
     def text(self) -> str:
         """The period as text, such as `1 Nov 2026 to 30 Nov 2026`.
 
@@ -42,7 +47,7 @@ class Period(Value):
         """
         if self.start is None:
             return "all time"
-        if self.start.time() != time.min or self.end.time() != time.min:
+        if not self.has_whole_days:
             return f"{self.start:%Y-%m-%d %H:%M:%S} to {self.end:%Y-%m-%d %H:%M:%S} UTC"
         days = (f"{day.day} {day:%b %Y}" for day in (self.start, self.end - _DAY))
         return f"{' to '.join(dict.fromkeys(days))} (UTC)"
@@ -74,7 +79,7 @@ def parse_reporting_period(written: str, now: datetime) -> Period:
     For example, `7d` is today and the previous six days. Raise BadPeriod if the text is invalid.
     """
     name = "".join(written[:100].split()).upper()
-    tomorrow = datetime.combine(now.astimezone(UTC).date(), time.min, UTC) + _DAY
+    tomorrow = find_day_start(now) + _DAY
     try:
         found = _period(name, tomorrow)
     except (ValueError, OverflowError):

@@ -2,17 +2,16 @@
 
 import asyncio
 import time
-from collections import defaultdict
-from collections.abc import Callable, Hashable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Hashable, Iterator, Sequence
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
-from heapq import nlargest
+from itertools import chain
 from typing import Any, NamedTuple, TypeVar, cast
 
 from cachetools import LRUCache
 from pydantic import Field
 
-from incident_commander.core.base import IncidentId, UtcDatetime, Value
+from incident_commander.core.base import IncidentId, UtcDatetime, Value, find_day_start
 from incident_commander.core.impact import Costs, Range
 from incident_commander.core.provenance import Figure, Provenance
 from incident_commander.core.store import Database
@@ -24,10 +23,9 @@ from .history import StoredHistory
 from .model_record import ModelRecord, compute_model_records
 from .periods import Period
 from .selection import TeamScope, Within, select_incidents
-from .trends import Step, compute_trend_steps
+from .totals import LONGEST_OUTAGES, OLDEST_OPEN, IncidentTotals, TimeTotals, combine_totals
+from .trends import HOURLY_SPAN, Step, compute_trend_steps, sum_by_time
 
-MAX_LISTED_INCIDENTS = 10
-"""The maximum length of the lists of the most expensive incidents and of open incidents."""
 STORE_SECONDS = 5.0
 """How often the leader counts new events and stores the facts."""
 _INCIDENTS_PER_SECOND_OF_REUSE = 4000
@@ -137,8 +135,24 @@ class _Cached(NamedTuple):
     usable_until: float
 
 
+class _PeriodTotals(NamedTuple):
+    """The totals of a period, and those of its days or hours."""
+
+    real: IncidentTotals
+    demo: IncidentTotals
+    parts: Sequence[TimeTotals]
+
+    @property
+    def incidents(self) -> int:
+        return self.real.counts.incidents + self.demo.counts.incidents
+
+    def list_ranked(self) -> list[IncidentId]:
+        rankings = *self.real.rankings.values(), *self.demo.rankings.values()
+        return [ranked.id for ranked in chain(*rankings)]
+
+
 class LedgerResults:
-    """Computes results from the stored facts of incidents. The computing happens in a thread.
+    """Computes results from the stored totals of days and facts of incidents. The computing happens in a thread.
 
     In the methods, `within` is a list of lower-case service names that limits the results to the incidents of those
     services. By default, `amounts` includes only the costs that pages and reports normally show.
@@ -153,11 +167,12 @@ class LedgerResults:
     async def of(self, period: Period, *, within: Within = None, amounts: Amounts = "measured") -> Results:
         """Return the results of a period, based on the current content of the ledger."""
 
-        def compute(incidents: Sequence[IncidentFacts]) -> Results:
-            return _compute_results(self._stored.history, incidents, period, within, amounts)
+        async def compute() -> tuple[Results, int]:
+            totals, history = await self._sum_period(period, within), self._stored.history
+            return await asyncio.to_thread(_compute_results, history, totals, period, within, amounts), totals.incidents
 
         await self.count_all()
-        results = await self.summarise(("results", amounts), compute, period, within=within)
+        results = await self._reuse(("results", amounts, period, within), compute)
         return await self._with_risks(results) if within is None else results
 
     async def trend(
@@ -172,23 +187,25 @@ class LedgerResults:
         """Return the results of a period with their history up to `now`, as far as the ledger has been counted."""
         earlier = period.find_comparable(now)
 
-        def compute(incidents: Sequence[IncidentFacts]) -> Trend:
+        def build(totals: _PeriodTotals, earlier_totals: _PeriodTotals | None) -> Trend:
             history, before = self._stored.history, None
-            if earlier:
-                before = _compute_results(
-                    history, select_incidents(history, earlier, within, team), earlier, within, amounts, team
-                )
-            real, demos = _split_demos(incidents)
+            if earlier and earlier_totals:
+                before = _compute_results(history, earlier_totals, earlier, within, amounts, team)
             return Trend(
-                results=_compute_results(history, incidents, period, within, amounts, team),
+                results=_compute_results(history, totals, period, within, amounts, team),
                 before=before,
                 to_date=period.holds(now),
-                live=compute_trend_steps(real, period, now, amounts, is_demo=False),
-                practice=compute_trend_steps(demos, period, now, amounts, is_demo=True),
+                live=compute_trend_steps(totals.parts, period, now, amounts, is_demo=False),
+                practice=compute_trend_steps(totals.parts, period, now, amounts, is_demo=True),
             )
 
-        key = "trend", amounts, now.replace(minute=0, second=0, microsecond=0)
-        trend = await self.summarise(key, compute, period, within=within, team=team, earlier=earlier)
+        async def compute() -> tuple[Trend, int]:
+            totals = await self._sum_period(period, within, team)
+            earlier_totals = await self._sum_period(earlier, within, team) if earlier else None
+            return await asyncio.to_thread(build, totals, earlier_totals), totals.incidents
+
+        hour = now.replace(minute=0, second=0, microsecond=0)
+        trend = await self._reuse(("trend", amounts, hour, period, within, team), compute)
         trend = trend.updated({"is_complete": self._stored.share_read == 1})
         if within is not None or team is not None:  # the outcomes of forecasts are not stored by service
             return trend
@@ -203,36 +220,50 @@ class LedgerResults:
         *,
         within: Within = None,
         team: TeamScope | None = None,
-        earlier: Period | None = None,
-        only_follow_ups: bool = False,
     ) -> T:
         """Call `compute` in a thread with a period's real and demo incidents, as far as the ledger has been counted.
 
         Args:
             key: Identifies the computation and its other inputs, so that its result can be cached.
-            earlier: An earlier period whose incidents must be loaded too.
-            only_follow_ups: Whether `compute` needs only the incidents that have follow-ups. Others may be missing.
         """
 
         def run() -> tuple[T, int]:
             incidents = select_incidents(self._stored.history, period, within, team)
             return compute(incidents), len(incidents)
 
-        async with self._lock:
-            await self._stored.catch_up()
-            # A person who has ticked a follow-up must see that at once, so the edit ends the reuse of a result.
-            key = key, period, within, team, self._stored.edits if only_follow_ups else None
-            cached, revision = self._cache.get(key), self._stored.revision
-            if cached and (cached.revision == revision or time.monotonic() < cached.usable_until):
-                return cast(T, cached.value)
-            if only_follow_ups:
-                await self._stored.load_follow_ups()
-            else:
-                await self._stored.load((earlier or period).start)
-            value, count = await asyncio.to_thread(run)
-            seconds = count // _INCIDENTS_PER_SECOND_OF_REUSE if self._stored.share_read == 1 else 0
-            self._cache[key] = _Cached(value, revision, time.monotonic() + seconds)
-            return value
+        async def load_and_run() -> tuple[T, int]:
+            await self._stored.load(period.start, period.end)
+            return await asyncio.to_thread(run)
+
+        return await self._reuse((key, period, within, team), load_and_run)
+
+    async def summarise_follow_ups(
+        self,
+        key: Hashable,
+        compute: Callable[[Sequence[IncidentFacts], IncidentTotals], T],
+        skip: Callable[[Sequence[TimeTotals]], Sequence[TimeTotals]],
+        period: Period,
+        *,
+        within: Within = None,
+        team: TeamScope | None = None,
+    ) -> T:
+        """Like `summarise`, but `skip` chooses days whose facts are not needed. `compute` also gets their totals.
+
+        Those totals are not limited to `within` and `team`.
+        """
+
+        def run(skipped: Sequence[TimeTotals]) -> tuple[T, int]:
+            incidents = _leave_out_days(select_incidents(self._stored.history, period, within, team), skipped)
+            return compute(incidents, combine_totals(day.real for day in skipped)), len(incidents)
+
+        async def load_and_run() -> tuple[T, int]:
+            days = await self._stored.load_days(period.start, period.end, period.end - HOURLY_SPAN)
+            skipped = skip(days)
+            await self._stored.load_facts({day.start for day in days} - {day.start for day in skipped})
+            return await asyncio.to_thread(run, skipped)
+
+        # A person who has ticked a follow-up must see that at once, so the edit ends the reuse of a result.
+        return await self._reuse((key, period, within, team), load_and_run, until_edit=True)
 
     async def measure_progress(self) -> float:
         """Return the share of the ledger that has been counted. It is below 1 only while old events are being read."""
@@ -248,6 +279,36 @@ class LedgerResults:
                 has_more = await self._stored.advance()
                 if store:
                     await self._stored.store()
+        has_more = store
+        while has_more:
+            async with self._lock:
+                has_more = await self._stored.store_next_day(self._database.now() - HOURLY_SPAN)
+
+    async def _reuse(
+        self, key: Hashable, compute: Callable[[], Awaitable[tuple[T, int]]], *, until_edit: bool = False
+    ) -> T:
+        """Return a cached result, or compute it. `compute` also returns how many incidents the result covers."""
+        async with self._lock:
+            await self._stored.catch_up()
+            key = key, self._stored.edits if until_edit else None
+            cached, revision = self._cache.get(key), self._stored.revision
+            if cached and (cached.revision == revision or time.monotonic() < cached.usable_until):
+                return cast(T, cached.value)
+            value, count = await compute()
+            seconds = count // _INCIDENTS_PER_SECOND_OF_REUSE if self._stored.share_read == 1 else 0
+            self._cache[key] = _Cached(value, revision, time.monotonic() + seconds)
+            return value
+
+    async def _sum_period(self, period: Period, within: Within, team: TeamScope | None = None) -> _PeriodTotals:
+        """Return the totals of a period, and load the facts of the incidents that they rank."""
+        days: Sequence[TimeTotals] = ()
+        if within is None and team is None and period.has_whole_days:
+            days = await self._stored.load_days(period.start, period.end, period.end - HOURLY_SPAN)
+        else:  # The stored totals cannot be divided by service, by person or by hour.
+            await self._stored.load(period.start, period.end)
+        totals = await asyncio.to_thread(_sum_period, self._stored.history, period, within, team, days)
+        await self._stored.load_incidents(totals.list_ranked())
+        return totals
 
     async def _with_risks(self, results: Results) -> Results:
         """Add the figures of scored forecasts. They are not in the ledger, so they are not cached with the rest."""
@@ -264,59 +325,76 @@ def results_of(history: ImpactHistory, period: Period, within: Within = None, am
 
     A merged incident counts as part of the incident that it was merged into.
     """
-    return _compute_results(history, select_incidents(history, period, within), period, within, amounts)
+    return _compute_results(history, _sum_period(history, period, within), period, within, amounts)
+
+
+def _sum_period(
+    history: ImpactHistory,
+    period: Period,
+    within: Within,
+    team: TeamScope | None = None,
+    days: Sequence[TimeTotals] = (),
+) -> _PeriodTotals:
+    """Combine the stored totals of some days with the facts of the period's other incidents."""
+    others = _leave_out_days(select_incidents(history, period, within, team), days)
+    parts = [*days, *sum_by_time(others, period)]
+    return _PeriodTotals(
+        combine_totals(part.real for part in parts), combine_totals(part.demo for part in parts), parts
+    )
+
+
+def _leave_out_days(incidents: Sequence[IncidentFacts], days: Sequence[TimeTotals]) -> list[IncidentFacts]:
+    starts = {day.start for day in days}
+    return [facts for facts in incidents if find_day_start(facts.counted_at) not in starts]
 
 
 def _compute_results(
     history: ImpactHistory,
-    incidents: Sequence[IncidentFacts],
+    totals: _PeriodTotals,
     period: Period,
     within: Within,
     amounts: Amounts,
     team: TeamScope | None = None,
 ) -> Results:
-    real, demos = _split_demos(incidents)
+    real, demos = totals.real, totals.demo
     costs = [(since, each) for since, each in history.costs if since < period.end]
     spend = {"infrastructure_spend": _infrastructure(costs if within is None and team is None else (), period)}
     budgets = (budget for budget in _budgets(real, costs, period) if within is None or budget.service in within)
     return Results(
         period=period,
-        live=_environment(real, compute_incident_figures(real, is_demo=False, amounts=amounts) | spend, amounts),
-        practice=_environment(demos, compute_incident_figures(demos, is_demo=True), amounts),
+        live=_environment(
+            history, real, compute_incident_figures(real, is_demo=False, amounts=amounts) | spend, amounts
+        ),
+        practice=_environment(history, demos, compute_incident_figures(demos, is_demo=True), amounts),
         error_budgets=tuple(budget for budget in budgets if team is None or budget.service in team.services),
         passed=history.last_at is not None and history.last_at >= period.end,
         archived=history.archived_at is not None and (period.start is None or period.start < history.archived_at),
-        models=compute_model_records(real),
+        models=compute_model_records(real.models),
     )
 
 
-def _split_demos(incidents: Sequence[IncidentFacts]) -> tuple[list[IncidentFacts], list[IncidentFacts]]:
-    return [facts for facts in incidents if not facts.is_demo], [facts for facts in incidents if facts.is_demo]
+def _environment(
+    history: ImpactHistory, totals: IncidentTotals, figures: dict[str, Figure], amounts: Amounts
+) -> EnvironmentResults:
+    def list_ranked(name: str) -> tuple[ListedIncident, ...]:
+        # An incident is missing if it was archived a moment ago.
+        loaded = (history.incidents.get(ranked.id) for ranked in totals.rankings.get(name, ()))
+        return tuple(_build_listed_incident(facts, amounts) for facts in loaded if facts)
 
-
-def _environment(incidents: Sequence[IncidentFacts], found: dict[str, Figure], amounts: Amounts) -> EnvironmentResults:
-    def list_first(some: Sequence[IncidentFacts]) -> tuple[ListedIncident, ...]:
-        return tuple(_build_listed_incident(each, amounts) for each in some[:MAX_LISTED_INCIDENTS])
-
-    unfinished = [each for each in incidents if each.ended_at is None]
-    priced = (each for each in incidents if each.cost(amounts) and each.ended_at)
-    outages = [each for each in incidents if each.is_outage]
-    ended = (each for each in outages if each.ended_at)
+    counts = totals.counts
     return EnvironmentResults(
-        incidents=len(incidents),
-        open=len(unfinished),
-        figures=found,
-        most_expensive=list_first(nlargest(MAX_LISTED_INCIDENTS, priced, key=lambda each: each.cost(amounts) or ())),
-        oldest_open=list_first(sorted(unfinished, key=lambda each: not each.is_outage)),
-        outages=len(outages),
-        dismissed=sum(facts.ending == "no_outage" for facts in incidents),
-        cleared_outages=sum(facts.has_cleared_by_itself for facts in outages),
-        has_run_fix=any(facts.resolved or facts.is_demo or facts.response.has_run_fix for facts in incidents),
-        measuring_since=max((each.measuring_since for each in incidents if each.measuring_since), default=None),
-        estimable=sum(each.default_prices and each.cost("estimated") is not None for each in incidents),
-        longest_outages=list_first(
-            nlargest(MAX_LISTED_INCIDENTS, ended, key=lambda each: (each.ended_at or each.began_at) - each.began_at)
-        ),
+        incidents=counts.incidents,
+        open=counts.incidents - counts.ended,
+        figures=figures,
+        most_expensive=list_ranked(amounts),
+        oldest_open=list_ranked(OLDEST_OPEN),
+        outages=counts.outages,
+        dismissed=counts.dismissed,
+        cleared_outages=counts.cleared_outages,
+        has_run_fix=counts.with_fix > 0,
+        measuring_since=totals.measuring_since,
+        estimable=counts.estimable,
+        longest_outages=list_ranked(LONGEST_OUTAGES),
     )
 
 
@@ -354,9 +432,7 @@ def _infrastructure(costs: Sequence[tuple[datetime, Costs]], period: Period) -> 
     return build_money_figure("infrastructure spend", sum_known_amounts(amount for _, amount in parts), assumed, detail)
 
 
-def _budgets(
-    real: Sequence[IncidentFacts], costs: Sequence[tuple[datetime, Costs]], period: Period
-) -> Iterator[ErrorBudget]:
+def _budgets(real: IncidentTotals, costs: Sequence[tuple[datetime, Costs]], period: Period) -> Iterator[ErrorBudget]:
     """Yield the error budgets for the whole period, using the objectives that applied at its end.
 
     The period `all` counts as at least a month, so that a new installation's first outage is not measured against a few
@@ -364,14 +440,10 @@ def _budgets(
     """
     if not costs:
         return
-    lost: dict[str, list[Bounds]] = defaultdict(list)
-    for incident in real:
-        for service, minutes in incident.lost_minutes:
-            lost[service].append(minutes)
-    start = period.start or min([period.end - _MONTH, costs[0][0], *(each.counted_at for each in real)])
+    start = period.start or min(period.end - _MONTH, costs[0][0], real.first_counted_at or period.end)
     for objective in costs[-1][1].of_items("slo"):
         allowed = (period.end - start).total_seconds() / 60 * float(1 - objective.amount.low / 100)
-        low, high = map(float, sum_known_amounts(lost[objective.service]) or (0, 0))
+        low, high = map(float, real.lost_minutes.get(objective.service, (0, 0)))
         yield ErrorBudget(
             service=objective.service,
             slo_percent=float(objective.amount.low),

@@ -50,6 +50,11 @@ class ReviewedFollowUp(NamedTuple):
     url: str
     is_restricted: bool
 
+    @property
+    def key(self) -> str:
+        """A text that is the same for identical items of different incidents."""
+        return f"{self.id} {self.url} {self.is_restricted}"
+
 
 @dataclass(frozen=True, slots=True)
 class IncidentReview:

@@ -1,15 +1,16 @@
 """Divides a period into hours, days or longer steps, and computes the figures for each step."""
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from datetime import datetime, timedelta
 from math import ceil
 
-from incident_commander.core.base import UtcDatetime, Value
+from incident_commander.core.base import UtcDatetime, Value, find_day_start
 
 from .facts import Amounts, IncidentFacts
 from .figures import compute_incident_figures
 from .periods import Period
+from .totals import IncidentTotals, TimeTotals, combine_totals, sum_time
 
 STEPS = {
     "hour": timedelta(hours=1), "day": timedelta(1), "week": timedelta(7), "30 days": timedelta(30),
@@ -17,6 +18,8 @@ STEPS = {
 }  # fmt: skip
 MAX_STEPS = 48
 """The maximum number of steps in a period. The shortest step length that stays within this limit is used."""
+HOURLY_SPAN = MAX_STEPS * STEPS["hour"]
+"""How far before the end of a period its steps can be hours. Until then, the totals of whole days are enough."""
 
 
 class Step(Value):
@@ -35,29 +38,41 @@ class Step(Value):
     values: dict[str, float | None]
 
 
+def sum_by_time(incidents: Iterable[IncidentFacts], period: Period) -> list[TimeTotals]:
+    """Return the totals of a period's incidents, in parts of which none reaches into two steps."""
+    grouped: dict[datetime, list[IncidentFacts]] = defaultdict(list)
+    start, hourly_from = period.start or period.end, period.end - HOURLY_SPAN
+    for facts in incidents:
+        length = STEPS["hour" if facts.counted_at >= hourly_from else "day"]
+        grouped[facts.counted_at - (facts.counted_at - start) % length].append(facts)
+    return [sum_time(time, own) for time, own in grouped.items()]
+
+
 def compute_trend_steps(
-    incidents: Sequence[IncidentFacts], period: Period, now: datetime, amounts: Amounts, *, is_demo: bool
+    parts: Sequence[TimeTotals], period: Period, now: datetime, amounts: Amounts, *, is_demo: bool
 ) -> tuple[Step, ...]:
     """Return a period's steps, oldest first, excluding steps that have not started yet.
 
     The period `all` starts on the day of the first incident.
     """
-    first = min((each.counted_at for each in incidents), default=now)
-    start = period.start or first.replace(hour=0, minute=0, second=0, microsecond=0)
+    timed = [(part.start, part.demo if is_demo else part.real) for part in parts]
+    timed = [(time, totals) for time, totals in timed if totals.counts.incidents]
+    start = period.start or find_day_start(min((time for time, _ in timed), default=now))
     name = next((name for name, step in STEPS.items() if (period.end - start) / step <= MAX_STEPS), "year")
-    grouped: dict[int, list[IncidentFacts]] = defaultdict(list)
-    for each in incidents:
-        grouped[(each.counted_at - start) // STEPS[name]].append(each)
+    grouped: dict[int, list[IncidentTotals]] = defaultdict(list)
+    for time, totals in timed:
+        grouped[(time - start) // STEPS[name]].append(totals)
     begun = min(ceil((period.end - start) / STEPS[name]), (now - start) // STEPS[name] + 1)
 
     def step(place: int) -> Step:
-        found = compute_incident_figures(grouped[place], is_demo=is_demo, amounts=amounts)
+        totals = combine_totals(grouped[place])
+        figures = compute_incident_figures(totals, is_demo=is_demo, amounts=amounts)
         return Step(
             start=start + place * STEPS[name],
             length=name,
-            incidents=len(grouped[place]),
-            outages=sum(each.is_outage for each in grouped[place]),
-            values={key: figure.value for key, figure in found.items()},
+            incidents=totals.counts.incidents,
+            outages=totals.counts.outages,
+            values={key: figure.value for key, figure in figures.items()},
         )
 
     return tuple(map(step, range(max([begun, *(place + 1 for place in grouped)]))))

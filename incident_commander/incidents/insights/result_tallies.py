@@ -4,7 +4,7 @@ from collections.abc import Callable, Sequence
 from statistics import fmean
 
 from ..impact.facts import Amounts, IncidentFacts
-from ..impact.figures import DURATIONS
+from ..impact.totals import DURATIONS
 from .tallies import IncidentTally, count_incidents
 
 _SELECTIONS: dict[str, Callable[[IncidentFacts, Amounts], object]] = {

@@ -12,9 +12,10 @@ from ..impact.facts import IncidentFacts
 from ..impact.periods import ALL, Period, parse_reporting_period
 from ..impact.results import LedgerResults
 from ..impact.selection import TeamScope, Within
+from ..impact.totals import IncidentTotals
 from .alerts import compute_alerts_table
 from .causes import compute_causes_table
-from .follow_ups import compute_done_table, compute_follow_ups_table
+from .follow_ups import choose_days_to_skip, compute_done_table, compute_follow_ups_table
 from .people import compute_hours_table, compute_people_table, compute_services_table
 from .staff import Staff
 from .tallies import InsightTable, TallyRow
@@ -72,23 +73,26 @@ async def load_insights(
     now: datetime,
     reader: InsightsReader,
     team: TeamScope | None = None,
+    *,
+    lists_follow_ups: bool = False,
 ) -> TeamInsights:
     """Return the tables for the real incidents that were opened in a period, as far as they have been counted.
 
-    The tables of follow-ups do not depend on the period.
+    The tables of follow-ups do not depend on the period. They have all their incidents only with `lists_follow_ups`.
     """
     until = min(period.end, now.replace(second=0, microsecond=0) + timedelta(minutes=1))
     compute = partial(_compute_tables, Staff(routing, reader.zone), period.start, until, reader, team)
     version = "insights", reader, until, routing.directory, routing.on_call and routing.on_call.revision
     within, hour = reader.limit_services(team), now.replace(minute=0, second=0, microsecond=0)
     insights = await results.summarise(version, compute, period, within=within, team=team)
-    follow_ups = await results.summarise(
-        ("follow-ups", reader.has_all_logs, hour),
+    lists_all = lists_follow_ups or within is not None or team is not None  # the totals are those of all services
+    follow_ups = await results.summarise_follow_ups(
+        ("follow-ups", reader.has_all_logs, hour, lists_all),
         partial(_compute_follow_ups, hour, reader),
+        partial(choose_days_to_skip, now=hour, lists_all=lists_all),
         parse_reporting_period(ALL, now),
         within=within,
         team=team,
-        only_follow_ups=True,
     )
     return insights._replace(tables={**insights.tables, **follow_ups})
 
@@ -129,9 +133,9 @@ def _compute_tables(
 
 
 def _compute_follow_ups(
-    now: datetime, reader: InsightsReader, incidents: Sequence[IncidentFacts]
+    now: datetime, reader: InsightsReader, incidents: Sequence[IncidentFacts], skipped: IncidentTotals
 ) -> dict[TableName, InsightTable]:
     return {
-        "follow-ups": compute_follow_ups_table(incidents, now, may_read_all=reader.has_all_logs),
+        "follow-ups": compute_follow_ups_table(incidents, skipped, now, may_read_all=reader.has_all_logs),
         "done-follow-ups": compute_done_table(incidents, now, may_read_all=reader.has_all_logs),
     }

@@ -250,9 +250,8 @@ async def _title(unit: Unit, incident: Incident, history: PagingHistory) -> str:
     worst = [episode for condition, episode in history.firing.items() if condition.severity == severity]
     if any(is_about(incident.title, episode.condition.name, episode.condition.service) for episode in worst):
         return incident.title
-    stored = await unit.alerts.by_fingerprint(min(worst[0].alerts))
-    alert = next((entry.alert for entry in stored if entry.incident_id == incident.id), None)
-    return incident.title if alert is None else await choose_incident_title(unit, incident, alert)
+    stored = await unit.alerts.find_copy(min(worst[0].alerts), incident.id)
+    return incident.title if stored is None else await choose_incident_title(unit, incident, stored.alert)
 
 
 def _editable(incident: Incident) -> tuple[object, ...]:

@@ -78,8 +78,8 @@ async def count_alert_repeats(
     """Add the repeats of these alerts to their receipts, and return whether any were missing."""
     has_repeats = False
     for fingerprint, own in receipts.items():
-        for stored in await unit.alerts.by_fingerprint(fingerprint):
-            if stored.incident_id == incident_id and stored.doors:
-                last_at = max(report.last_received_at for report in stored.doors)
-                has_repeats |= own.add_repeats(count_alert_deliveries(stored.doors), last_at, now)
+        stored = await unit.alerts.find_copy(fingerprint, incident_id)
+        if stored and stored.doors:
+            last_at = max(report.last_received_at for report in stored.doors)
+            has_repeats |= own.add_repeats(count_alert_deliveries(stored.doors), last_at, now)
     return has_repeats

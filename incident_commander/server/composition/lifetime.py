@@ -8,6 +8,7 @@ from functools import partial
 from incident_commander.core.store import upgrade_schema
 from incident_commander.incidents import expiry
 from incident_commander.incidents.backtest import shadow
+from incident_commander.incidents.follow_up import NOTE_POSTMORTEMS_SECONDS, note_missing_postmortems
 from incident_commander.incidents.impact.assessor import PRICES_SECONDS
 from incident_commander.incidents.impact.results import STORE_SECONDS
 from incident_commander.incidents.risks import notices as risk_notices
@@ -126,6 +127,7 @@ async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[N
             lambda: commander.reloader.loaded.settings.find_file("costs"),
         ),
         every(STORE_SECONDS, partial(commander.operations.results.count_all, store=True)),
+        create_periodic_job(NOTE_POSTMORTEMS_SECONDS, partial(note_missing_postmortems, commander.database)),
         commander.notifications.run,
         every(notices.LOOK_SECONDS, commander.operations.absences.look),
         every(switch.LOOK_SECONDS, commander.operations.trial_mode.send_notices),

@@ -1,8 +1,11 @@
 """The facts of incidents are stored, so that a restart reads no event again and an upgrade reads each one once."""
 
 import io
+from datetime import UTC, timedelta
+from itertools import product
 from unittest.mock import Mock, patch
 
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.event import INSTALLATION
 from incident_commander.core.store.chain import Archived
 from incident_commander.core.store.repositories.milestones import Milestones
@@ -10,6 +13,8 @@ from incident_commander.core.store.upkeep.dump import dump_database, load_databa
 from incident_commander.incidents.impact import history
 from incident_commander.incidents.impact.periods import parse_reporting_period
 from incident_commander.incidents.impact.results import LedgerResults
+from incident_commander.incidents.insights.tables import InsightsReader, load_insights
+from incident_commander.oncall.routes.routing import Routing
 from incident_commander.web.views.pages.address import PageAddress
 from incident_commander.web.views.pages.loading import Pages
 from incident_commander.web.views.results import COUNTING, build_trend_rows
@@ -44,13 +49,69 @@ async def test_after_a_restart_the_facts_are_the_same_and_no_old_event_is_read(h
         assert (await LedgerResults(database).of(NOVEMBER)).live.open == 0
 
 
-async def test_follow_ups_are_loaded_without_the_other_old_incidents(home: Home, monkeypatch) -> None:
-    monkeypatch.setattr("incident_commander.core.store.repositories.milestones._ROWS_AT_ONCE", 2)
+def pretend_that_november_is_over(database) -> None:
+    later = max(get_utc_now(), START) + timedelta(days=60)  # A demo incident counts when it was recorded.
+    database.now = lambda: later
+
+
+async def test_the_totals_of_days_give_the_same_figures_as_the_facts(home: Home) -> None:
+    async with opened(home) as database:
+        await write(database, *month(), *answered("with-a-model"))
+        await store(database, *build_month())
+        pretend_that_november_is_over(database)
+        now, from_facts = database.now(), LedgerResults(database)
+        asked = list(product(("all", "2026-11", "2026-11-02", "2026-W46"), ("measured", "all")))
+
+        async def list_trends(results: LedgerResults) -> list:
+            return [
+                await results.trend(parse_reporting_period(window, now), now, amounts=amounts)
+                for window, amounts in asked
+            ]
+
+        expected = await list_trends(from_facts)
+        await from_facts.count_all(store=True)
+        with patch.object(Milestones, "read_facts_between", side_effect=AssertionError("a day's facts were read")):
+            assert await LedgerResults(database).of(parse_reporting_period("all", now)) == expected[0].results
+        assert await list_trends(LedgerResults(database)) == expected
+
+
+async def test_a_later_change_to_an_old_day_is_counted_before_and_after_it_is_stored(home: Home) -> None:
+    async with opened(home) as database:
+        await write(database, *incident("open", 0, None), *incident("old", 1, 5), *incident("other", 3000, 5))
+        pretend_that_november_is_over(database)
+        leader, follower = LedgerResults(database), LedgerResults(database)
+        await leader.count_all(store=True)
+
+        async def count_everywhere() -> set[tuple[int, int]]:
+            results = [await worker.of(NOVEMBER) for worker in (follower, LedgerResults(database))]
+            await leader.count_all(store=True)
+            results += [await worker.of(NOVEMBER) for worker in (leader, follower, LedgerResults(database))]
+            return {(result.live.incidents, result.live.open) for result in results}
+
+        assert await count_everywhere() == {(3, 1)}
+        await write(database, status("open", "closed", 600))
+        assert await count_everywhere() == {(3, 0)}
+        archived = Archived(file="a.ndjson.gz", sha256="0" * 64, incidents=("other",), gaps=())
+        await write(database, event(INSTALLATION, "incidents.archived", 4000, archived))
+        async with database.write() as unit:
+            await unit.milestones.replace_facts(archived.incidents, ())
+        assert await count_everywhere() == {(2, 0)}
+
+
+async def test_follow_ups_are_counted_without_loading_all_their_incidents(home: Home, monkeypatch) -> None:
+    monkeypatch.setattr("incident_commander.incidents.insights.follow_ups.MAX_INCIDENTS_PER_COMMAND", 1)
     async with opened(home) as database:
         await store(database, *build_month()[7:13])
+        pretend_that_november_is_over(database)
         await LedgerResults(database).count_all(store=True)
-        loaded = await LedgerResults(database).summarise("facts", list, NOVEMBER, only_follow_ups=True)
-        assert [facts.title for facts in loaded] == ["HighErrorRatio on checkout"] * 3
+        asked = Routing(()), NOVEMBER, database.now(), InsightsReader(None, True, None, UTC)
+        rows = [
+            (await load_insights(LedgerResults(database), *asked, lists_follow_ups=lists)).tables["follow-ups"].rows
+            for lists in (False, True)
+        ]
+    counted, listed = (table[0].tallies for table in rows)
+    assert (counted["incidents"].value, counted["age"]) == (3, listed["age"])
+    assert (len(counted["incidents"].incidents), len(listed["incidents"].incidents)) == (1, 3)
 
 
 async def test_a_restored_backup_has_the_facts_and_reads_no_old_event(home: Home, tmp_path) -> None:

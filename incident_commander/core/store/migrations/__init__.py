@@ -12,7 +12,7 @@ from .. import tables
 from ..data_version import DATA_VERSION, read_data_version, refuse_newer_version
 from ..dialect import build_unusable_database_error, create_migration_engine
 from ..new_installation import mark_new_installation
-from ..search.index import is_part_of_index
+from ..upkeep.derived import is_derived
 from ..upkeep.upgrade_backup import back_up_before_upgrade
 from ..url import find_sqlite_file, make_folder
 
@@ -110,5 +110,5 @@ def _configure(environment: EnvironmentContext, connection: Connection) -> None:
         connection=connection,
         target_metadata=METADATA,
         transactional_ddl=True,
-        include_name=lambda name, *_: not is_part_of_index(name),
+        include_name=lambda name, *_: not is_derived(name),
     )

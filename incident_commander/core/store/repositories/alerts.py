@@ -1,22 +1,28 @@
 """Stores the current state of alerts, with their incident and the endpoints that received them."""
 
-from collections.abc import Awaitable, Callable, Collection, Iterable
+from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, fields
 from datetime import datetime
 from functools import lru_cache
+from typing import get_args
 
 from pydantic import TypeAdapter
+from pydantic_core import to_json
 from sqlalchemy import (
+    JSON,
     ColumnElement,
     ScalarSelect,
     Select,
     Subquery,
+    Text,
     and_,
     bindparam,
+    cast,
     delete,
     func,
     or_,
     select,
+    true,
     union_all,
     update,
 )
@@ -39,6 +45,12 @@ _BATCH = 500
 MAX_ALERTS_PER_INCIDENT = 200
 """The maximum number of an incident's alerts to read. The rest are only counted, as reading thousands takes seconds."""
 
+MAX_LATEST_COPIES = 5
+"""How many copies of an alert decide what becomes of it when it is sent again, for each status.
+
+A noisy alert has a copy in each of thousands of incidents. It continues the latest, unless people have moved it.
+"""
+
 _FIRING = col(AlertRow.status) == "firing"
 
 RuleCounts = dict[tuple[str, str, str], int]
@@ -50,9 +62,8 @@ _TABLE = AlertRow.metadata.tables["alerts"]
 """The alerts table. It is queried directly because the ORM would create an object for each row."""
 
 _STORED = select(_TABLE.c.document, _TABLE.c.incident_id, _TABLE.c.doors)
-_WITH_FINGERPRINTS = _STORED.where(_TABLE.c.fingerprint.in_(bindparam("fingerprints", expanding=True))).order_by(
-    _TABLE.c.id
-)
+_WITH_FINGERPRINT = _STORED.where(_TABLE.c.fingerprint == bindparam("fingerprint"))
+_ONE_COPY = _WITH_FINGERPRINT.where(_TABLE.c.incident_id == bindparam("incident"))
 _BEGAN = (_TABLE.c.starts_at, _TABLE.c.id)
 _OF_INCIDENT = _STORED.where(_TABLE.c.incident_id == bindparam("incident"))
 _ONE_TOO_MANY = _OF_INCIDENT.with_only_columns(_TABLE.c.id).offset(MAX_ALERTS_PER_INCIDENT).limit(1)
@@ -86,6 +97,25 @@ _LEADERS = select(
     func.coalesce(_best_of(_FIRST_FEW.where(_OWN.c.status == "firing").subquery()), _best_of(_FIRST_FEW.subquery()))
 ).where(_INCIDENTS.c.id.in_(bindparam("incidents", expanding=True)))
 _LEADING = _STORED.where(_TABLE.c.id.in_(_LEADERS))
+
+
+@lru_cache
+def _build_latest_query(dialect: str) -> "Select[str, str | None, str]":
+    """Build the query for the latest copies of the alerts in `fingerprints`, which is a JSON list."""
+    listed, copies, found = bindparam("fingerprints", type_=Text), _TABLE.alias(), _TABLE.alias()
+    elements = func.json_each(listed) if dialect == "sqlite" else func.json_array_elements_text(cast(listed, JSON))
+    wanted = elements.table_valued("value")
+    latest = select(copies.c.id).where(copies.c.fingerprint == wanted.c.value).correlate(wanted)
+    latest = latest.order_by(copies.c.id.desc()).limit(MAX_LATEST_COPIES)
+    of_all_statuses = union_all(
+        *(latest.where(copies.c.status == status).subquery().select() for status in get_args(AlertStatus))
+    )
+    if dialect == "sqlite":  # It has no lateral joins.
+        rows = select(found.c.id).join_from(wanted, found, found.c.id.in_(of_all_statuses))
+    else:
+        lateral = of_all_statuses.lateral()
+        rows = select(lateral.c.id).join_from(wanted, lateral, true())
+    return _STORED.where(_TABLE.c.id.in_(rows)).order_by(_TABLE.c.id)
 
 
 class EndpointReport(Value):
@@ -192,11 +222,9 @@ class Alerts:
             incident_id: None if the alert belongs to no incident.
             doors: The last report at each endpoint. If empty, one report is created from the alert itself.
         """
-        if alert.fingerprint not in self._known:
-            await self.prefetch([alert.fingerprint])
+        before = await self.find_copy(alert.fingerprint, incident_id)
         self.changed = True
         stored = StoredAlert(alert, incident_id, doors or (EndpointReport.of(alert),))
-        before = self._known[alert.fingerprint].get(incident_id)
         if before and search.has_changed_words(before.alert, alert):
             self._reworded.add((alert.fingerprint, incident_id))
         self._known[alert.fingerprint][incident_id] = self._unsaved[alert.fingerprint, incident_id] = stored
@@ -205,10 +233,9 @@ class Alerts:
 
     async def rewrite(self, fingerprint: Fingerprint, incident_id: IncidentId) -> None:
         """Store an alert and its search words again as it is read now, which is masked."""
-        for stored in await self.by_fingerprint(fingerprint):
-            if stored.incident_id == incident_id:
-                await self.save(stored.alert, incident_id, stored.doors)
-                self._reworded.add((fingerprint, incident_id))
+        if stored := await self.find_copy(fingerprint, incident_id):
+            await self.save(stored.alert, incident_id, stored.doors)
+            self._reworded.add((fingerprint, incident_id))
 
     async def remove(self, fingerprint: Fingerprint, incident_id: IncidentId) -> None:
         """Remove an alert from an incident. To move it, save it with the other incident as well."""
@@ -241,22 +268,41 @@ class Alerts:
         self._stored |= unsaved.keys()
 
     async def prefetch(self, fingerprints: Iterable[Fingerprint]) -> None:
-        """Load the alerts with these fingerprints in bulk, so that `by_fingerprint` and `save` need no further
-        queries.
-        """
+        """Load the latest copies of these alerts in bulk, so that reading and saving them needs no further queries."""
         missing = [fingerprint for fingerprint in dict.fromkeys(fingerprints) if fingerprint not in self._known]
         for start in range(0, len(missing), _BATCH):
             batch = missing[start : start + _BATCH]
             self._known |= {fingerprint: {} for fingerprint in batch}
-            for stored in await self._read(_WITH_FINGERPRINTS, fingerprints=batch):
+            query = _build_latest_query(self._session.get_bind().dialect.name)
+            for stored in await self._read(query, fingerprints=to_json(batch).decode()):
                 self._known[stored.alert.fingerprint][stored.incident_id] = stored
                 self._stored.add((stored.alert.fingerprint, stored.incident_id))
 
-    async def by_fingerprint(self, fingerprint: Fingerprint) -> tuple[StoredAlert, ...]:
-        """Return all stored alerts with a fingerprint, one for each incident, newest first."""
+    async def list_latest_copies(self, fingerprint: Fingerprint) -> tuple[StoredAlert, ...]:
+        """Return the latest stored alerts with a fingerprint, one for each incident, newest first."""
         if fingerprint not in self._known:
             await self.prefetch([fingerprint])
         return tuple(reversed(self._known[fingerprint].values()))
+
+    async def find_copy(self, fingerprint: Fingerprint, incident_id: IncidentId | None) -> StoredAlert | None:
+        """Return an incident's alert with a fingerprint, however old it is, or None if there is none."""
+        if fingerprint not in self._known:
+            await self.prefetch([fingerprint])
+        known = self._known[fingerprint]
+        if incident_id in known or len(known) < MAX_LATEST_COPIES:
+            return known.get(incident_id)
+        query = _ONE_COPY if incident_id else _WITH_FINGERPRINT.where(_TABLE.c.incident_id.is_(None))
+        # No flush is needed, because every unsaved alert is known.
+        older = await self._fetch(query, {"fingerprint": fingerprint, "incident": incident_id})
+        if not older:
+            return None
+        self._known[fingerprint] = {incident_id: older[0], **known}
+        self._stored.add((fingerprint, incident_id))
+        return older[0]
+
+    async def by_fingerprint(self, fingerprint: Fingerprint) -> tuple[StoredAlert, ...]:
+        """Return all stored alerts with a fingerprint, newest first. A noisy alert has thousands."""
+        return await self._read(_WITH_FINGERPRINT.order_by(_TABLE.c.id.desc()), fingerprint=fingerprint)
 
     async def fingerprints_from(self, start: str) -> tuple[Fingerprint, ...]:
         """Return the stored fingerprints that begin with these hex digits."""
@@ -293,9 +339,12 @@ class Alerts:
 
     async def firing_with(self, prefixes: Iterable[str]) -> tuple[StoredAlert, ...]:
         """Return the firing alerts whose fingerprint begins with one of these hexadecimal prefixes."""
-        begins = or_(*(_TABLE.c.fingerprint.between(each, each.ljust(32, "f")) for each in prefixes))
-        # With a plain condition on the status, SQLite may read all firing alerts instead of this range.
-        return await self._read(_STORED.where(begins, _TABLE.c.status.concat("") == "firing"))
+        firing = select(_TABLE.c.id).where(_FIRING)
+        # As one condition with OR, SQLite may read all firing alerts instead of these ranges.
+        ranges = [firing.where(_TABLE.c.fingerprint.between(prefix, prefix.ljust(32, "f"))) for prefix in prefixes]
+        return (
+            await self._read(_STORED.where(_TABLE.c.id.in_(union_all(*ranges))).order_by(_TABLE.c.id)) if ranges else ()
+        )
 
     async def firing_like(self, likeness: str) -> tuple[StoredAlert, ...]:
         """Return the firing alerts that have this `likeness` key.
@@ -384,6 +433,11 @@ class Alerts:
 
     async def _read(self, query: "Select[str, str | None, str]", **parameters: object) -> tuple[StoredAlert, ...]:
         await self._flush_all()
+        return await self._fetch(query, parameters)
+
+    async def _fetch(
+        self, query: "Select[str, str | None, str]", parameters: Mapping[str, object]
+    ) -> tuple[StoredAlert, ...]:
         rows = (await self._session.execute(query, parameters)).all()
         alerts = await self._masked.read([row.document for row in rows])
         return tuple(

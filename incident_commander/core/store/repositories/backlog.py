@@ -3,20 +3,34 @@
 from collections.abc import Collection, Iterator
 from typing import NamedTuple, cast
 
+from pydantic import BaseModel
 from sqlalchemy import ColumnElement, case, func, or_, select
 from sqlmodel import col
 
 from incident_commander.core.alert import Severity
 from incident_commander.core.base import IncidentId
 from incident_commander.core.event import EventKind
+from incident_commander.core.utilities.time_slices import iterate_in_time_slices
 
+from ..keys import ValueKey
 from ..repository import Repository
+from ..sqlite import SCANS
 from ..tables import EventRow, IncidentRow
-from .incident_list import NOT_A_FIX
+from ..values import Values
+from .incident_list import IS_REAL, NOT_A_FIX
 
 _IDS_PER_QUERY = 500
 _ID = col(IncidentRow.id)
-_REAL = col(IncidentRow.practice_run).is_(None)
+
+
+class _MissingPostmortems(BaseModel):
+    """The ended incidents that had no postmortem when the ledger had reached a sequence number."""
+
+    sequence: int = 0
+    incidents: list[IncidentId] = []
+
+
+_MISSING_POSTMORTEMS = ValueKey("missing postmortems", _MissingPostmortems)
 
 
 class Waiting(NamedTuple):
@@ -51,7 +65,7 @@ _WAITING = select(
     col(IncidentRow.recorded_at),
     _ID,
     col(IncidentRow.severity),
-    ~_REAL,
+    ~IS_REAL,
     _newest("diagnosis.made"),
     _newest("order.given"),
     _newest("investigation.requested", col(EventRow.actor) != "response"),
@@ -97,7 +111,7 @@ class IncidentBacklog(Repository):
         started = _newest("model.started")
         is_due = or_(*(each > started for each in changes), started > _newest("model.finished"))
         query = select(_ID, col(IncidentRow.severity), *changes).where(
-            _REAL, col(IncidentRow.ended_at).is_(None), _newest("diagnosis.made") > 0, is_due
+            IS_REAL, col(IncidentRow.ended_at).is_(None), _newest("diagnosis.made") > 0, is_due
         )
         rows = [row for some in _in_parts(incidents) for row in await self._session.execute(query.where(some))]
         return [
@@ -106,8 +120,28 @@ class IncidentBacklog(Repository):
 
     async def without_postmortem(self) -> list[IncidentId]:
         """Return the ended real incidents that have no postmortem, or whose postmortem predates their end."""
-        ended = col(IncidentRow.ended_at).is_not(None)
-        return await self._real(ended, NOT_A_FIX, _newest("incident.status_changed") > _newest("postmortem.written"))
+        noted = await Values(self._session).get(_MISSING_POSTMORTEMS) or _MissingPostmortems()
+        changed = select(col(EventRow.incident_id)).where(
+            col(EventRow.kind) == "incident.status_changed", col(EventRow.sequence) > noted.sequence
+        )
+        # The first time, this lists every incident. Sorting them makes SQLite find all of them in a thread.
+        changed = changed.distinct().order_by(col(EventRow.incident_id)).execution_options(**{SCANS: True})
+        candidates = {*noted.incidents, *map(IncidentId, await self._session.scalars(changed))}
+        is_missing = _newest("incident.status_changed") > _newest("postmortem.written")
+        missing: list[IncidentId] = []
+        async for some in iterate_in_time_slices(_in_parts(candidates)):
+            missing += await self._real(some, col(IncidentRow.ended_at).is_not(None), NOT_A_FIX, is_missing)
+        return missing
+
+    async def has_unnoted_changes(self, sequence: int) -> bool:
+        """Return whether the last call of `note_missing_postmortems` was about an earlier event than this one."""
+        return (await Values(self._session).get(_MISSING_POSTMORTEMS) or _MissingPostmortems()).sequence < sequence
+
+    async def note_missing_postmortems(self, sequence: int, incidents: list[IncidentId]) -> None:
+        """Store the result of `without_postmortem` as of an event, so that its next call starts from there."""
+        await Values(self._session).put(
+            _MISSING_POSTMORTEMS, _MissingPostmortems(sequence=sequence, incidents=incidents)
+        )
 
     async def only_analysed(self, incidents: Collection[IncidentId]) -> set[IncidentId]:
         """Filter the incidents to real ones that have never had an approval request, an order or an action."""
@@ -116,7 +150,7 @@ class IncidentBacklog(Repository):
         return {each for some in _in_parts(incidents) for each in await self._real(some, *never)}
 
     async def _real(self, *conditions: ColumnElement[bool]) -> list[IncidentId]:
-        query = select(_ID).where(_REAL, *conditions)
+        query = select(_ID).where(IS_REAL, *conditions)
         return [IncidentId(each) for each in await self._session.scalars(query)]
 
 

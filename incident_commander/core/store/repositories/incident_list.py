@@ -3,11 +3,12 @@
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
-from typing import Literal, get_args
+from typing import Any, Literal, get_args
 
 from pydantic_core import to_json
 from sqlalchemy import (
     BindParameter,
+    ColumnCollection,
     ColumnElement,
     Select,
     and_,
@@ -29,6 +30,7 @@ from ..repository import Repository
 from ..search.finding import build_search_condition
 from ..sqlite import SCANS
 from ..tables import IncidentRow
+from ..upkeep.derived import ENDED_COUNTS
 
 Group = Literal["needs_you", "taken", "working", "low", "quiet", "over"]
 GROUPS: tuple[Group, ...] = get_args(Group)
@@ -43,6 +45,11 @@ _INCIDENT = IncidentRow.metadata.tables["incidents"].c
 _NOTIFIED = IncidentRow.metadata.tables["notified"].c
 NOT_A_FIX = ~_INCIDENT.id.startswith(FIX_PREFIX)
 """The SQL condition that a row is an incident, and not the record of a risk's fix."""
+IS_REAL = _INCIDENT.practice_run.concat("").is_(None)
+"""The SQL condition that an incident is not from a demo run, for a query that must find its rows by something else.
+
+SQLite assumes that few rows match the plain condition, and would read every real incident through its index.
+"""
 _OPEN = _INCIDENT.ended_at.is_(None)
 _SEVERITY = case({name: rank for rank, name in enumerate(SEVERITIES)}, value=_INCIDENT.severity)
 _ASKS = _INCIDENT.status == "awaiting_approval"
@@ -120,7 +127,10 @@ class IncidentList(Repository):
         found = dict.fromkeys(GROUPS, 0)
         found |= {row[0]: row[1] for row in await self._session.execute(query, execution_options=options)}
         if over:
-            ended = select(func.count()).where(*await self._where(filters, ~_OPEN))
+            is_stored = not (filters.text or filters.since or filters.only_public or filters.responder)
+            ended = build_ended_count(filters)
+            if not is_stored:
+                ended = select(func.count()).where(*await self._where(filters, ~_OPEN))
             found["over"] = (await self._session.execute(ended, execution_options=options)).scalar_one()
         return found
 
@@ -201,20 +211,29 @@ def format_services_column(incident: Incident) -> str:
     return ("\n".join(("", *incident.services, "")) + former + originals).lower()
 
 
-def build_services_condition(names: Sequence[str] | None) -> ColumnElement[bool]:
+def build_ended_count(filters: Filters) -> Select[int]:
+    """Build the query for the stored number of ended incidents. It knows no text, time, publicity or responder."""
+    counts = ENDED_COUNTS.c
+    query = select(func.coalesce(func.sum(counts.incidents), 0))
+    return query.where(counts.practice_run == ("demo" if filters.practice else ""), *_match_columns(filters, counts))
+
+
+def build_services_condition(
+    names: Sequence[str] | None, services: ColumnElement[str] = _INCIDENT.services
+) -> ColumnElement[bool]:
     """Return the SQL condition that a role for these services covers an incident. None matches all incidents."""
     if names is None:
         return true()
-    return or_(_lists(names, FORMER), and_(_lists(names, "\n"), ~_INCIDENT.services.contains(FORMER)))
+    return or_(_lists(services, names, FORMER), and_(_lists(services, names, "\n"), ~services.contains(FORMER)))
 
 
-def _lists(names: Sequence[str], mark: str) -> ColumnElement[bool]:
-    found = (_INCIDENT.services.contains(f"{mark}{name.lower()}{mark}", autoescape=True) for name in names)
+def _lists(services: ColumnElement[str], names: Sequence[str], mark: str) -> ColumnElement[bool]:
+    found = (services.contains(f"{mark}{name.lower()}{mark}", autoescape=True) for name in names)
     return or_(false(), *found)
 
 
 def _options(filters: Filters) -> dict[str, bool]:
-    return {SCANS: bool(filters.text)}
+    return {SCANS: bool(filters.text or filters.responder)}
 
 
 def _group(moment: ListingMoment) -> ColumnElement[Group]:
@@ -237,19 +256,24 @@ def _build_filter_conditions(filters: Filters) -> Iterator[ColumnElement[bool]]:
     # For IS NOT NULL, SQLite would not use the index.
     yield _INCIDENT.practice_run >= "" if filters.practice else _INCIDENT.practice_run.is_(None)
     yield NOT_A_FIX
-    if filters.severity:
-        yield _INCIDENT.severity == filters.severity
-    if filters.service:
-        yield or_(_lists([filters.service], "\n"), _lists([filters.service], _ORIGINAL))
-    yield build_services_condition(filters.within)
-    if filters.environment:
-        yield _INCIDENT.environment == filters.environment.lower()
+    yield from _match_columns(filters, _INCIDENT)
     if filters.since:
         yield _INCIDENT.recorded_at >= filters.since
     if filters.only_public:
         yield _INCIDENT.public.is_(True)
     if filters.responder is not None:
         yield _involves(filters.responder)
+
+
+def _match_columns(filters: Filters, columns: ColumnCollection[str, Any]) -> Iterator[ColumnElement[bool]]:
+    """Yield the conditions on the columns that the incidents share with their stored counts."""
+    if filters.severity:
+        yield columns.severity == filters.severity
+    if filters.service:
+        yield or_(*(_lists(columns.services, [filters.service], mark) for mark in ("\n", _ORIGINAL)))
+    yield build_services_condition(filters.within, columns.services)
+    if filters.environment:
+        yield columns.environment == filters.environment.lower()
 
 
 def _involves(responder: ListedResponder) -> ColumnElement[bool]:

@@ -19,7 +19,15 @@ from ..search.finding import build_search_condition
 from ..search.words import fold_case_and_accents
 from ..sqlite import SCANS
 from ..tables import IncidentRow
-from .incident_list import NOT_A_FIX, build_services_condition, format_services_column, wrap_query_for_thread
+from ..upkeep.derived import ENDED_COUNTS
+from .incident_list import (
+    NOT_A_FIX,
+    Filters,
+    build_ended_count,
+    build_services_condition,
+    format_services_column,
+    wrap_query_for_thread,
+)
 
 _TABLE = IncidentRow.metadata.tables["incidents"]
 IS_TEST = _TABLE.c.document.contains(f'"sources":["{TEST_SOURCE}"]', autoescape=True)
@@ -34,6 +42,7 @@ _TITLED = select(_TABLE.c.title, _TABLE.c.id, _TABLE.c.practice_run).where(
     _TABLE.c.title.in_(bindparam("titles", expanding=True))
 )
 _UPDATE = update(_TABLE).where(_TABLE.c.id == bindparam("incident"))
+_ENDED: frozenset[IncidentStatus] = frozenset({"resolved", "closed"})
 _AS_THEY_ARE = (
     "title", "status", "practice_run", "opened_at", "ended_at", "severity", "taken_by", "snoozed_until", "public",
 )  # fmt: skip
@@ -210,7 +219,14 @@ class Incidents:
                 await self._matching(search),
             )
         )
-        return (await self._session.execute(query, execution_options={SCANS: bool(search)})).scalar_one()
+        if search or practice_run is not None:
+            return (await self._session.execute(query, execution_options={SCANS: bool(search)})).scalar_one()
+        count: int = (await self._session.execute(query.where(_TABLE.c.ended_at.is_(None)))).scalar_one()
+        for is_demo in (False, True) if practice is None else (practice,):
+            ended = build_ended_count(Filters(practice=is_demo, within=None if within is None else tuple(within)))
+            ended = ended.where(ENDED_COUNTS.c.status.in_(statuses)) if statuses else ended
+            count += (await self._session.execute(ended)).scalar_one()
+        return count
 
     async def any_real(self) -> bool:
         """Return whether any incident exists other than demo incidents and tests from the Setup page."""
@@ -220,7 +236,9 @@ class Incidents:
         """Return the real incidents that were open at some time in a window."""
         ended_at = col(IncidentRow.ended_at)
         query = _DOCUMENTS.where(*_filters((), False, None), col(IncidentRow.opened_at) < window.end)
-        return await self._read(query.where(ended_at.is_(None) | (ended_at >= window.start)))
+        # As one condition with OR, no index would serve.
+        ended = await self._read(query.where(ended_at >= window.start).order_by(ended_at))
+        return await self._read(query.where(ended_at.is_(None))) + ended
 
     async def has_unfinished(self) -> bool:
         """Return whether any incident, demo incident or fix of a risk has not ended."""
@@ -262,11 +280,12 @@ def _filters(
 ) -> list[ColumnElement[bool]]:
     filters: list[ColumnElement[bool]] = [] if with_fixes else [NOT_A_FIX]
     if statuses:
-        filters.append(col(IncidentRow.status).in_(statuses))
+        # Nearly all incidents have ended, so for those, the index of statuses would be the worst choice.
+        has_ended = not _ENDED.isdisjoint(statuses)
+        filters.append((_TABLE.c.status.concat("") if has_ended else _TABLE.c.status).in_(statuses))
     if practice is not None:
-        filters.append(
-            col(IncidentRow.practice_run).is_not(None) if practice else col(IncidentRow.practice_run).is_(None)
-        )
+        # For IS NOT NULL, SQLite would not use the index.
+        filters.append(_TABLE.c.practice_run >= "" if practice else _TABLE.c.practice_run.is_(None))
     if practice_run is not None:
         filters.append(col(IncidentRow.practice_run) == practice_run)
     return filters

@@ -6,20 +6,20 @@ The events are not validated as an `Event`, which would take much longer.
 import asyncio
 import logging
 from collections.abc import Collection, Sequence
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import NamedTuple
 
 from pydantic_core import from_json
-from sqlalchemy import ColumnElement, Select, bindparam, case, delete, func, literal, select, union_all
+from sqlalchemy import ColumnElement, Select, bindparam, case, delete, func, literal, select, union_all, update
 
 from incident_commander.core.alert import Severity
-from incident_commander.core.base import IncidentId, JsonObject
+from incident_commander.core.base import IncidentId, JsonObject, find_day_start
 from incident_commander.core.event import EventKind
 from incident_commander.core.utilities.time_slices import PAUSE_SECONDS
 
 from ..dialect import insert_rows_in_bulk
 from ..repository import Repository
-from ..tables import EventRow, IncidentFactsRow, IncidentRow
+from ..tables import DayTotalsRow, EventRow, IncidentFactsRow, IncidentRow
 from .incident_list import FORMER
 from .incidents import IS_TEST
 
@@ -62,6 +62,7 @@ _log = logging.getLogger(__name__)
 _EVENT = EventRow.metadata.tables["ledger_events"].c
 _INCIDENT = IncidentRow.metadata.tables["incidents"].c
 _FACTS = IncidentFactsRow.metadata.tables["incident_facts"]
+_DAYS = DayTotalsRow.metadata.tables["day_totals"]
 _ROWS_AT_ONCE = 2000
 """How many rows of facts are fetched before other tasks may run. This takes a few milliseconds."""
 _IDS_AT_ONCE = 500
@@ -139,37 +140,52 @@ class Milestones(Repository):
         query = select(_FACTS.c.document).where(_FACTS.c.incident_id.in_(list(incidents)))
         return (await self._session.scalars(query)).all()
 
-    async def read_facts_between(self, start: datetime, end: datetime | None, containing: str = "") -> list[str]:
-        """Return the stored facts of the incidents that are counted from `start` until just before `end`.
-
-        Args:
-            containing: A text that the documents must contain.
-        """
-        place, stored = (_FACTS.c.counted_at, _FACTS.c.incident_id), _FACTS.c.document
-        # As a WHERE clause, the condition could make a single query read the whole table.
-        wanted = case((stored.contains(containing, autoescape=True), stored)) if containing else stored
-        query = select(*place, wanted).order_by(*place).limit(_ROWS_AT_ONCE)
-        if end is not None:
-            query = query.where(_FACTS.c.counted_at < end)
+    async def read_facts_between(self, start: datetime, end: datetime) -> list[str]:
+        """Return the stored facts of the incidents that are counted from `start` until just before `end`."""
+        place = _FACTS.c.counted_at, _FACTS.c.incident_id
+        query = select(*place, _FACTS.c.document).where(_FACTS.c.counted_at < end).order_by(*place).limit(_ROWS_AT_ONCE)
         documents: list[str] = []
         last_id = ""
         while True:
             is_next = (_FACTS.c.counted_at > start) | (_FACTS.c.incident_id > last_id)
             rows = (await self._session.execute(query.where(_FACTS.c.counted_at >= start, is_next))).all()
-            documents += (document for _, _, document in rows if document)
+            documents += (document for _, _, document in rows)
             if len(rows) < _ROWS_AT_ONCE:
                 return documents
             start, last_id, _ = rows[-1]
             await asyncio.sleep(PAUSE_SECONDS)  # SQLite is read in the event loop
 
     async def replace_facts(self, incidents: Collection[IncidentId], rows: Sequence[StoredFacts]) -> None:
-        """Delete the stored facts of these incidents, and store the given rows."""
-        keys = list(incidents)
+        """Delete the stored facts of these incidents, store the given rows, and mark their days as outdated."""
+        keys, times = list(incidents), [row.counted_at for row in rows]
         for start in range(0, len(keys), _IDS_AT_ONCE):
-            some = keys[start : start + _IDS_AT_ONCE]
-            await self._session.execute(delete(_FACTS).where(_FACTS.c.incident_id.in_(some)))
+            removal = delete(_FACTS).where(_FACTS.c.incident_id.in_(keys[start : start + _IDS_AT_ONCE]))
+            times += await self._session.scalars(removal.returning(_FACTS.c.counted_at))
         if rows:
             await insert_rows_in_bulk(self._session, _FACTS, [row._asdict() for row in rows])
+        if days := {find_day_start(moment) for moment in times}:
+            await self._session.execute(delete(_DAYS).where(_DAYS.c.day.in_(days)))
+            await insert_rows_in_bulk(self._session, _DAYS, [{"day": day} for day in days])
+
+    async def read_day_totals(
+        self, start: datetime, end: datetime, totals_until: datetime
+    ) -> dict[datetime, str | None]:
+        """Return the days with facts from `start` until just before `end`, and the totals of those before a time."""
+        document = case((_DAYS.c.day < totals_until, _DAYS.c.document))
+        query = select(_DAYS.c.day, document).where(_DAYS.c.day >= start, _DAYS.c.day < end)
+        return {row[0]: row[1] for row in await self._session.execute(query)}
+
+    async def find_outdated_day(self, before: datetime) -> datetime | None:
+        """Return the newest day that began before a time, and whose totals are outdated."""
+        query = select(func.max(_DAYS.c.day)).where(_DAYS.c.document.is_(None), _DAYS.c.day < before)
+        return (await self._session.execute(query)).scalar_one()
+
+    async def put_day_totals(self, day: datetime, document: str, incidents: int) -> bool:
+        """Store a day's totals. Return False instead if the number of its facts is no longer `incidents`."""
+        of_day = _FACTS.c.counted_at >= day, _FACTS.c.counted_at < day + timedelta(days=1)
+        is_unchanged = select(func.count()).where(*of_day).scalar_subquery() == incidents
+        change = update(_DAYS).where(_DAYS.c.day == day, is_unchanged).values(document=document)
+        return (await self._session.execute(change.returning(_DAYS.c.day))).first() is not None
 
 
 def _split_services(column: str) -> tuple[str, ...]:

@@ -19,7 +19,7 @@ from incident_commander.core.privacy.masking import ORIGINALS
 from ..masked_values import MaskedValues, may_have_originals
 from ..repository import Repository
 from ..tables import EventRow
-from .incident_list import NOT_A_FIX
+from .incident_list import IS_REAL, NOT_A_FIX
 
 _EVENT, _INCIDENT, _ALERT, _KNOWN = (
     EventRow.metadata.tables[name].c for name in ("ledger_events", "incidents", "alerts", "notified")
@@ -31,7 +31,7 @@ Paging does not need the text of these messages, which makes up most of the data
 """
 _FACTS = select(_EVENT.incident_id, _EVENT.sequence, _EVENT.kind, _EVENT.actor, _EVENT.recorded_at, _PAYLOAD)
 _ONLY_NEWEST: tuple[EventKind, ...] = ("diagnosis.made", "update.published")
-_REAL = _INCIDENT.practice_run.is_(None) & NOT_A_FIX
+_REAL = IS_REAL & NOT_A_FIX
 
 log = logging.getLogger(__name__)
 
@@ -96,8 +96,9 @@ class PagingFacts(Repository):
     async def find_unsettled(self, last_ended: int) -> dict[IncidentId, Severity]:
         """Return the real incidents that are open, have a firing alert, or are among the most recently ended."""
         listed = select(_INCIDENT.id, _INCIDENT.severity).where(_REAL)
-        ended = listed.where(_INCIDENT.ended_at.is_not(None))
-        firing = ended.where(_INCIDENT.id.in_(select(_ALERT.incident_id).where(_ALERT.status == "firing")))
+        firing = listed.where(_INCIDENT.id.in_(select(_ALERT.incident_id).where(_ALERT.status == "firing")))
+        ended = select(_INCIDENT.id, _INCIDENT.severity).where(_INCIDENT.practice_run.is_(None), NOT_A_FIX)
+        ended = ended.where(_INCIDENT.ended_at.is_not(None))
         recent = ended.order_by(_INCIDENT.ended_at.desc()).limit(last_ended).subquery().select()
         rows = await self._session.execute(union(listed.where(_INCIDENT.ended_at.is_(None)), firing, recent))
         return {row[0]: row[1] for row in rows}

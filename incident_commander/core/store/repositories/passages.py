@@ -2,7 +2,7 @@
 
 from datetime import datetime
 
-from sqlalchemy import or_, select
+from sqlalchemy import select, union_all
 from sqlmodel import col
 
 from incident_commander.core.base import IncidentId, RunId
@@ -48,11 +48,12 @@ class Passages(Repository):
             without: The key of an action to leave out, because it is about to be checked again.
         """
         run = col(PassageRow.practice_run)
-        query = (
-            select(col(PassageRow.document))
-            .where(run.is_(None) if practice_run is None else run == practice_run)
-            .where(or_(col(PassageRow.at) > since, col(PassageRow.incident_id) == incident_id))
-            .where(col(PassageRow.key) != without)
-            .order_by(col(PassageRow.at), col(PassageRow.key))
+        keys = select(col(PassageRow.key))
+        # As one condition with OR, no index would serve. An incident's actions all belong to its own run.
+        wanted = union_all(
+            keys.where(run.is_(None) if practice_run is None else run == practice_run, col(PassageRow.at) > since),
+            keys.where(col(PassageRow.incident_id) == incident_id),
         )
+        query = select(col(PassageRow.document)).where(col(PassageRow.key).in_(wanted), col(PassageRow.key) != without)
+        query = query.order_by(col(PassageRow.at), col(PassageRow.key))
         return await self._documents(PastAction, query)

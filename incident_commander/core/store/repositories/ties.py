@@ -58,6 +58,8 @@ _OF_INCIDENTS = _ROWS.where(_TABLE.c.incident_id.in_(bindparam("incidents", expa
 _ALL_OF_INCIDENTS = _OF_INCIDENTS.limit(_MAX_TIES_PER_QUERY)
 _SOME_OF_INCIDENTS = _OF_INCIDENTS.where(_HAS_KEY)
 _UPDATE = update(_TABLE).where(_TABLE.c.incident_id == bindparam("of"), _TABLE.c.key == bindparam("with_key"))
+_ENDED_AT = select(_INCIDENTS.c.ended_at).where(_INCIDENTS.c.id == _TABLE.c.incident_id).scalar_subquery()
+"""When the incident of a tie ended. A join could start from all ended incidents, instead of from the few ties."""
 
 _Pair = tuple[IncidentId, str]
 
@@ -221,17 +223,12 @@ class Ties:
 
     async def any_ended(self, before: datetime) -> bool:
         """Return whether any incident that ended before the given time still has ties."""
-        query = select(col(IncidentTieRow.key)).join(
-            IncidentRow, col(IncidentRow.id) == col(IncidentTieRow.incident_id)
-        )
-        return (
-            await self._session.execute(query.where(col(IncidentRow.ended_at) < before).limit(1))
-        ).first() is not None
+        query = select(_TABLE.c.key).where(before > _ENDED_AT).limit(1)
+        return (await self._session.execute(query)).first() is not None
 
     async def forget_ended(self, before: datetime) -> None:
         """Delete the ties of incidents that ended before the given time."""
-        ended = select(col(IncidentRow.id)).where(col(IncidentRow.ended_at) < before)
-        await self._session.execute(delete(IncidentTieRow).where(col(IncidentTieRow.incident_id).in_(ended)))
+        await self._session.execute(delete(_TABLE).where(before > _ENDED_AT))
 
     async def missing(self) -> Sequence[IncidentId]:
         """Return the open incidents that have alerts but no ties. Earlier releases created such incidents."""

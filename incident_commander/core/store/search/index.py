@@ -51,5 +51,5 @@ def drop_index(connection: Connection) -> None:
 
 
 def is_part_of_index(name: str | None) -> bool:
-    """Return whether a table or index is part of the full-text index. Backups and schema comparisons skip these."""
+    """Return whether a table or index is part of the full-text index."""
     return (name or "").startswith(_NAME)

@@ -17,6 +17,7 @@ from ..dialect import allow_deletes, open_database_snapshot
 from ..ledger_key import LedgerKey
 from ..ledger_verification import find_damaged_event
 from ..masked_values import PREFIX as MASKED_VALUES
+from ..repositories.milestones import Milestones
 from ..repository import Repository
 from ..search.index import TEXTS
 from ..search.writing import get_indexed_words
@@ -26,7 +27,7 @@ from .rows import serialise_row
 
 _TABLES = EventRow.metadata.tables
 _EVENTS, _INCIDENTS, _RUNS = _TABLES["ledger_events"], _TABLES["incidents"], _TABLES["practice_runs"]
-_FACTS, _ALERTS, _VALUES = _TABLES["incident_facts"], _TABLES["alerts"], _TABLES["named_values"]
+_ALERTS, _VALUES = _TABLES["alerts"], _TABLES["named_values"]
 _LASTING: tuple[EventKind, ...] = (
     "outcome.remembered", "memory.corrected", "memory.forgotten", "trust.changed", "agent.quarantined",
     "agent.released", "fault.injected", "kill_switch.thrown", "cause.labelled", "label.withdrawn",
@@ -145,7 +146,7 @@ class Archive(Repository):
             value_names = list(chain.from_iterable(by_incident.values()))
         await self._delete_events(_EVENTS.c.incident_id.in_(incidents))
         await self._session.execute(delete(TEXTS).where(TEXTS.c.incident_id.in_(incidents)))
-        await self._session.execute(delete(_FACTS).where(_FACTS.c.incident_id.in_(incidents)))
+        await Milestones(self._session).replace_facts(incidents, ())
         get_indexed_words(self._session).clear()
         for table, condition in _other_rows(incidents, value_names):
             await self._session.execute(delete(table).where(condition))

@@ -12,9 +12,9 @@ from incident_commander.core.base import Value
 
 from ..dialect import create_migration_engine, open_database_snapshot
 from ..migrations import create_schema_in_transaction
-from ..search.index import is_part_of_index
 from ..tables import ValueRow
 from ..url import find_sqlite_file, make_folder
+from .derived import is_derived
 from .omitted import KEYS_FOR_ACTIONS_NAME
 from .rows import deserialise_row, serialise_row
 
@@ -75,12 +75,9 @@ def _select_rows(table: Table) -> Select[Any]:
 
 
 def _tables(connection: Connection) -> dict[str, Table]:
-    """Return all tables in dependency order.
-
-    The full-text index is omitted, because it is rebuilt from the rows of the indexed table.
-    """
+    """Return all tables in dependency order, except those that the database derives from the others."""
     metadata = MetaData()
-    metadata.reflect(connection, only=lambda name, _: not is_part_of_index(name))
+    metadata.reflect(connection, only=lambda name, _: not is_derived(name))
     return {str(table.name): table for table in metadata.sorted_tables if table.name != "alembic_version"}
 
 

@@ -58,8 +58,12 @@ async def _load_overview(
     operations: Operations, address: PageAddress, period: Period, team: TeamScope | None, reader: InsightsReader
 ) -> OpsView:
     routing = operations.notifications.routing
-    insights = await load_insights(operations.results, routing, period, datetime.now(UTC), reader, team)
-    if figure := address.get("figure"):
+    figure, now = address.get("figure"), datetime.now(UTC)
+    is_follow_up = figure.partition(".")[0] == "follow-ups"
+    insights = await load_insights(
+        operations.results, routing, period, now, reader, team, lists_follow_ups=is_follow_up
+    )
+    if figure:
         place, staff = FigurePlace(*figure.split(".")), Staff(routing, reader.zone)
         return OpsView(counted=list_figure_incidents(insights, place, address, reader, staff))
     return OpsView(insight_tables=build_tables_view(insights, routing, address, period.name, reader))

@@ -69,10 +69,8 @@ async def find_target_incidents(
             abs(each.began_at - own.began_at),
         ),
     )
-    stored = await unit.alerts.by_fingerprint(Fingerprint(alert)) if alert else ()
-    moved = next(
-        (Onset(each.alert.starts_at, each.alert.severity) for each in stored if each.incident_id == own.id), None
-    )
+    stored = await unit.alerts.find_copy(Fingerprint(alert), own.id) if alert else None
+    moved = Onset(stored.alert.starts_at, stored.alert.severity) if stored else None
     return [
         IncidentCandidate(
             id=each.id,
