@@ -20,6 +20,7 @@ _IN_HELP_ORDER = (
     server.ingest,
     server.paging,
     server.pauses,
+    server.history,
     server.investigations,
     server.connections,
     server.doors,

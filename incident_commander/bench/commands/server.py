@@ -2,6 +2,7 @@
 
 import asyncio
 import secrets
+import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -96,6 +97,21 @@ def pauses(
         figures.append(each)
         typer.echo(f"{each.name}: {each.measured:.0f} ms; {each.detail}", err=True)
     print_figures(figures, as_json)
+
+
+def history(
+    incidents: Annotated[int, typer.Option(min=400, max=200_000, help="How many incidents the year has.")] = 20_000,
+    folder: Annotated[
+        Path | None, typer.Option(file_okay=False, help="Keep the stores in this folder, and reuse those that it has.")
+    ] = None,
+    runs: Runs = 3,
+    as_json: Json = False,
+) -> None:
+    """Measure how much a year of incidents slows down the start, /ops and alerts, and how retention delays paging."""
+    from ..history.run import measure_history
+
+    with _require_program("Prometheus"), tempfile.TemporaryDirectory(prefix="incident-commander-bench-") as temporary:
+        print_figures(measure_history(incidents, folder or Path(temporary), runs), as_json)
 
 
 def investigations(
