@@ -38,6 +38,7 @@ _IN_HELP_ORDER = (
     simulated.calibration,
     server.viewers,
     server.investigate,
+    server.storage,
     server.chaos,
     server.speed,
     timings.diagnose,

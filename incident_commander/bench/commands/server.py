@@ -202,6 +202,18 @@ def investigate(
         print_figures(measure_investigate_tab(series, lines), as_json)
 
 
+def storage(
+    previous: Previous = None,
+    incidents: Annotated[int, typer.Option(min=1, max=100, help="How many incidents to run in each version.")] = 8,
+    as_json: Json = False,
+) -> None:
+    """Measure how much of the database a resolved incident with the telemetry of 25 services occupies."""
+    from ..footprint.storage import measure_storage
+
+    with _require_program("Prometheus"):
+        print_figures(measure_storage(previous, incidents), as_json)
+
+
 def chaos(
     only: Annotated[list[str] | None, typer.Option(help="Inject only this fault. Can be repeated.")] = None,
     short: Annotated[

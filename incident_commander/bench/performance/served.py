@@ -73,13 +73,15 @@ def open_temporary_server(
 
 
 @contextlib.contextmanager
-def open_temporary_workers(count: int, *, postgresql: bool, checkout: Path | None = None) -> Iterator[list[Product]]:
+def open_temporary_workers(
+    count: int, *, postgresql: bool, settings: Mapping[str, str] | None = None, checkout: Path | None = None
+) -> Iterator[list[Product]]:
     """Start servers without pages that share a temporary database. The first one is the leader.
 
-    More than one server needs PostgreSQL. `checkout` and the errors are those of `open_temporary_server`.
+    More than one server needs PostgreSQL. The other arguments and the errors are those of `open_temporary_server`.
     """
     with contextlib.ExitStack() as stack:
-        env = {**os.environ, **WITHOUT_PAGES}
+        env = {**os.environ, **WITHOUT_PAGES, **(settings or {})}
         if postgresql:
             env["IC_DATABASE_URL"] = stack.enter_context(servers.open_temporary_postgresql()).url
             env["IC_SECRET_KEY"] = secrets.token_hex(32)

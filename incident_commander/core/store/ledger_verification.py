@@ -166,7 +166,7 @@ def check_head(head: SignedHead | None, events: int, last_hash: Digest, key: Led
 
 def _index_gaps(archives: Sequence[Archived], start: int) -> dict[int, ArchivedRange]:
     """Return the gaps by the first sequence number in them that a verification from `start` expects."""
-    gaps = {}
+    gaps: dict[int, ArchivedRange] = {}
     for archived in archives:
         gaps |= {max(gap.first, start): gap for gap in archived.gaps if gap.last >= start}
     return gaps
