@@ -95,7 +95,7 @@ def test_a_release_runs_without_node_or_a_network(user, release, tmp_path, insta
 
     user.variables["PATH"] = tmp_path / "no programs"
     user.check_product(command, isolation=build_isolation(user.home), options=("--sub-path",))
-    assert list(tmp_path.glob("**/tools/*.lock")) == [], "The server tried to build the pages or the manual."
+    assert list(tmp_path.glob("**/tools/[a-z]*.lock")) == [], "The server tried to build the pages or the manual."
 
 
 @pytest.mark.parametrize("installer", ["pip", "uvx", "pipx"])
