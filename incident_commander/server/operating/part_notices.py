@@ -53,6 +53,16 @@ class PartNotices:
             if causes:
                 self._database.activity.wake()  # so that the notice is sent on time
             return
+        if causes or await self._has_reported_any():
+            await self._report(problems, causes)
+        self._reported = causes
+
+    async def _has_reported_any(self) -> bool:
+        """Return whether a problem is stored. Finding that out in a write transaction would wake every worker."""
+        async with self._database.read(urgent=True) as unit:
+            return bool(await unit.values.get(self._key))
+
+    async def _report(self, problems: Problems, causes: Mapping[str, str]) -> None:
         digests = {name: self._database.seal(f"part {cause}".encode())[:16] for name, cause in causes.items()}
         async with self._database.write(urgent=True) as unit:
             earlier = await unit.values.get(self._key) or {}
@@ -64,7 +74,6 @@ class PartNotices:
             now = {name: " ".join(sorted({*known[name], digests[name]})) for name in digests}
             if now != earlier:
                 await unit.values.put(self._key, now)
-        self._reported = causes
         self._notifications.courier.wake()
 
 
