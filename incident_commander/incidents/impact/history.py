@@ -39,6 +39,8 @@ EVENTS_AT_ONCE = 500
 """How many events are applied in one step. It limits the time in the event loop, and the parameters of a query."""
 MAX_EVENTS_BEHIND = 5000
 """How many events a page may apply before it is shown. With more, it says that the counting is not finished."""
+MAX_FOLLOWED_INCIDENTS = 500
+"""After this many new incidents, the facts in memory are dropped. They are loaded again when they are needed."""
 MAX_CACHED_DAYS = 4000
 """For how many days the totals are parsed only once. It is more than ten years."""
 _EVER = datetime.min.replace(tzinfo=UTC)
@@ -81,6 +83,7 @@ class StoredHistory:
         self._changed: set[IncidentId] = set()
         self._changed_days: set[datetime] = set()
         self._archived: set[IncidentId] = set()
+        self._followed = 0
         self.revision += 1
 
     async def catch_up(self) -> None:
@@ -167,12 +170,13 @@ class StoredHistory:
         self._stored, self._changed, self._changed_days = self._read, set(), set()
 
     async def _find_newest(self) -> int:
-        """Return the ledger's last sequence number. If the stored facts are far ahead, continue from those."""
+        """Return the ledger's last sequence number. Continue from the stored facts if that saves time or memory."""
+        is_full = self._followed >= MAX_FOLLOWED_INCIDENTS
         async with self._database.read() as unit:
             newest = await unit.milestones.newest()
-            if self._read == 0 < newest or newest - self._read > EVENTS_AT_ONCE:
+            if is_full or self._read == 0 < newest or newest - self._read > EVENTS_AT_ONCE:
                 checkpoint = await unit.values.get(FACTS_CHECKPOINT)
-                if checkpoint and checkpoint.sequence > self._read:
+                if checkpoint and (checkpoint.sequence > self._read or (is_full and checkpoint.sequence == self._read)):
                     self._start_at(checkpoint)
         return newest
 
@@ -193,6 +197,7 @@ class StoredHistory:
         rescoped = sum(map(self.history.rescope, scopes))
         self._changed |= touched & incidents.keys()
         self.revision += bool(events or rescoped)
+        self._followed += sum(event.kind == "incident.opened" for event in events)
         self.edits += any(event.kind == "postmortem.edited" for event in events)
         with limit_logs_to(None):  # all readers share the facts
             await self._read_model_fixes([incidents[key] for key in touched if key in incidents])

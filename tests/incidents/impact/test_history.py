@@ -49,6 +49,18 @@ async def test_after_a_restart_the_facts_are_the_same_and_no_old_event_is_read(h
         assert (await LedgerResults(database).of(NOVEMBER)).live.open == 0
 
 
+async def test_the_facts_of_new_incidents_do_not_pile_up_in_memory(home: Home, monkeypatch) -> None:
+    monkeypatch.setattr(history, "MAX_FOLLOWED_INCIDENTS", 2)
+    async with opened(home) as database:
+        leader, follower = history.StoredHistory(database), LedgerResults(database)
+        for number in range(7):
+            await write(database, *incident(f"incident-{number}", number, None))
+            await leader.advance()
+            await leader.store()
+            assert len(leader.history.incidents) <= 2
+            assert (await follower.of(NOVEMBER)).live.open == number + 1
+
+
 def pretend_that_november_is_over(database) -> None:
     later = max(get_utc_now(), START) + timedelta(days=60)  # A demo incident counts when it was recorded.
     database.now = lambda: later
