@@ -28,6 +28,7 @@ _IN_HELP_ORDER = (
     timings.sources,
     server.start,
     server.footprint,
+    server.memory,
     analysis.nab,
     analysis.petshop,
     analysis.rootcause,

@@ -167,6 +167,20 @@ def footprint(
     print_figures(measure_footprint(previous, starts=starts, settle_seconds=settle, idle_seconds=idle), as_json)
 
 
+def memory(
+    incidents: Annotated[int, typer.Option(min=40, max=100_000, help="How many incidents to open and resolve.")] = 2000,
+    previous: Previous = None,
+    as_json: Json = False,
+) -> None:
+    """Measure whether a server's memory levels off while incidents are opened, paged, diagnosed and resolved."""
+    from ..footprint.incidents import measure_memory_growth
+
+    figures = measure_memory_growth(incidents)
+    if previous is not None:
+        figures += measure_memory_growth(incidents, previous)
+    print_figures(figures, as_json)
+
+
 def viewers(
     viewers: Annotated[int, typer.Option(min=1, max=10_000, help="How many dashboards are open.")] = 1000,
     incidents: Annotated[int, typer.Option(min=100, max=200_000, help="How many incidents are stored.")] = 10_000,

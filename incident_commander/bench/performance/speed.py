@@ -16,7 +16,7 @@ from .ingest import ENDPOINT, QUIET_SECONDS, build_alertmanager_body, measure_in
 from .served import Product
 
 IDLE_SECONDS = 20.0
-"""How long the server idles before its memory is measured, so that the workers have warmed up."""
+"""How long the server idles before its memory is measured, so that its start has finished."""
 CHROMIUM = "/usr/bin/chromium"
 CHROMIUM_OPTIONS = (
     "--no-sandbox",
