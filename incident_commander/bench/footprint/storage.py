@@ -24,7 +24,7 @@ _MAX_WAIT_SECONDS = 600.0
 _USED_BYTES = (
     "SELECT (page_count - freelist_count) * page_size FROM pragma_page_count, pragma_freelist_count, pragma_page_size"
 )
-_SUMMARY_BYTES = "SELECT total(length(document)) FROM named_values WHERE name LIKE 'summary%/' || ?"
+_SUMMARY_BYTES = "SELECT total(length(document)) FROM named_values WHERE name LIKE 'summary/' || ? || '%'"
 _HAS_POSTMORTEM = "SELECT count(*) FROM ledger_events WHERE kind LIKE 'postmortem.%' AND incident_id = ?"
 
 

@@ -42,12 +42,11 @@ class Values(Repository):
         names = select(col(ValueRow.name)).where(name >= prefix, name < prefix + _LAST_CHARACTER)
         return list(await self._session.scalars(names.where(name.endswith(suffix, autoescape=True))))
 
-    async def names_between(self, after: str, before: str, limit: int) -> list[str]:
-        """Return the first names in a range, in the database's order. This reads only that part of the index."""
-        name = col(ValueRow.name)
-        return list(
-            await self._session.scalars(select(name).where(name > after, name < before).order_by(name).limit(limit))
-        )
+    async def page_of_names(self, prefix: str, after: str, limit: int) -> list[str]:
+        """Return the first names with this prefix that follow `after`, which is the prefix or one of those names."""
+        name = self._get_bytewise_name()
+        names = select(col(ValueRow.name)).where(name > after, name < prefix + _LAST_CHARACTER)
+        return list(await self._session.scalars(names.order_by(name).limit(limit)))
 
     async def documents(self, prefix: str, after: str, limit: int) -> dict[str, str]:
         """Return the JSON texts of the first objects with this prefix whose names follow `after`, in order of name."""

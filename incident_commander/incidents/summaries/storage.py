@@ -30,8 +30,6 @@ _PLAIN = KeyFamily("summary/{}", TelemetrySummary, is_masked=True)
 """The summary as version 0.5 stores it. Storing a compressed one deletes it, so it is the newer one if both exist."""
 _QUERIED = KeyFamily("summary/{}/queried", TelemetrySummary, is_masked=True)
 _EXPIRED = KeyFamily("expired/{}/summary", PresenceMarker)
-_FIRST_NAME, _END_OF_NAMES = "summary", "summarz"
-"""The range of the names of summaries. It has no slash, because some collations of PostgreSQL ignore punctuation."""
 
 
 async def load_summary(unit: Unit, incident_id: IncidentId) -> TelemetrySummary | None:
@@ -81,12 +79,11 @@ async def expire_summaries(database: Database, before: datetime) -> None:
 
     This looks only at the incidents that still have a summary.
     """
-    after = _FIRST_NAME
+    after = _PLAIN.prefix
     while True:
         async with database.read() as unit:
-            names = await unit.values.names_between(after, _END_OF_NAMES, _NAMES_AT_ONCE)
-            incidents = {name.split("/")[1] for name in names if name.startswith(_PLAIN.prefix)}
-            due = await unit.archive.select_ended(incidents, before)
+            names = await unit.values.page_of_names(_PLAIN.prefix, after, _NAMES_AT_ONCE)
+            due = await unit.archive.select_ended({name.split("/")[1] for name in names}, before)
         if not names:
             return
         for incident_id in due:

@@ -11,11 +11,17 @@ import pytest
 from sqlalchemy.exc import DatabaseError
 
 from incident_commander.core.settings import Settings
+from incident_commander.core.store import Database
 from incident_commander.core.store.dialect import open_database_snapshot
 from incident_commander.core.store.upkeep.archive import Archive
+from incident_commander.incidents.impact.periods import ALL, parse_reporting_period
+from incident_commander.incidents.impact.results import LedgerResults
+from incident_commander.incidents.summaries.storage import has_expired_summary, store_summary
 from tests.core.store.databases import Home, opened, tamper
+from tests.incidents.impact.test_figures import values
 from tests.incidents.serving import commander, first
 from tests.postgres import POSTGRESQL
+from tests.web.views.investigate.sample import SUMMARY
 
 from .commands import Command
 
@@ -119,3 +125,34 @@ def test_the_leader_archives_by_the_setting(restored: str, monkeypatch: pytest.M
 
     asyncio.run(serve())
     assert len(column(restored, "SELECT id FROM incidents")) < 3
+
+
+@pytest.mark.usefixtures("processes")
+@pytest.mark.parametrize("restored", ["sqlite"], indirect=True)
+def test_the_leader_drops_summaries_by_the_setting_and_the_statistics_stay(
+    restored: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("incident_commander.server.operating.retention.compute_cutoff", lambda days: datetime.now(UTC))
+    home, events = Home(restored, Path(".data/keys/ledger.pem")), column(restored, "SELECT hash FROM ledger_events")
+    incident = min(column(restored, "SELECT id FROM incidents WHERE ended_at IS NOT NULL"))
+
+    async def read_mttr(database: Database) -> object:
+        results = await LedgerResults(database).of(parse_reporting_period(ALL, datetime.now(UTC)), amounts="all")
+        return values(results.live)["mttr"]
+
+    async def serve() -> None:
+        async with opened(home) as database:
+            await store_summary(database, incident, SUMMARY)
+            mttr = await read_mttr(database)
+        async with commander(home, data_dir=Path(".data"), summary_retention_days=30) as serving:
+
+            async def expired() -> object:
+                async with serving.database.read() as unit:
+                    return await has_expired_summary(unit, incident) or None
+
+            await first(serving, expired)
+            assert await read_mttr(serving.database) == mttr is not None
+
+    asyncio.run(serve())
+    assert column(restored, "SELECT name FROM named_values WHERE name LIKE 'summary/%'") == set()
+    assert events <= column(restored, "SELECT hash FROM ledger_events")

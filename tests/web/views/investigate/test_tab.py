@@ -265,6 +265,8 @@ def test_an_empty_tab_says_why():
     limited = replace(address, within=("cart",))
     assert build_investigate_view(data_of(empty), limited).nothing == "You do not have access to this telemetry"
     assert tab(SUMMARY.updated({"is_partial": True})).notices[0].startswith("Only the plots and changes")
+    expired = replace(data_of(SUMMARY.updated({"is_partial": True})), has_expired_summary=True)
+    assert "of this incident have expired" in build_investigate_view(expired, address).notices[0]
 
 
 def list_service_states(view):
