@@ -169,8 +169,10 @@ def _build_stopped_alert(heartbeat: Heartbeat, now: datetime) -> Alert:
 
 
 @lru_cache(maxsize=256)
+@lru_cache(maxsize=256)
 def _is_constant(generator_url: str) -> bool:
-    return any(f"expr={each}" in unquote_plus(generator_url) for each in heartbeat_reading().expressions)
+    url = unquote_plus(generator_url)
+    return any(f"expr={expression}" in url for expression in heartbeat_reading().expressions)
 
 
 @lru_cache(maxsize=4096)

@@ -12,7 +12,7 @@ from pydantic import JsonValue
 from ..alert import DECLARED_SOURCE, Alert
 from ..base import JsonObject
 from ..event import EventKind
-from .redaction import Substitute, is_identifier, redact_field, redact_secrets, redact_text, restore_redacted_values
+from .redaction import Substitute, is_identifier, redact_mapping, redact_secrets, redact_text, restore_redacted_values
 from .webhook_urls import hide_earlier_webhook_urls
 
 Identify = Callable[[str], str]
@@ -24,6 +24,8 @@ ORIGINALS = "originals"
 _ALERT_TEXTS = ("name", "service", "generator_url", "namespace", "environment")
 _ROUTED_FIELDS = ("alert", "name", "service", "scope")
 """The fields of an alert's event that routes and silences match."""
+_COMPUTED_FIELDS = frozenset(("fingerprint", "severity", "source", "starts_at", "ends_at", "reason_code"))
+"""The fields of an alert's event that hold a hash, a time or one of the product's own words, and no outside text."""
 _VERBATIM_FIELDS = frozenset(("signature", "public_key", "arguments"))
 """The fields that the product writes and must read back exactly. An action's `arguments` are sent to real systems."""
 _KINDS_OF_SETTINGS = ("access.", "settings.", "routes.", "silence.", "override.", "absence.", "incidents.archived")
@@ -55,7 +57,9 @@ def mask_payload(kind: EventKind, payload: JsonObject, identify: Identify) -> tu
     substitute = _recording_in(originals, identify)
     masked: JsonObject = {}
     for name, value in payload.items():
-        if name == "alert" and isinstance(value, dict):
+        if name in _COMPUTED_FIELDS:
+            masked[name] = value
+        elif name == "alert" and isinstance(value, dict):
             masked[name] = value | _mask_alert_fields(value, substitute) | _mask_place(value, substitute)
         elif name in ("name", "service", "title") and isinstance(value, str):
             masked[name] = redact_text(value, substitute)
@@ -104,17 +108,13 @@ def restore_json(value: JsonValue, originals: Mapping[str, str]) -> JsonValue:
 
 def _mask_alert_fields(alert: Mapping[str, Any], substitute: Substitute) -> dict[str, Any]:
     fields: dict[str, Any] = {name: redact_text(alert[name], substitute) for name in _ALERT_TEXTS if alert.get(name)}
-    fields["labels"] = _mask_pairs(alert.get("labels", {}), substitute)
+    fields["labels"] = redact_mapping(alert.get("labels", {}), substitute)
     annotations = alert.get("annotations", {})
     if alert.get("source") == DECLARED_SOURCE:  # A responder wrote them, and may give somebody's number.
         fields["annotations"] = {name: redact_secrets(text, substitute) for name, text in annotations.items()}
     else:
-        fields["annotations"] = _mask_pairs(annotations, substitute)
+        fields["annotations"] = redact_mapping(annotations, substitute)
     return fields
-
-
-def _mask_pairs(pairs: Mapping[str, str], substitute: Substitute) -> dict[str, str]:
-    return {redact_text(name, substitute): redact_field(name, text, substitute) for name, text in pairs.items()}
 
 
 def _mask_place(alert: JsonObject, substitute: Substitute) -> JsonObject:

@@ -84,6 +84,18 @@ def redact_fields(fields: Sequence[tuple[str, str]]) -> tuple[tuple[str, str], .
     return tuple((redact_text(name), redact_field(named if name == "value" else name, value)) for name, value in fields)
 
 
+def redact_mapping(fields: Mapping[str, str], substitute: Substitute = _hide) -> dict[str, str]:
+    """Mask the names of an alert's labels or annotations with `redact_text`, and their values with `redact_field`."""
+    masked = {}
+    for name, value in fields.items():
+        if len(name) + len(value) <= MAX_CACHED_CHARACTERS and _is_harmless_field(name, value):
+            masked[name] = value
+        else:
+            masked_name = redact_text(name, substitute)
+            masked[masked_name] = redact_field(name, value, substitute)
+    return masked
+
+
 def restore_redacted_values(text: str, originals: Mapping[str, str]) -> str:
     """Replace the placeholders in a text with their values. Unknown placeholders stay."""
     return PLACEHOLDER.sub(lambda placeholder: originals.get(placeholder[0], placeholder[0]), text)
@@ -120,6 +132,12 @@ def is_identifier(name: str) -> bool:
     return name == "id" or name.lower().endswith(("_id", ".id", "-id")) or name.endswith(("Id", "ID"))
 
 
+@lru_cache(maxsize=8192)
+def _is_harmless_field(name: str, value: str) -> bool:
+    """The result is cached, because alerts share most labels, and an alert is masked again whenever it is read."""
+    return redact_text(name) == name and redact_field(name, value) == value
+
+
 def _replace(text: str, substitute: Substitute, *, hides_contacts: bool) -> str:
     if len(text) < MIN_SECRET_TEXT_CHARACTERS:
         return text
@@ -127,10 +145,9 @@ def _replace(text: str, substitute: Substitute, *, hides_contacts: bool) -> str:
         masked = _replace(plain, substitute, hides_contacts=hides_contacts)
         return text if masked == plain else masked
     find = _find_cached if len(text) <= MAX_CACHED_CHARACTERS else _find
-    for _ in range(MAX_PASSES):
-        secrets = find(text, hides_contacts)
-        if not secrets:
-            break
+    passes = 0
+    while passes < MAX_PASSES and (secrets := find(text, hides_contacts)):
+        passes += 1
         parts: list[str] = []
         position = 0
         for start, end, kind in secrets:
@@ -144,6 +161,8 @@ def _find(text: str, hides_contacts: bool) -> tuple[_Found, ...]:
     """Return the secrets in a text, in order. Overlapping ones are joined, and placeholders are left out."""
     joined: list[_Found] = []
     candidates = [*_find_candidates(text, hides_contacts), *_find_in_escaped(text, hides_contacts)]
+    if not candidates:
+        return ()
     for found in sorted(candidates, key=lambda found: (found.start, -found.end)):
         if joined and found.start < joined[-1].end:
             joined[-1] = joined[-1]._replace(end=max(joined[-1].end, found.end))
@@ -174,7 +193,8 @@ def _find_candidates(text: str, hides_contacts: bool) -> Iterator[_Found]:
             yield from _find_shape(shape, text, *word.span())
     hinted = {index for hint, index in _HINTS[hides_contacts] if hint in lower}
     for index in sorted(hinted):
-        yield from _find_shape(_SHAPES[index], text, 0, len(text))
+        if _SHAPES[index].pattern.search(text):  # This is faster than listing no matches.
+            yield from _find_shape(_SHAPES[index], text, 0, len(text))
     for start, end in find_named_secrets(text, lower):
         yield _Found(start, end, "SECRET")
 
