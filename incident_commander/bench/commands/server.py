@@ -26,12 +26,17 @@ def ingest(
     server: Server = None,
     postgresql: PostgreSql = False,
     workers: Annotated[int, typer.Option(min=1, max=8, help="How many workers share the load and PostgreSQL.")] = 1,
+    previous: Previous = None,
+    rounds: Annotated[int, typer.Option(min=1, help="How many turns each version gets, with --previous.")] = 5,
     as_json: Json = False,
 ) -> None:
     """Measure how fast the server accepts alerts from 1, 20 and 200 services, and during an alert storm.
 
     Debian's Alertmanager is measured too, if it is installed. The test alerts are stored on the server.
+
+    With --previous, only the rates of single and batched alerts are measured, for both versions in turns.
     """
+    from ..footprint.intake import compare_intake_rates
     from ..performance.alertmanager import open_alertmanager
     from ..performance.ingest import measure_ingestion
     from ..performance.storms import (
@@ -46,6 +51,11 @@ def ingest(
         raise typer.BadParameter("a running server has its own database; leave out --server", param_hint="--postgresql")
     if workers > 1 and not postgresql:
         raise typer.BadParameter("several workers need PostgreSQL; add --postgresql", param_hint="--workers")
+    if previous is not None:
+        if server is not None or postgresql:
+            raise typer.BadParameter("leave out --server and --postgresql", param_hint="--previous")
+        print_figures(compare_intake_rates(previous, rounds), as_json)
+        return
 
     def of_services(services: int, size: int) -> tuple[BenchmarkFigure, ...]:
         with open_alertmanager() as peer:

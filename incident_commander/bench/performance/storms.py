@@ -29,14 +29,14 @@ STORM = 10_000
 STORM_SECONDS = 10.0
 _SECONDS = 8.0
 _CONNECTIONS = 32
-_LOADS = {1: _CONNECTIONS, BATCH: 8}
+LOADS = {1: _CONNECTIONS, BATCH: 8}
 """The number of connections for each number of alerts per request."""
 
 
 async def measure_ingestion_rate(urls: Sequence[str], services: int, size: int = 1) -> float:
     """Measure how many alerts per second some workers accept from new services, with `size` in each request."""
     names = [create_service_name() for _ in range(services)]
-    load = await post_at_full_speed(_endpoints(urls), bodies(size, names), connections=_LOADS[size], seconds=_SECONDS)
+    load = await post_at_full_speed(_endpoints(urls), bodies(size, names), connections=LOADS[size], seconds=_SECONDS)
     return size * load.per_second
 
 
@@ -53,13 +53,13 @@ async def measure_many_services(
     """
     before = (await _incidents(urls[0])).total
     ours = await measure_ingestion_rate(urls, services, size)
-    detail = f"{_LOADS[size]} connections, {(await _incidents(urls[0])).total - before} new incidents"
-    return _compare_with_alertmanager(f"{_per_request(size)}, {services} services", ours, theirs, detail)
+    detail = f"{LOADS[size]} connections, {(await _incidents(urls[0])).total - before} new incidents"
+    return _compare_with_alertmanager(f"{describe_request_size(size)}, {services} services", ours, theirs, detail)
 
 
 async def measure_alertmanager_rates(peer: str) -> dict[int, float]:
     """Measure how many alerts per second Alertmanager accepts, for each batch size."""
-    return {size: await measure_ingestion_rate([peer], 1, size) for size in _LOADS}
+    return {size: await measure_ingestion_rate([peer], 1, size) for size in LOADS}
 
 
 async def measure_alert_storm(
@@ -77,13 +77,13 @@ async def measure_alert_storm(
         StillBusy: the server did not become idle between the measurements.
     """
     figures: list[BenchmarkFigure] = []
-    for size, connections in _LOADS.items():
-        await _at_rest(urls[0])
+    for size, connections in LOADS.items():
+        await wait_until_at_rest(urls[0])
         ours = await measure_ingestion_rate(urls, 1, size)
         figures += _compare_with_alertmanager(
-            _per_request(size), ours, theirs.get(size), f"{connections} connections, one incident"
+            describe_request_size(size), ours, theirs.get(size), f"{connections} connections, one incident"
         )
-    await _at_rest(urls[0])
+    await wait_until_at_rest(urls[0])
     paced = islice(bodies(1), int(SINGLES_PER_SECOND * _SECONDS))
     load = await post_at_rate(_endpoints(urls), paced, connections=_CONNECTIONS, per_second=SINGLES_PER_SECOND)
     name = f"an alert durable and answered at {SINGLES_PER_SECOND}/s"
@@ -91,7 +91,7 @@ async def measure_alert_storm(
         build_figure(name, "p50", load.answers_ms, "ms"),
         build_figure(name, "p95", load.answers_ms, "ms", MAX_RESPONSE_MS, f"{load.per_second:.0f}/s reached"),
     ]
-    await _at_rest(urls[0])
+    await wait_until_at_rest(urls[0])
     return (*figures, *await _storm(urls, groups))
 
 
@@ -133,11 +133,11 @@ def _endpoints(urls: Sequence[str]) -> list[str]:
     return [url + PATH for url in urls]
 
 
-def _per_request(size: int) -> str:
+def describe_request_size(size: int) -> str:
     return "one per request" if size == 1 else f"{size} per request"
 
 
-async def _at_rest(url: str) -> None:
+async def wait_until_at_rest(url: str) -> None:
     async with httpx.AsyncClient(base_url=url, timeout=30) as client:
         await wait_until_idle(client)
 
