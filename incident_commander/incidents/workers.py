@@ -114,7 +114,8 @@ class Workers:
         try:
             return await self._submit(function, *args, **kwargs)
         except BrokenProcessPool:
-            self._stop()
+            if self._pool is not None and self._pool._broken:  # Another call may have replaced the pool already.
+                self._stop()
             return await self._submit(function, *args, **kwargs)
         finally:
             self._busy -= 1

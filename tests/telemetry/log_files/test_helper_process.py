@@ -1,5 +1,6 @@
 """A server reads log files in another process, with the same result, and survives the loss of that process."""
 
+import asyncio
 import os
 import signal
 from functools import partial
@@ -41,8 +42,10 @@ async def test_a_helper_that_crashes_is_reported_as_a_failed_source_and_is_repla
     logs = source(tmp_path)
 
     with use_log_processes(Workers):
-        with pytest.raises(SourceUnavailable, match="the process that reads log files crashed"):
-            await logs.apply_search(partial(kill_helper, os.getpid())).logs(WINDOW)
+        crashing = logs.apply_search(partial(kill_helper, os.getpid()))
+        for error in await asyncio.gather(crashing.logs(WINDOW), crashing.logs(WINDOW), return_exceptions=True):
+            assert isinstance(error, SourceUnavailable)
+            assert "the process that reads log files crashed" in error.gap.reason
         assert logs.get_state().state == "down"
 
         assert messages(await logs.logs(WINDOW)) == ["ERROR it broke"]
