@@ -44,6 +44,15 @@ def mask_alert(alert: Alert, identify: Identify) -> Alert:
     return alert.model_copy(update=fields | {"originals": alert.originals | originals}) if originals else alert
 
 
+def has_unmasked_text(alert: JsonObject) -> bool:
+    """Return whether `mask_alert` would change the alert in a stored document."""
+    originals: dict[str, str] = {}
+    substitute = _recording_in(originals, lambda _value: "0" * 8)
+    _mask_alert_fields(alert, substitute)
+    _mask_place(alert, substitute)
+    return bool(originals)
+
+
 def mask_payload(kind: EventKind, payload: JsonObject, identify: Identify) -> tuple[JsonObject, dict[str, str]]:
     """Return an event's payload without secrets, and the values that were masked in its alert, if it has one.
 

@@ -132,7 +132,7 @@ class Unit:
 
     @property
     def remasking(self) -> Remasking:
-        return Remasking(self._session, self.incidents, self.alerts, self.masked_values)
+        return Remasking(self._session, self.incidents, self.alerts)
 
     async def resumed(self) -> "Unit":
         """Return the unit for this session's next transaction: this one, unless another process has appended events."""

@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterator
 from typing import NamedTuple, cast
 
 from pydantic import BaseModel
-from sqlalchemy import ColumnElement, case, func, or_, select
+from sqlalchemy import ColumnElement, bindparam, case, func, or_, select
 from sqlmodel import col
 
 from incident_commander.core.alert import Severity
@@ -70,6 +70,13 @@ _WAITING = select(
     _newest("order.given"),
     _newest("investigation.requested", col(EventRow.actor) != "response"),
 )
+_WITH_UNACCEPTED_ORDER = select(_ID).where(
+    IS_REAL,
+    _ID.in_(bindparam("ids", expanding=True)),
+    col(IncidentRow.ended_at).is_(None),
+    _newest("order.given") > _newest("order.accepted"),
+)
+"""It is built only once, because it runs after every commit of alerts."""
 
 
 class IncidentBacklog(Repository):
@@ -89,10 +96,10 @@ class IncidentBacklog(Repository):
 
     async def with_unaccepted_order(self, incidents: Collection[IncidentId]) -> list[IncidentId]:
         """Filter the incidents to real, open ones whose newest order has not been accepted. It may have lapsed."""
-        conditions = col(IncidentRow.ended_at).is_(None), _newest("order.given") > _newest("order.accepted")
+        ids = list(incidents)
         ordered: list[IncidentId] = []
-        for some in _in_parts(incidents):
-            ordered += await self._real(some, *conditions)
+        for start in range(0, len(ids), _IDS_PER_QUERY):
+            ordered += await self._session.scalars(_WITH_UNACCEPTED_ORDER, {"ids": ids[start : start + _IDS_PER_QUERY]})
         return ordered
 
     async def changed_since_model(self, incidents: Collection[IncidentId]) -> list[ChangedIncident]:

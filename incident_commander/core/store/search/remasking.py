@@ -1,12 +1,13 @@
 """Masks the alerts, titles and search words that earlier versions stored, so that a search cannot find a secret."""
 
+from pydantic_core import from_json
 from sqlalchemy import select
 from sqlalchemy.ext.asyncio import AsyncSession
 
 from incident_commander.core.base import Fingerprint, IncidentId
+from incident_commander.core.privacy.masking import has_unmasked_text
 from incident_commander.core.privacy.redaction import redact_secrets, redact_text
 
-from ..masked_values import MaskedValues
 from ..repositories.alerts import Alerts
 from ..repositories.incidents import Incidents
 from .finding import read_note
@@ -28,8 +29,8 @@ _ROWS = (
 class Remasking:
     """Goes through the rows of the search index within one transaction. Every alert and note of an incident has one."""
 
-    def __init__(self, session: AsyncSession, incidents: Incidents, alerts: Alerts, masked: MaskedValues) -> None:
-        self._session, self._incidents, self._alerts, self._masked = session, incidents, alerts, masked
+    def __init__(self, session: AsyncSession, incidents: Incidents, alerts: Alerts) -> None:
+        self._session, self._incidents, self._alerts = session, incidents, alerts
 
     async def find_after(self, row_id: int) -> tuple[int, list[tuple[IncidentId, str]]]:
         """Read some rows after this one. Return the last one's ID, and the incident and source of those to mask."""
@@ -38,7 +39,7 @@ class Remasking:
         for row in rows:
             has_secret = bool(row.title) and redact_text(row.title) != row.title
             if row.document:
-                has_secret |= bool(self._masked.parse(row.document).originals)
+                has_secret |= has_unmasked_text(from_json(row.document))
             elif row.source.startswith(NOTE):
                 text = await read_note(self._session, row.source)
                 has_secret |= redact_secrets(text) != text
