@@ -4,14 +4,17 @@ from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
+from datetime import datetime
 from itertools import chain, zip_longest
 
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.telemetry import Gap, LogRecord
 
 from ..source import SourceState
 from .service_logs import LogScan
 
 _THREADS = ThreadPoolExecutor(2, "log-files")  # A read that hangs cannot be interrupted, so it is left in its thread.
+_LOADED_AT = get_utc_now()
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,9 +28,11 @@ class ScanResult:
 
 
 def run_log_scans(
-    scans: Sequence[LogScan], steps: Callable[[LogScan], Iterator[None]], max_seconds: float
+    scans: Sequence[LogScan], steps: Callable[[LogScan], Iterator[None]], max_seconds: float, requested_at: datetime
 ) -> ScanResult:
     """Run the steps of each scan, and return what they have found when they end or the time is up."""
+    for scan in scans:  # The time that this process has taken to start does not count.
+        scan.extend_deadline(max(0.0, (_LOADED_AT - requested_at).total_seconds()))
     # The services take turns, so that one with many lines cannot use up the time of the others.
     running = _THREADS.submit(lambda: deque(zip_longest(*map(steps, scans)), maxlen=0))
     gaps: list[Gap] = []

@@ -71,6 +71,9 @@ class LogScan:
         self.readable: set[str] = set()
         self._has_skipped = False
 
+    def extend_deadline(self, seconds: float) -> None:
+        self._deadline += seconds
+
     def read(self, start: float, end: float) -> Iterator[None]:
         """Fill `records` with the warnings and errors between two Unix times, and a sample of the other entries."""
         self._keep("log files", (yield from self._files(start, end)))

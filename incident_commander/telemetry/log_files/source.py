@@ -8,7 +8,7 @@ from functools import partial
 from pathlib import Path
 from typing import Self
 
-from incident_commander.core.base import ServiceName
+from incident_commander.core.base import ServiceName, get_utc_now
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import Incomplete, LogRecord, LogSearch, Window
 from incident_commander.core.texts.messages import format_shortened_list
@@ -71,7 +71,7 @@ class LogFilesSource(TrackedSource):
     async def _scan(self, steps: Callable[[LogScan], Iterator[None]]) -> ScanResult:
         """Run the steps of all services in the helper, and record the state."""
         try:
-            result = await FILE_HELPER.run(partial(run_log_scans, self._scans(), steps, ABANDON_SECONDS))
+            result = await FILE_HELPER.run(partial(run_log_scans, self._scans(), steps, ABANDON_SECONDS, get_utc_now()))
         except SourceUnavailable as error:
             result = ScanResult(error.gaps)
         detail = (
