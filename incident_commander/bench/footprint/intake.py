@@ -14,7 +14,7 @@ from ..figures import BenchmarkFigure, build_figure
 from ..performance.http_load import post_at_full_speed
 from ..performance.ingest import create_service_name
 from ..performance.served import Product, open_temporary_workers
-from ..performance.storms import BATCH, LOADS, PATH, bodies, describe_request_size, wait_until_at_rest
+from ..performance.storms import BATCH, LOADS, PATH, describe_request_size, generate_alert_bodies, wait_until_at_rest
 
 SERVICES = 20
 ALERTS_PER_ROUND = {1: 2000, BATCH: 5000}
@@ -42,7 +42,7 @@ class _Server:
 
     def __init__(self, product: Product, services: list[str]) -> None:
         self._product = product
-        self._alerts = bodies(1, services)
+        self._alerts = generate_alert_bodies(1, services)
         self.rates: dict[int, list[float]] = defaultdict(list)
         self.cpu_ms: dict[int, list[float]] = defaultdict(list)
 

@@ -36,7 +36,9 @@ LOADS = {1: _CONNECTIONS, BATCH: 8}
 async def measure_ingestion_rate(urls: Sequence[str], services: int, size: int = 1) -> float:
     """Measure how many alerts per second some workers accept from new services, with `size` in each request."""
     names = [create_service_name() for _ in range(services)]
-    load = await post_at_full_speed(_endpoints(urls), bodies(size, names), connections=LOADS[size], seconds=_SECONDS)
+    load = await post_at_full_speed(
+        _endpoints(urls), generate_alert_bodies(size, names), connections=LOADS[size], seconds=_SECONDS
+    )
     return size * load.per_second
 
 
@@ -84,7 +86,7 @@ async def measure_alert_storm(
             describe_request_size(size), ours, theirs.get(size), f"{connections} connections, one incident"
         )
     await wait_until_at_rest(urls[0])
-    paced = islice(bodies(1), int(SINGLES_PER_SECOND * _SECONDS))
+    paced = islice(generate_alert_bodies(1), int(SINGLES_PER_SECOND * _SECONDS))
     load = await post_at_rate(_endpoints(urls), paced, connections=_CONNECTIONS, per_second=SINGLES_PER_SECOND)
     name = f"an alert durable and answered at {SINGLES_PER_SECOND}/s"
     figures += [
@@ -110,7 +112,7 @@ def _compare_with_alertmanager(
 
 async def _storm(urls: Sequence[str], groups: Sequence[ProcessGroup]) -> tuple[BenchmarkFigure, ...]:
     service = create_service_name()
-    storm = list(islice(bodies(BATCH, [service]), STORM // BATCH))
+    storm = list(islice(generate_alert_bodies(BATCH, [service]), STORM // BATCH))
     memory = sum(each.proportional_memory_mib() for each in groups)
     begun = time.perf_counter()
     load = await post_at_full_speed(_endpoints(urls), iter(storm), connections=8)
@@ -148,7 +150,7 @@ async def _incidents(url: str) -> IncidentPage:
     return IncidentPage.model_validate_json(answer.raise_for_status().content)
 
 
-def bodies(size: int, services: Sequence[str] = ()) -> Iterator[bytes]:
+def generate_alert_bodies(size: int, services: Sequence[str] = ()) -> Iterator[bytes]:
     """Yield request bodies indefinitely, each with `size` distinct alerts for the given services or a new service."""
     now = datetime.now(UTC)
     alert = json.dumps(

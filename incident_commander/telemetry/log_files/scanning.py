@@ -18,7 +18,7 @@ _LOADED_AT = get_utc_now()
 
 
 @dataclass(frozen=True, slots=True)
-class ScanResult:
+class LogScanResult:
     """What the scans of all services found. The records are in time order."""
 
     gaps: tuple[Gap, ...]
@@ -29,7 +29,7 @@ class ScanResult:
 
 def run_log_scans(
     scans: Sequence[LogScan], steps: Callable[[LogScan], Iterator[None]], max_seconds: float, requested_at: datetime
-) -> ScanResult:
+) -> LogScanResult:
     """Run the steps of each scan, and return what they have found when they end or the time is up."""
     for scan in scans:  # The time that this process has taken to start does not count.
         scan.extend_deadline(max(0.0, (_LOADED_AT - requested_at).total_seconds()))
@@ -43,7 +43,7 @@ def run_log_scans(
         gaps.append(Gap(signal="logs", reason="reading the log files did not finish", remedy="check their disk"))
     gaps += chain.from_iterable(scan.gaps for scan in scans)
     records = chain.from_iterable(scan.records for scan in scans)
-    return ScanResult(
+    return LogScanResult(
         gaps=tuple(dict.fromkeys(gaps)),
         readable_logs=len(set[str]().union(*(scan.readable for scan in scans))),
         records=tuple(sorted(records, key=lambda record: record.at)),

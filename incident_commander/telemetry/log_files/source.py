@@ -17,7 +17,7 @@ from incident_commander.core.texts.wording import format_count
 from ..log_parsing.helpers import FILE_HELPER
 from ..source import LastSeen, SourceState, State, TrackedSource
 from ..topology_file import LogPattern, ServiceFacts
-from .scanning import ScanResult, run_log_scans
+from .scanning import LogScanResult, run_log_scans
 from .service_logs import LogScan
 
 READ_SECONDS = 20.0  # anything that is not read by then is reported as a gap
@@ -68,12 +68,12 @@ class LogFilesSource(TrackedSource):
     def _absolute(self, pattern: LogPattern) -> LogPattern:
         return pattern.updated({"path": str(self._folder / pattern.path)})
 
-    async def _scan(self, steps: Callable[[LogScan], Iterator[None]]) -> ScanResult:
+    async def _scan(self, steps: Callable[[LogScan], Iterator[None]]) -> LogScanResult:
         """Run the steps of all services in the helper, and record the state."""
         try:
             result = await FILE_HELPER.run(partial(run_log_scans, self._scans(), steps, ABANDON_SECONDS, get_utc_now()))
         except SourceUnavailable as error:
-            result = ScanResult(error.gaps)
+            result = LogScanResult(error.gaps)
         detail = (
             format_shortened_list([f"{gap.reason} ({gap.remedy})" for gap in result.gaps], 10)
             or f"read {format_count(result.readable_logs, 'log')}"
