@@ -15,7 +15,7 @@ from incident_commander.core.base import get_utc_now
 
 from ..chaos.installation import Installation
 from ..figures import BenchmarkFigure, build_figure
-from .investigations import FINISHED_QUERY, alert
+from .investigations import FINISHED_QUERY, build_alert
 
 WORKERS = ("leader", "first_follower", "second_follower")
 """Each worker signs in to PostgreSQL under its own name, so that its connections can be counted."""
@@ -101,12 +101,12 @@ def _create_user(database: psycopg.Connection, url: str, name: str) -> str:
 
 def _send_and_read(site: Installation, number: int) -> None:
     url = site.workers[number % len(WORKERS)].url
-    body = {"alerts": [alert(number, get_utc_now()) | {"startsAt": get_utc_now().isoformat()}]}
+    body = {"alerts": [build_alert(number, get_utc_now()) | {"startsAt": get_utc_now().isoformat()}]}
     site.client.post(f"{url}/api/alerts/alertmanager", json=body).raise_for_status()
     for _ in range(5):
         site.client.get(f"{url}/api/incidents").raise_for_status()
 
 
 def _take_sample(database: psycopg.Connection) -> Sample:
-    counts = dict(database.execute(_COUNTS).fetchall())
+    counts: dict[str, int] = dict(database.execute(_COUNTS).fetchall())
     return {worker: counts.get(worker, 0) for worker in WORKERS}

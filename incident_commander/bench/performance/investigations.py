@@ -81,7 +81,7 @@ def _measure(
         def used() -> list[float]:
             return [read_cpu_seconds([Path(f"/proc/{pid}") for pid in group.members()]) for group in groups]
 
-        site.post("/api/alerts/alertmanager", {"alerts": [alert(number, began) for number in range(incidents)]})
+        site.post("/api/alerts/alertmanager", {"alerts": [build_alert(number, began) for number in range(incidents)]})
         # The rates leave out the first eighth, which discovers the metrics, and the last, which leaves slots empty.
         (first, start), cpu_before, machine_before = finished(incidents // 8), used(), _machine_ticks()
         last, end = finished(incidents * (7 if victim is None else 4) // 8)
@@ -114,7 +114,7 @@ def _measure(
         ]
 
 
-def alert(number: int, began: datetime) -> dict[str, object]:
+def build_alert(number: int, began: datetime) -> dict[str, object]:
     """Return an alert that opens its own incident. The start times differ, so that few queries can be shared."""
     service, place = SERVICES[number % len(SERVICES)], f"place-{number}"
     labels = {"alertname": f"Errors{number}", "service": service, "cluster": place, "env": place, "severity": "warning"}

@@ -16,7 +16,7 @@ from incident_commander.bench.performance.investigations import (
     _DOUBLED,
     _FINISHED,
     SERVICES,
-    alert,
+    build_alert,
     open_delaying_proxy,
 )
 from incident_commander.core.base import get_utc_now
@@ -76,7 +76,7 @@ def test_nothing_is_lost_or_doubled_when_a_follower_freezes_and_then_the_leader_
     def open_incidents(first, last):
         since = beat(site)
         wait_until(lambda: beat(site) > since + 3, PATIENCE, "an offer that the leader has seen")
-        site.post("/api/alerts/alertmanager", {"alerts": [alert(number, began) for number in range(first, last)]})
+        site.post("/api/alerts/alertmanager", {"alerts": [build_alert(number, began) for number in range(first, last)]})
         wait_until(lambda: readings(site, "PENDING"), PATIENCE, "a reading on the follower")
 
     open_incidents(0, 2)
@@ -109,7 +109,7 @@ def start_with_and_without_logs(site, tmp_path, order):
 def test_a_leader_without_the_log_files_leaves_the_diagnosis_to_a_follower(site, tmp_path):
     leader, _ = start_with_and_without_logs(site, tmp_path, ("without", "with"))
     wait_until(lambda: beat(site) > 5, PATIENCE, "an offer that the leader has seen")
-    site.post("/api/alerts/alertmanager", {"alerts": [alert(0, get_utc_now())]})
+    site.post("/api/alerts/alertmanager", {"alerts": [build_alert(0, get_utc_now())]})
     wait_until(lambda: count(site, _FINISHED) == 1, PATIENCE, "the investigation")
     assert outcomes(site, leader, "delivered") == 1
     diagnoses = "SELECT count(*) FROM ledger_events WHERE kind = 'diagnosis.made' AND payload NOT LIKE '%shop.log%'"
