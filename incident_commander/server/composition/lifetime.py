@@ -31,6 +31,7 @@ from ..process import ensure_installation_id
 from . import optional, spreading
 from .commander import Commander
 from .idling import OTHERS_SECONDS, IdleWatch
+from .warm_up import prepare_diagnosis
 
 TIDY_SECONDS = 1.0
 """How often alerts are expired, demo simulations are advanced and missing workflows are started."""
@@ -83,6 +84,7 @@ async def open_worker(commander: Commander, *, wait: bool = True) -> AsyncIterat
             *optional.create_part_watch_jobs(commander),
             partial(optional.check_new_sources, commander),
             commander.lost_alerts.run,
+            prepare_diagnosis,
             lambda: commander.notifications.stand_by(lambda: leadership.leads),
             lambda: commander.notifications.reload(lambda: leadership.leads),
         ]
