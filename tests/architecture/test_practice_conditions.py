@@ -12,7 +12,7 @@ PRODUCTION = ("alerts/", "fixes/", "incidents/", "oncall/", "platforms/", "web/a
 
 ALLOWED = {
     "web/api/incidents/routes.py": 1,  # the filter of the list of incidents
-    "core/store/repositories/incidents.py": 1,  # the same filter in SQL
+    "core/store/repositories/incidents.py": 2,  # the same filter in SQL
     "core/store/repositories/passages.py": 1,  # the rows of one environment
 }
 

@@ -12,7 +12,7 @@ import httpx
 import pytest
 from sqlalchemy import Engine, event
 
-from incident_commander.bench.history.copying import build_store_settings, copy_incidents, spread_evenly
+from incident_commander.bench.history.copying import build_store_settings, copy_incidents, list_even_times
 from incident_commander.bench.history.originals import ALERT_ENDPOINT, build_alert_request, record_originals
 from incident_commander.core.base import get_utc_now
 from incident_commander.core.configuration.secret_key import build_database
@@ -35,12 +35,12 @@ LIMITS = {
     "incidents.impact.assessor._OVERLAPPING": FEW,
     "web.views.dashboard.loading.AGENT_RUNS": FEW,
     "web.views.pages.loading.AGENT_RUNS": FEW,
-    "incidents.insights.follow_ups.MAX_INCIDENTS_PER_COMMAND": 1,
+    "incidents.insights.follow_ups.MAX_INCIDENTS_PER_COMMAND": 0,
     "core.store.ledger._LATEST_INCIDENTS": 4,
 }
 """The limits on how many rows are read, lowered so that both stores reach them."""
 ROUTES = (
-    "/health", "/health/ready", "/metrics", "/api/incidents", "/api/incidents?practice=false&status=closed", "/api/results",
+    "/health", "/health/ready", "/metrics", "/api/incidents", "/api/incidents?practice=false&status=closed",
     "/api/on-call", "/api/risks",
 )  # fmt: skip
 LIMITED = ("service-0",)
@@ -80,7 +80,7 @@ def list_addresses(incident_id: str) -> Iterator[PageAddress]:
     yield PageAddress("list", within=LIMITED)
 
 
-async def use_store(data_dir: Path) -> Counter[str]:
+async def use_store(data_dir: Path, incidents: int) -> Counter[str]:
     """Start a server, which runs each timer once, open every page, and let an alert open an incident."""
     with count_instructions() as instructions:
         async with open_worker(build_commander(build_store_settings(data_dir))) as commander:
@@ -89,6 +89,7 @@ async def use_store(data_dir: Path) -> Counter[str]:
             async with httpx.AsyncClient(transport=transport, base_url="http://localhost") as client:
                 for route in ROUTES:
                     assert (await client.get(route)).is_success
+                assert (await client.get("/api/results?window=all")).json()["live"]["incidents"] == incidents
                 (await client.post(ALERT_ENDPOINT, json=build_alert_request([0], get_utc_now()))).raise_for_status()
             async with commander.database.read() as unit:
                 (opened,) = await unit.incidents.unfinished()
@@ -112,11 +113,11 @@ async def test_ten_times_the_history_makes_no_statement_do_more_work(tmp_path: P
         monkeypatch.setattr(f"incident_commander.{name}", limit)
     await record_originals(tmp_path / "originals", with_telemetry=False)
     now, work = get_utc_now(), {}
-    recent = spread_evenly(RECENT, now - timedelta(days=6), now - timedelta(hours=2))
+    recent = list_even_times(RECENT, now - timedelta(days=6), now - timedelta(hours=2))
     for count in (FEW, MANY):
-        old = spread_evenly(count, now - timedelta(days=300), now - timedelta(days=290))
+        old = list_even_times(count, now - timedelta(days=300), now - timedelta(days=290))
         await copy_incidents(tmp_path / "originals", tmp_path / str(count), [*old, *recent])
-        work[count] = await use_store(tmp_path / str(count))
+        work[count] = await use_store(tmp_path / str(count), count + RECENT)
 
     grown = {
         statement: (work[FEW][statement], instructions)

@@ -24,6 +24,7 @@ from incident_commander.core.store.upkeep.checkpoint import move_checkpoint
 from incident_commander.incidents.follow_up import note_missing_postmortems
 from incident_commander.incidents.impact.history import FACTS_CHECKPOINT
 from incident_commander.incidents.impact.results import LedgerResults
+from incident_commander.incidents.learning.memory import LocalMemory
 from incident_commander.server.operating.remasking import mask_earlier_texts
 
 DATABASE_FILE = "incident-commander.db"
@@ -48,7 +49,7 @@ def build_store_settings(data_dir: Path) -> Settings:
     return Settings.model_construct().model_copy(update={"data_dir": data_dir})
 
 
-def spread_evenly(count: int, start: datetime, end: datetime) -> list[datetime]:
+def list_even_times(count: int, start: datetime, end: datetime) -> list[datetime]:
     """Return `count` times, of which the first is `start` and the last is before `end`."""
     return [start + (end - start) * number / count for number in range(count)]
 
@@ -72,6 +73,7 @@ async def copy_incidents(originals_dir: Path, data_dir: Path, opened_at: Sequenc
         await move_checkpoint(database, chain.position)
         await mask_earlier_texts(database)
         await note_missing_postmortems(database)
+        await LocalMemory(database, settings.memory).store_totals()
         await LedgerResults(database).count_all(store=True)
     finally:
         await database.close()
@@ -165,6 +167,7 @@ def _fill(
             elif table == _FACTS:
                 row["document"] = to_json(json.loads(row["document"]) | sequences).decode()
             _insert(store, table, row)
+    store.execute(f"INSERT INTO day_totals (day) SELECT DISTINCT date(counted_at) || ' 00:00:00.000000' FROM {_FACTS}")
     _insert(store, "ledger_head", chain.sign_head())
     _insert(store, "named_values", {"name": FACTS_CHECKPOINT.name, "document": json.dumps({"sequence": chain.events})})
     store.commit()

@@ -21,7 +21,7 @@ from ..pauses.timing import GIVE_UP_SECONDS, measure_longest_pause
 from ..performance.browser_tab import Tab
 from ..performance.served import WITHOUT_PAGES
 from ..process_group import wait_until
-from .copying import DATABASE_FILE, copy_incidents, spread_evenly
+from .copying import DATABASE_FILE, copy_incidents, list_even_times
 from .originals import ALERT_ENDPOINT, SEVERITIES, build_alert_request, record_originals
 
 FEW_INCIDENTS = 200
@@ -70,7 +70,7 @@ def _ensure_store(folder: Path, incidents: int) -> Path:
         unfinished.rename(originals)
     if not store.exists():
         now = get_utc_now()
-        asyncio.run(copy_incidents(originals, unfinished, spread_evenly(incidents, now - _YEAR, now - _QUIET)))
+        asyncio.run(copy_incidents(originals, unfinished, list_even_times(incidents, now - _YEAR, now - _QUIET)))
         unfinished.rename(store)
     return store.resolve()
 

@@ -291,6 +291,16 @@ class Ledger:
             query = query.where(col(EventRow.payload).contains(containing, autoescape=True))
         return await self._read(query)
 
+    async def list_newest_sequences(self, kind: EventKind, limit: int) -> Sequence[int]:
+        """Return the sequence numbers of at most `limit` events of a kind, newest first."""
+        await self.flush()
+        query = select(_TABLE.c.sequence).where(_TABLE.c.kind == kind).order_by(_TABLE.c.sequence.desc())
+        return (await self._session.scalars(query.limit(limit))).all()
+
+    async def with_sequences(self, sequences: Sequence[int]) -> tuple[Event, ...]:
+        """Return the events with up to a few hundred sequence numbers, in any order."""
+        return await self._read(select(*_COLUMNS).where(_TABLE.c.sequence.in_(sequences)))
+
     async def of_kinds(self, kinds: Sequence[EventKind]) -> tuple[Event, ...]:
         """Return all events of these kinds, oldest first."""
         query = select(*_COLUMNS).where(col(EventRow.kind).in_(kinds)).order_by(col(EventRow.sequence))

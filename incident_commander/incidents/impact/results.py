@@ -23,7 +23,7 @@ from .history import StoredHistory
 from .model_record import ModelRecord, compute_model_records
 from .periods import Period
 from .selection import TeamScope, Within, select_incidents
-from .totals import LONGEST_OUTAGES, OLDEST_OPEN, IncidentTotals, TimeTotals, combine_totals
+from .totals import OPEN_BY_AGE, OUTAGES_BY_LENGTH, IncidentTotals, TimeTotals, combine_totals
 from .trends import HOURLY_SPAN, Step, compute_trend_steps, sum_by_time
 
 STORE_SECONDS = 5.0
@@ -387,14 +387,14 @@ def _environment(
         open=counts.incidents - counts.ended,
         figures=figures,
         most_expensive=list_ranked(amounts),
-        oldest_open=list_ranked(OLDEST_OPEN),
+        oldest_open=list_ranked(OPEN_BY_AGE),
         outages=counts.outages,
         dismissed=counts.dismissed,
         cleared_outages=counts.cleared_outages,
         has_run_fix=counts.with_fix > 0,
         measuring_since=totals.measuring_since,
         estimable=counts.estimable,
-        longest_outages=list_ranked(LONGEST_OUTAGES),
+        longest_outages=list_ranked(OUTAGES_BY_LENGTH),
     )
 
 

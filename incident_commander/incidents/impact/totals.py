@@ -29,7 +29,7 @@ DURATIONS: dict[str, Callable[[IncidentFacts], float | None]] = {
     "time_to_person": lambda facts: facts.escalation_seconds,
 }
 """The seconds that an incident adds to each mean duration, by the figure's key. None means that it does not count."""
-LONGEST_OUTAGES, OLDEST_OPEN = "longest", "open"
+OUTAGES_BY_LENGTH, OPEN_BY_AGE = "longest", "open"
 """The names of two rankings. Those of the most expensive incidents are named after their `Amounts`."""
 _EPOCH, _MICROSECOND = datetime(1970, 1, 1, tzinfo=UTC), timedelta(microseconds=1)
 
@@ -250,12 +250,12 @@ def _rank_incidents(incidents: Sequence[IncidentFacts]) -> dict[str, list[Ranked
 def _score(facts: IncidentFacts) -> dict[str, tuple[Decimal, ...]]:
     """Return an incident's score in each ranking that it takes part in."""
     if facts.ended_at is None:
-        return {OLDEST_OPEN: (Decimal(facts.is_outage),)}  # Outages are listed before warnings.
+        return {OPEN_BY_AGE: (Decimal(facts.is_outage),)}  # Outages are listed before warnings.
     scores: dict[str, tuple[Decimal, ...]] = {
         amounts: tuple(cost) for amounts in get_args(Amounts) if (cost := facts.cost(amounts))
     }
     if facts.is_outage:
-        scores[LONGEST_OUTAGES] = (Decimal((facts.ended_at - facts.began_at) // _MICROSECOND),)
+        scores[OUTAGES_BY_LENGTH] = (Decimal((facts.ended_at - facts.began_at) // _MICROSECOND),)
     return scores
 
 

@@ -8,6 +8,8 @@ import asyncio
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, datetime
 
+from pydantic import BaseModel
+
 from incident_commander.core.alert import Alert
 from incident_commander.core.base import IncidentId, RunId, Value
 from incident_commander.core.diagnosis.findings import Diagnosis, Hypothesis
@@ -36,11 +38,13 @@ from incident_commander.core.privacy.concealment import conceal_memory
 from incident_commander.core.privacy.log_access import limit_logs_to
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.keys import ValueKey
 from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.missing_data import describe_missing_data
 from incident_commander.core.texts.titles import format_capitalised_title
 from incident_commander.core.traits import World, get_environment_traits
+from incident_commander.core.utilities.time_slices import iterate_in_time_slices
 from incident_commander.diagnosis.learning import similar_incidents as recollection
 from incident_commander.diagnosis.learning.track_record import (
     Calibration,
@@ -89,6 +93,18 @@ class Learned(Value):
     latest: tuple[Memory, ...]
 
 
+class _StoredSummary(BaseModel):
+    """What was learned up to an event, without the latest incidents."""
+
+    sequence: int
+    learned: tuple[Learned, ...]
+
+
+_SUMMARY = ValueKey("memory summary", _StoredSummary)
+_EVENTS_AT_ONCE = 20
+"""How many remembered incidents are read before other tasks may run. This takes about ten milliseconds."""
+
+
 class LocalMemory:
     """Memory stored in the ledger. Outcomes of real incidents are also indexed for text search.
 
@@ -102,6 +118,7 @@ class LocalMemory:
         self.mode = mode
         self._database = database
         self._read: tuple[int, tuple[Memory, ...], tuple[Remembered, ...]] = (0, (), ())
+        self._parsed: dict[int, Remembered] = {}
 
     async def remember(self, outcome: Remembered) -> None:
         if self.mode == "off":
@@ -134,6 +151,27 @@ class LocalMemory:
         summaries = (_summarise_memories(world, self.mode, held, forgotten) for world in WORLDS)
         return tuple(learned.updated({"latest": tuple(map(conceal_memory, learned.latest))}) for learned in summaries)
 
+    async def load_totals(self) -> tuple[Learned, ...]:
+        """Return the result of `summarise_memories` without `latest`. It is fast if the leader has stored it."""
+        summary, _ = await self._load_summary()
+        return tuple(learned.updated({"mode": self.mode}) for learned in summary.learned)
+
+    async def store_totals(self) -> None:
+        """Store the result of `load_totals` if it has changed."""
+        summary, is_stored = await self._load_summary()
+        if not is_stored:
+            async with self._database.write() as unit:
+                await unit.values.put(_SUMMARY, summary)
+
+    async def _load_summary(self) -> tuple[_StoredSummary, bool]:
+        """Return the current summary, and whether it needs no storing."""
+        async with self._database.read() as unit:
+            sequence, stored = await unit.ledger.last_of_kinds(_KINDS), await unit.values.get(_SUMMARY)
+        if stored and stored.sequence == sequence:
+            return stored, True
+        totals = tuple(learned.updated({"latest": ()}) for learned in await self.summarise_memories())
+        return _StoredSummary(sequence=sequence, learned=totals), sequence == 0
+
     async def correct(self, incident_id: IncidentId, cause: Cause | None, by: str, reason: str) -> Memory:
         """Correct the cause of an incident. The correction takes precedence over the diagnosis.
 
@@ -149,7 +187,7 @@ class LocalMemory:
         _require_name_and_reason(by, reason)
         correction = Correction(incident_id=incident_id, cause=cause, by=by, reason=reason, at=datetime.now(UTC))
         async with self._database.write() as unit:
-            remembered = await _require(unit, incident_id)
+            remembered = await _require(unit, incident_id, self._parsed)
             if get_environment_traits(remembered.run).learns:
                 await _label(unit, correction)
             await record_manual_change(unit, INSTALLATION, "memory.corrected", by, correction.model_dump(mode="json"))
@@ -167,7 +205,7 @@ class LocalMemory:
         _require_name_and_reason(by, reason)
         forgetting = Forgetting(incident_id=incident_id, by=by, reason=reason, at=datetime.now(UTC))
         async with self._database.write() as unit:
-            await _require(unit, incident_id)
+            await _require(unit, incident_id, self._parsed)
             await withdraw_label(unit, incident_id, by, reason)
             await record_manual_change(unit, INSTALLATION, "memory.forgotten", by, forgetting.model_dump(mode="json"))
             await unit.outcomes.forget(incident_id)
@@ -186,7 +224,7 @@ class LocalMemory:
             version = await unit.ledger.last_of_kinds(_KINDS)
             if version != self._read[0]:
                 with limit_logs_to(None):  # all readers and the investigations share the cache
-                    self._read = (version, *await _read_memories(unit))
+                    self._read = (version, *await _read_memories(unit, self._parsed))
         return self._read[1], self._read[2]
 
 
@@ -349,18 +387,32 @@ async def _label(unit: Unit, said: Correction) -> None:
     await label_cause(unit, record, build_stated_faults(said.cause), said.by, said.reason)
 
 
-async def _read_memories(unit: Unit) -> tuple[tuple[Memory, ...], tuple[Remembered, ...]]:
-    newest = await unit.ledger.recent("outcome.remembered", MAX_REMEMBERED_INCIDENTS)
+async def _read_remembered(unit: Unit, parsed: dict[int, Remembered]) -> list[Remembered]:
+    """Return the newest remembered incidents, oldest first. `parsed` keeps them for the next call, by sequence."""
+    sequences = await unit.ledger.list_newest_sequences("outcome.remembered", MAX_REMEMBERED_INCIDENTS)
+    remembered = {sequence: parsed[sequence] for sequence in sequences if sequence in parsed}
+    missing = [sequence for sequence in sequences if sequence not in remembered]
+    async for start in iterate_in_time_slices(range(0, len(missing), _EVENTS_AT_ONCE)):
+        for event in await unit.ledger.with_sequences(missing[start : start + _EVENTS_AT_ONCE]):
+            remembered[event.sequence] = Remembered.model_validate(event.payload)
+    parsed.clear()
+    parsed.update(remembered)
+    return [remembered[sequence] for sequence in sorted(remembered)]
+
+
+async def _read_memories(
+    unit: Unit, parsed: dict[int, Remembered]
+) -> tuple[tuple[Memory, ...], tuple[Remembered, ...]]:
+    all_of_them = await _read_remembered(unit, parsed)
     corrected, gone = await read_memory_corrections(unit)
-    all_of_them = [Remembered.model_validate(event.payload) for event in reversed(newest)]
     held = tuple(
         Memory(remembered=each, correction=corrected.get(each.id)) for each in all_of_them if each.id not in gone
     )
     return held, tuple(each for each in all_of_them if each.id in gone)
 
 
-async def _require(unit: Unit, incident_id: IncidentId) -> Remembered:
-    held, forgotten = await _read_memories(unit)
+async def _require(unit: Unit, incident_id: IncidentId, parsed: dict[int, Remembered]) -> Remembered:
+    held, forgotten = await _read_memories(unit, parsed)
     if any(each.id == incident_id for each in forgotten):
         raise NotRemembered(f"incident {incident_id!r} was forgotten, so it cannot be corrected or forgotten again")
     found = next((each.remembered for each in held if each.remembered.id == incident_id), None)

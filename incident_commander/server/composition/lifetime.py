@@ -129,6 +129,7 @@ async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[N
             lambda: commander.reloader.loaded.settings.find_file("costs"),
         ),
         every(STORE_SECONDS, partial(commander.operations.results.count_all, store=True)),
+        every(STORE_SECONDS, commander.operations.memory.store_totals),
         create_periodic_job(NOTE_POSTMORTEMS_SECONDS, partial(note_missing_postmortems, commander.database)),
         commander.notifications.run,
         every(notices.LOOK_SECONDS, commander.operations.absences.look),

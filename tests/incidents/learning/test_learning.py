@@ -160,8 +160,10 @@ async def test_memory_and_the_weights_follow_the_same_correction(tmp_path: Path)
         await learning.correct(ONE, ORDERS, "Ada")
         await memory.remember(remembered(ONE))
         assert (await memory.summarise_memories())[0].latest[0].cause == ORDERS
+        await memory.store_totals()
+        assert (await memory.load_totals())[0].corrected == 1
         await learning.withdraw(ONE, "Ada")
-        assert (await memory.summarise_memories())[0].corrected == 0
+        assert (await memory.summarise_memories())[0].corrected == (await memory.load_totals())[0].corrected == 0
         await memory.correct(ONE, ORDERS, "Ada", "the release broke it")
         assert await local(learning)
         await memory.forget(ONE, "Ada", "a drill")

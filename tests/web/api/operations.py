@@ -37,6 +37,7 @@ READS = {
     "faults.list_active",
     "learning.fit_weights",
     "memory.summarise_memories",
+    "memory.load_totals",
     "quarantine.list_active",
     "risks.list_risks",
     "risks.sources",
@@ -86,7 +87,7 @@ class MockedOperations(Operations):
         self.trust.report.return_value = None
         self.faults.list_active.return_value = {"diagnosis": "lie"}
         self.quarantine.list_active.return_value = (quarantined(),)
-        self.memory.summarise_memories.return_value = learned()
+        self.memory.summarise_memories.return_value = self.memory.load_totals.return_value = learned()
         self.learning.fit_weights.return_value = LocalWeights()
         learning = self.learning
         for labels in (learning.confirm, learning.confirm_model, learning.correct, learning.withdraw):

@@ -190,7 +190,7 @@ class Dashboard:
             runs = await unit.ledger.recent("agent.ran", AGENT_RUNS)
             real = await unit.incidents.any_real()
             recalls = await unit.ledger.recent("memory.recalled", _RECALLS)
-        usage, learned = await operations.usage.report(), await operations.memory.summarise_memories()
+        usage, learned = await operations.usage.report(), await operations.memory.load_totals()
         work = AiWork(operations.ai_services, operations.paused_ai_services(), usage, learned, runs, recalls)
         return OpsView(
             key_figures=await build_key_figures(operations.results, now, is_demo=not real, shown=shown),
