@@ -75,8 +75,8 @@ def list_addresses(incident_id: str) -> Iterator[PageAddress]:
     for tab in ("", "investigate", "timeline", "postmortem"):
         yield PageAddress.of(f"/ops/incidents/{incident_id}", {"tab": tab})
     for window in ("7d", "30d", "all"):
-        yield from (PageAddress.of("/ops/insights", {"tab": tab, "window": window}) for tab in ("results", "report"))
-    yield PageAddress.of("/ops/insights", {})
+        yield PageAddress.of("/ops/insights", {"tab": "results", "window": window})
+    yield from (PageAddress.of("/ops/insights", {"tab": tab}) for tab in ("overview", "report"))
     yield PageAddress("list", within=LIMITED)
 
 

@@ -9,6 +9,7 @@ import time
 from collections import defaultdict
 from collections.abc import Iterator
 from datetime import datetime, timedelta
+from functools import partial
 from pathlib import Path
 from statistics import median
 from typing import NamedTuple
@@ -26,7 +27,7 @@ from .originals import ALERT_ENDPOINT, SEVERITIES, build_alert_request, record_o
 
 FEW_INCIDENTS = 200
 MAX_RATIO = 1.5
-MIN_DUE_INCIDENTS = 50
+MIN_DUE_INCIDENTS = 100
 """How many incidents retention archives while the pauses are measured. They are then missing from a reused store."""
 _YEAR = timedelta(days=365)
 _QUIET = timedelta(hours=2)
@@ -59,7 +60,7 @@ def measure_history(incidents: int, folder: Path, runs: int) -> list[BenchmarkFi
         for store, own in costs.items():
             _measure_once(store, own, with_alerts=run == runs - 1)
     figures = [_compare(name, costs[few][name], costs[many][name], incidents) for name in (_START, _OPS, _ALERT)]
-    return [*figures, _measure_retention(many)]
+    return [*figures, *_measure_retention(many)]
 
 
 def _ensure_store(folder: Path, incidents: int) -> Path:
@@ -122,16 +123,22 @@ def _compare(name: str, few: list[_Cost], many: list[_Cost], incidents: int) -> 
     return build_figure(title, "median", [ratio], "times", MAX_RATIO, detail).updated({"samples": len(many)})
 
 
-def _measure_retention(store: Path) -> BenchmarkFigure:
-    last_due = _find_end(store, MIN_DUE_INCIDENTS)
+def _measure_retention(store: Path) -> list[BenchmarkFigure]:
+    """Measure the pauses until the first incident has been archived, while the server is still starting, and then."""
+    stages = {
+        "longest pause from the start until retention deletes": _find_end(store, 1),
+        "longest pause while incidents are archived": _find_end(store, MIN_DUE_INCIDENTS),
+    }
 
-    async def wait_for_archive() -> None:
-        await asyncio.to_thread(wait_until, lambda: _find_end(store, 1) > last_due, GIVE_UP_SECONDS, "the archives")
+    def wait_for_removal(ended_at: datetime) -> None:
+        wait_until(lambda: _find_end(store, 1) > ended_at, GIVE_UP_SECONDS, "the archiving")
 
-    with _serve(store, IC_RETENTION_DAYS=str((get_utc_now() - last_due - _QUIET).days)) as (_, worker):
-        return asyncio.run(
-            measure_longest_pause(worker, "longest pause while incidents are archived", wait_for_archive)
-        )
+    days = (get_utc_now() - max(stages.values()) - _QUIET).days
+    with _serve(store, IC_RETENTION_DAYS=str(days)) as (_, worker):
+        return [
+            asyncio.run(measure_longest_pause(worker, name, partial(asyncio.to_thread, wait_for_removal, ended_at)))
+            for name, ended_at in stages.items()
+        ]
 
 
 def _find_end(store: Path, place: int) -> datetime:

@@ -279,7 +279,7 @@ def _find_span(facts: IncidentFacts) -> tuple[int, int | None]:
 
 def _add(parts: Sequence[_Sum]) -> _Sum:
     """Add up each field of one or more tuples."""
-    return parts[0]._make(map(sum, zip(*parts, strict=True)))
+    return type(parts[0])(*(sum(values) for values in zip(*parts, strict=True)))
 
 
 def _combine_by_key(parts: Iterable[Mapping[K, V]], combine: Callable[[Sequence[V]], V]) -> dict[K, V]:

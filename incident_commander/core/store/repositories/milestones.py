@@ -178,7 +178,8 @@ class Milestones(Repository):
     async def find_outdated_day(self, before: datetime) -> datetime | None:
         """Return the newest day that began before a time, and whose totals are outdated."""
         query = select(func.max(_DAYS.c.day)).where(_DAYS.c.document.is_(None), _DAYS.c.day < before)
-        return (await self._session.execute(query)).scalar_one()
+        day: datetime | None = await self._session.scalar(query)
+        return day
 
     async def put_day_totals(self, day: datetime, document: str, incidents: int) -> bool:
         """Store a day's totals. Return False instead if the number of its facts is no longer `incidents`."""
