@@ -58,11 +58,14 @@ def receiver():
 
 async def until_resting(serving):
     """Wait until the worker is idle, and its jobs have taken their last turn."""
-    await until(lambda: serving.database.activity.is_idle)
-    turns = serving.database.activity.repeat(0.3)
-    await anext(turns)
-    with pytest.raises(TimeoutError):
-        await asyncio.wait_for(anext(turns), 0.5)
+    activity = serving.database.activity
+
+    async def stays_idle():
+        waiting = asyncio.create_task(activity.wait_while_idle())
+        await asyncio.wait([waiting], timeout=0.5)
+        return waiting.cancel()
+
+    await until(stays_idle)
 
 
 async def has_incident(serving):
