@@ -31,8 +31,9 @@ schedules.shop.layers = [{{ people = ["Ana"], rotation = "weekly", start = 2026-
 routes = [{{ notify = "shop" }}]
 """
 STYLE = """
-body { margin: 0; padding: 24px; display: flex; gap: 24px; background: #eef1f6; font: 600 19px system-ui; color: #1b2330 }
-figure { margin: 0; width: 390px } figcaption { margin-bottom: 12px; text-align: center }
+body { margin: 0; padding: 24px; display: flex; gap: 24px; background: #eef1f6 }
+figure { margin: 0; width: 390px }
+figcaption { margin-bottom: 12px; text-align: center; font: 600 19px system-ui; color: #1b2330 }
 img { display: block; width: 100%; border-radius: 18px; box-shadow: 0 2px 12px #1b233033 }
 """
 
