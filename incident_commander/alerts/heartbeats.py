@@ -169,7 +169,6 @@ def _build_stopped_alert(heartbeat: Heartbeat, now: datetime) -> Alert:
 
 
 @lru_cache(maxsize=256)
-@lru_cache(maxsize=256)
 def _is_constant(generator_url: str) -> bool:
     url = unquote_plus(generator_url)
     return any(f"expr={expression}" in url for expression in heartbeat_reading().expressions)
