@@ -5,7 +5,9 @@ an older copy, or rewritten by somebody who has the ledger key. Neither change c
 """
 
 import gzip
+from bisect import bisect_right
 from collections.abc import Mapping, Sequence
+from operator import attrgetter
 
 from pydantic import AliasPath, BaseModel, Field
 
@@ -13,6 +15,7 @@ from incident_commander.core.aws.sdk import Aws, Pascal
 from incident_commander.core.base import encode_canonical_json
 from incident_commander.core.event import Event
 from incident_commander.core.store import Database
+from incident_commander.core.store.chain import ArchivedRange
 
 PERMISSIONS = ("dynamodb:PutItem", "dynamodb:Query")
 PAGE = 500
@@ -45,6 +48,7 @@ class LedgerMirror:
     def __init__(self, aws: Aws, database: Database, table: str, series: int) -> None:
         self._aws, self._database, self._table = aws, database, table
         self._series = {"N": str(series)}
+        self._gaps: list[ArchivedRange] = []
 
     async def copy(self) -> None:
         """Copy the new events in order, so that any worker can resume from the last copied event."""
@@ -70,19 +74,27 @@ class LedgerMirror:
         return last
 
     async def _compare(self, copies: Sequence[_Copy], after: int) -> None:
+        copied = {each.sequence: each.hash for each in copies}
         async with self._database.read() as unit:
             events = await unit.ledger.after(after, len(copies))
-            gaps = [gap for archived in await unit.ledger.archives() for gap in archived.gaps]
-        stored = {event.sequence: event.hash for event in events if event.sequence <= copies[-1].sequence}
-        copied = {each.sequence: each.hash for each in copies}
+            stored = {event.sequence: event.hash for event in events if event.sequence <= copies[-1].sequence}
+            # Each archived incident has a record, so reading them all takes seconds.
+            if not all(map(self._is_archived, copied.keys() - stored.keys())):
+                records = await unit.ledger.archives(after)
+                self._gaps = sorted(gap for record in records for gap in record.gaps)
         for sequence in sorted(stored.keys() | copied.keys()):
             if sequence not in copied:
                 raise MirrorDiffers(sequence, "is missing from the mirror")
             if sequence not in stored:
-                if not any(gap.first <= sequence <= gap.last for gap in gaps):
+                if not self._is_archived(sequence):
                     raise MirrorDiffers(sequence, "is in the mirror, but not in the database")
             elif stored[sequence] != copied[sequence]:
                 raise MirrorDiffers(sequence, "differs from its copy in the mirror")
+
+    def _is_archived(self, sequence: int) -> bool:
+        """Return whether an event lies in one of the gaps that were last read."""
+        place = bisect_right(self._gaps, sequence, key=attrgetter("first"))
+        return place > 0 and sequence <= self._gaps[place - 1].last
 
     async def _query(self, after: int, **options: object) -> tuple[_Copy, ...]:
         query = {

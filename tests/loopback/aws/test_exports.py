@@ -6,6 +6,7 @@ import hashlib
 import json
 import random
 from functools import partial
+from unittest.mock import patch
 from uuid import uuid4
 
 import pytest
@@ -14,6 +15,7 @@ from incident_commander.core.aws.sdk import NoAnswer, Rejected
 from incident_commander.core.configuration.secret_key import build_database
 from incident_commander.core.impact import Range
 from incident_commander.core.settings import Settings
+from incident_commander.core.store.ledger import Ledger
 from incident_commander.server.operating import exports, mirror, retention
 from incident_commander.server.operating.cloudwatch.definitions import (
     build_cloudwatch_alarms,
@@ -146,6 +148,8 @@ def test_verify_accepts_archived_events_and_reports_a_removed_copy(aws, table, m
         await LedgerMirror(aws, database, table, 1).copy()
         assert await retention.archive_incidents(Settings(), database, retention.compute_cutoff(-36_500))
         await LedgerMirror(aws, database, table, 1).copy()
+        with patch.object(Ledger, "archives", side_effect=AssertionError("the records of archives were read")):
+            await LedgerMirror(aws, database, table, 1).copy()
         await database.close()
 
     run(capsys, "migrate")
