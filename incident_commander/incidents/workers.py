@@ -181,7 +181,12 @@ class Workers:
                 initializer=_initialise,
                 initargs=(self._patient,),
             )
-        result = await asyncio.wrap_future(self._pool.submit(_time_call, partial(function, *args, **kwargs)))
+        running = self._pool.submit(_time_call, partial(function, *args, **kwargs))
+        # When a worker dies, the pool terminates the others, which ignore SIGTERM. From Python 3.12 on, it waits for
+        # them while it holds a lock, so the next call would block the event loop for ever.
+        for worker in tuple(self._pool._processes.values()):
+            worker.terminate = worker.kill  # type: ignore[method-assign]
+        result = await asyncio.wrap_future(running)
         self._is_ready = self._pool is not None
         return result
 

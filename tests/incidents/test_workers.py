@@ -64,6 +64,23 @@ async def test_a_computation_whose_worker_died_is_begun_again(tmp_path: Path) ->
         workers.close()
 
 
+def meet_another_worker(folder: Path) -> int:
+    (folder / str(os.getpid())).touch()
+    while len(list(folder.iterdir())) < 2:
+        time.sleep(0.01)
+    return os.getpid()
+
+
+async def test_the_death_of_a_worker_ends_the_others_so_that_the_next_call_cannot_block(tmp_path: Path) -> None:
+    workers = Workers(2)
+    try:
+        first, second = await asyncio.gather(*(workers.run(meet_another_worker, tmp_path) for _ in range(2)))
+        os.kill(first.value, signal.SIGKILL)
+        await until_gone(second.value)
+    finally:
+        workers.close()
+
+
 async def test_closed_workers_end_in_the_middle_of_their_work_and_are_not_started_again() -> None:
     workers = Workers(1)
     pid = (await workers.run(pid_of_worker)).value
