@@ -21,6 +21,8 @@ REST_SECONDS = 30.0
 """How often an idle worker checks whether something will soon be due."""
 LOOK_AHEAD = timedelta(seconds=REST_SECONDS + 10)
 """How long before a deadline a worker wakes up at the earliest. The margin allows for a slow check."""
+MAX_UNWATCHED_SECONDS = 1.0
+"""How long a worker stays idle without reading the mark, for example because slow reports hold all connections."""
 MAX_CLOCK_DRIFT_SECONDS = 1.0
 """A larger step of the time of day means that the clock was set, or that the machine was suspended."""
 
@@ -34,6 +36,7 @@ class IdleWatch:
         self._mark: Hashable = None
         self._file_states: Hashable = None
         self._clock_offset = 0.0
+        self._alarm: asyncio.TimerHandle | None = None
 
     async def run(self) -> None:
         """Watch the database and the clock until cancelled. The worker can be idle only while this runs."""
@@ -48,6 +51,7 @@ class IdleWatch:
                 else:
                     await asyncio.sleep(AWAKE_SECONDS)
         finally:
+            self._cancel_alarm()
             self._activity.wake()
 
     async def look_at_files(self) -> None:
@@ -61,6 +65,7 @@ class IdleWatch:
         ends_at = time.monotonic() + REST_SECONDS
         async with self._database.open_change_mark() as read_mark:
             self._activity.rest()
+            self._set_alarm()
             while self._activity.is_idle and time.monotonic() < ends_at:
                 await self._note_changes(read_mark)
                 if self._activity.is_idle:
@@ -73,6 +78,17 @@ class IdleWatch:
         if mark != self._mark or abs(clock_offset - self._clock_offset) > MAX_CLOCK_DRIFT_SECONDS:
             self._activity.wake()
         self._mark, self._clock_offset = mark, clock_offset
+        self._set_alarm()
+
+    def _set_alarm(self) -> None:
+        """Wake an idle worker unless the mark is read again in time. Its jobs then look for alerts themselves."""
+        self._cancel_alarm()
+        if self._activity.is_idle:
+            self._alarm = asyncio.get_running_loop().call_later(MAX_UNWATCHED_SECONDS, self._activity.wake)
+
+    def _cancel_alarm(self) -> None:
+        if self._alarm is not None:
+            self._alarm.cancel()
 
     async def _has_work_soon(self) -> bool:
         now, routing = self._database.now(), self._commander.notifications.routing

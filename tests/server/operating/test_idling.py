@@ -1,6 +1,7 @@
 """An idle worker stops polling, and still notices every change and every deadline."""
 
 import asyncio
+from contextlib import asynccontextmanager
 from datetime import timedelta
 from functools import partial
 
@@ -43,6 +44,7 @@ def patch(monkeypatch):
     for name in (
         "core.utilities.activity.SLOW_POLL_SECONDS",
         "server.composition.idling.REST_SECONDS",
+        "server.composition.idling.MAX_UNWATCHED_SECONDS",
         "oncall.decisions.watcher.IDLE_TICK_SECONDS",
     ):
         patch(name, 3600)
@@ -103,6 +105,25 @@ async def test_an_idle_leader_pages_for_an_alert_that_another_process_accepted(h
     received, url = receiver
     async with commander(home, notify_urls=[url]) as serving:
         await until_resting(serving)
+        await post_to_another_process(serving)
+        await until(lambda: received)
+
+
+async def test_an_idle_leader_pages_while_its_watch_waits_for_a_connection(tmp_path, receiver, patch, monkeypatch):
+    received, url = receiver
+    patch("server.composition.idling.REST_SECONDS", 0.1)
+    patch("server.composition.idling.MAX_UNWATCHED_SECONDS", 1)
+    is_waiting = asyncio.Event()
+
+    @asynccontextmanager
+    async def wait_for_connection():
+        is_waiting.set()
+        yield await asyncio.Future()
+
+    async with commander(sqlite_home(tmp_path), notify_urls=[url]) as serving:
+        await until_resting(serving)
+        monkeypatch.setattr(serving.database, "open_change_mark", wait_for_connection)
+        await is_waiting.wait()
         await post_to_another_process(serving)
         await until(lambda: received)
 
