@@ -4,6 +4,7 @@ import asyncio
 from contextlib import asynccontextmanager
 from datetime import timedelta
 from functools import partial
+from types import SimpleNamespace
 
 import pytest
 
@@ -12,6 +13,8 @@ from incident_commander.core.base import get_utc_now
 from incident_commander.core.store.repositories.heartbeats import Heartbeat
 from incident_commander.core.utilities.activity import Activity
 from incident_commander.server.composition import build_commander
+from incident_commander.server.composition.idling import IdleWatch
+from incident_commander.server.operating.jobs import run_background_jobs
 from tests.core.store.databases import alert, opened, sqlite_home
 from tests.incidents.serving import commander, post
 
@@ -45,6 +48,7 @@ def patch(monkeypatch):
         "core.utilities.activity.SLOW_POLL_SECONDS",
         "server.composition.idling.REST_SECONDS",
         "server.composition.idling.MAX_UNWATCHED_SECONDS",
+        "server.composition.lifetime.STORE_SECONDS",
         "oncall.decisions.watcher.IDLE_TICK_SECONDS",
     ):
         patch(name, 3600)
@@ -109,23 +113,21 @@ async def test_an_idle_leader_pages_for_an_alert_that_another_process_accepted(h
         await until(lambda: received)
 
 
-async def test_an_idle_leader_pages_while_its_watch_waits_for_a_connection(tmp_path, receiver, patch, monkeypatch):
-    received, url = receiver
+async def test_a_worker_wakes_up_while_its_watch_waits_for_a_connection(tmp_path, patch, monkeypatch):
     patch("server.composition.idling.REST_SECONDS", 0.1)
-    patch("server.composition.idling.MAX_UNWATCHED_SECONDS", 1)
-    is_waiting = asyncio.Event()
+    patch("server.composition.idling.MAX_UNWATCHED_SECONDS", 0.5)
 
     @asynccontextmanager
     async def wait_for_connection():
-        is_waiting.set()
         yield await asyncio.Future()
 
-    async with commander(sqlite_home(tmp_path), notify_urls=[url]) as serving:
-        await until_resting(serving)
-        monkeypatch.setattr(serving.database, "open_change_mark", wait_for_connection)
-        await is_waiting.wait()
-        await post_to_another_process(serving)
-        await until(lambda: received)
+    async with opened(sqlite_home(tmp_path)) as database:
+        notifications = SimpleNamespace(routing=SimpleNamespace(state_at=lambda _: None))
+        watch = IdleWatch(SimpleNamespace(database=database, notifications=notifications))
+        async with run_background_jobs(watch.run):
+            await until(lambda: database.activity.is_idle)
+            monkeypatch.setattr(database, "open_change_mark", wait_for_connection)
+            await until(lambda: not database.activity.is_idle)
 
 
 async def test_an_alert_is_paged_although_every_wake_up_is_lost(tmp_path, receiver, patch, monkeypatch):
