@@ -129,14 +129,19 @@ async def test_follow_ups_are_counted_without_loading_all_their_incidents(home: 
 async def test_a_restored_backup_has_the_facts_and_reads_no_old_event(home: Home, tmp_path) -> None:
     async with opened(home) as database:
         await store(database, *build_month()[8:11])
+        pretend_that_november_is_over(database)
         leader = LedgerResults(database)
         await leader.count_all(store=True)
-        facts = await list_facts(leader)
+        facts, results = await list_facts(leader), await leader.of(NOVEMBER)
     dump, restored = io.BytesIO(), Home(url_of(tmp_path / "restored.db"), home.key)
     load_database_dump(restored.url, dump_database(home.url, dump).revision, dump.getvalue().splitlines())
     async with opened(restored) as database:
         with patch.object(Milestones, "between", side_effect=AssertionError("an old event was read")):
             assert await list_facts(LedgerResults(database)) == facts
+        with patch.object(Milestones, "read_facts_between", side_effect=AssertionError("a day's facts were read")):
+            assert await LedgerResults(database).of(NOVEMBER) == results
+        async with database.read() as unit:
+            assert await unit.incidents.count() == len(await unit.incidents.recent(100)) > 0
 
 
 async def test_a_worker_counts_no_event_twice_when_it_loads_facts_that_are_newer_than_its_own(home: Home) -> None:
