@@ -17,6 +17,7 @@ from incident_commander.core.event import Event
 from incident_commander.core.incident import Incident
 from incident_commander.core.record import collect_grouping_reasons
 from incident_commander.core.store import Database
+from incident_commander.core.store.repositories.alerts import MAX_LATEST_COPIES
 from incident_commander.telemetry.unconfigured import NoTelemetry
 
 from ..core.store.databases import opened
@@ -222,6 +223,20 @@ async def test_an_alert_that_fires_again_long_after_its_incident_ended_opens_ano
     _, second = await bench.incidents()
     assert first.id in (await bench.groupings(second))[0]
     assert "new occurrence" in (await bench.groupings(second))[0]
+
+
+async def test_a_noisy_alert_returns_to_an_old_incident_that_a_person_has_reopened(bench: Bench) -> None:
+    for hour in range(MAX_LATEST_COPIES + 1):
+        moment = NOON + (hour + 1) * 60 * MINUTE
+        assert await bench.accept(alert(starts_at=moment)) == ["opened"]
+        await bench.accept(alert(status="resolved", starts_at=moment, ends_at=moment))
+        await bench.end(next(incident for incident in await bench.incidents() if incident.ended_at is None))
+    first = min(await bench.incidents(), key=lambda incident: incident.began_at)
+    async with bench.database.write() as unit:
+        await unit.incidents.update(first.reopened(held_open=True))
+    assert await bench.accept(alert(starts_at=NOON + timedelta(days=1))) == ["resent"]
+    async with bench.database.read() as unit:
+        assert await unit.alerts.any_firing(first.id)
 
 
 async def test_an_alert_that_kept_firing_when_its_incident_ended_does_not_open_another(bench: Bench) -> None:

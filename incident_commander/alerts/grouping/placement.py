@@ -209,7 +209,7 @@ class AlertPlacement:
     async def _fires(self, new: GroupingSubject, known: Sequence[StoredAlert]) -> AlertOutcome:
         alert, before = new.alert, ""
         came_back: tuple[StoredAlert, Incident] | None = None
-        for stored in known:
+        for stored in (*known, *await self._unit.alerts.list_reopened_copies(alert.fingerprint)):
             if stored.incident_id is None:
                 continue
             incident = await self._unit.incidents.get(stored.incident_id)

@@ -48,7 +48,8 @@ MAX_ALERTS_PER_INCIDENT = 200
 MAX_LATEST_COPIES = 5
 """How many copies of an alert decide what becomes of it when it is sent again, for each status.
 
-A noisy alert has a copy in each of thousands of incidents. It continues the latest, unless people have moved it.
+A noisy alert has a copy in each of thousands of incidents. It continues the latest, unless people have moved it,
+or have reopened an earlier incident.
 """
 
 _FIRING = col(AlertRow.status) == "firing"
@@ -64,6 +65,8 @@ _TABLE = AlertRow.metadata.tables["alerts"]
 _STORED = select(_TABLE.c.document, _TABLE.c.incident_id, _TABLE.c.doors)
 _WITH_FINGERPRINT = _STORED.where(_TABLE.c.fingerprint == bindparam("fingerprint"))
 _ONE_COPY = _WITH_FINGERPRINT.where(_TABLE.c.incident_id == bindparam("incident"))
+_OPEN_INCIDENTS = select(col(IncidentRow.id)).where(col(IncidentRow.ended_at).is_(None))
+_OPEN_COPIES = _WITH_FINGERPRINT.where(_TABLE.c.incident_id.in_(_OPEN_INCIDENTS))
 _BEGAN = (_TABLE.c.starts_at, _TABLE.c.id)
 _OF_INCIDENT = _STORED.where(_TABLE.c.incident_id == bindparam("incident"))
 _ONE_TOO_MANY = _OF_INCIDENT.with_only_columns(_TABLE.c.id).offset(MAX_ALERTS_PER_INCIDENT).limit(1)
@@ -283,6 +286,18 @@ class Alerts:
         if fingerprint not in self._known:
             await self.prefetch([fingerprint])
         return tuple(reversed(self._known[fingerprint].values()))
+
+    async def list_reopened_copies(self, fingerprint: Fingerprint) -> list[StoredAlert]:
+        """Return the copies in open incidents that are too old for `list_latest_copies`.
+
+        An alert that is still firing needs none of them, so it costs no query.
+        """
+        latest = await self.list_latest_copies(fingerprint)
+        if len(latest) < MAX_LATEST_COPIES or any(stored.alert.status == "firing" for stored in latest):
+            return []
+        # No flush is needed, because every unsaved alert is among the latest.
+        copies = await self._fetch(_OPEN_COPIES, {"fingerprint": fingerprint})
+        return [stored for stored in copies if stored.incident_id not in self._known[fingerprint]]
 
     async def find_copy(self, fingerprint: Fingerprint, incident_id: IncidentId | None) -> StoredAlert | None:
         """Return an incident's alert with a fingerprint, however old it is, or None if there is none."""
