@@ -161,7 +161,7 @@ async def test_saving_bedrock_switches_its_services_on(tmp_path):
 def test_the_cost_of_an_incident_comes_from_the_benchmark_and_the_price_list():
     benchmarks = (Path(__file__).parents[3] / "docs/development/benchmarks.md").read_text()
     assert all(f"{tokens:,}" in benchmarks for tokens in (terms.MEDIAN_TOKENS, terms.MAX_TOKENS_USED))
-    assert f"{terms.MEDIAN_OUTPUT_TOKENS} of them" in benchmarks
+    assert f"output was {terms.MEDIAN_OUTPUT_TOKENS} tokens" in benchmarks
     assert "the median investigation costs $0.07" in terms.describe_default_price("anthropic", Settings())
     assert "is not known" in terms.price_text("gpt-4o", "http://gpu/v1")
 
