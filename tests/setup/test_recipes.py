@@ -50,7 +50,9 @@ async def test_with_the_settings_of_a_recipe_only_a_sender_with_the_secret_opens
 
 def test_pinned_requirements_are_installed_without_resolving_them():
     """Debian 12's pip 23.0 refuses a hashed requirement that another package asks for with an extra."""
-    assert "--no-deps" in block_with("-r requirements.txt")
+    commands = [block for block in BLOCKS if "-r requirements.txt" in block]
+    assert commands
+    assert all("--no-deps" in command for command in commands)
 
 
 def test_the_documented_reflex_deploy_asks_nothing_about_the_requirements(monkeypatch):

@@ -14,7 +14,7 @@ from incident_commander.bench.chaos.servers import NotInstalled
 from incident_commander.bench.performance.growth import open_growth_prometheus
 from incident_commander.bench.performance.investigations import (
     _DOUBLED,
-    _FINISHED,
+    FINISHED_QUERY,
     SERVICES,
     build_alert,
     open_delaying_proxy,
@@ -81,19 +81,19 @@ def test_nothing_is_lost_or_doubled_when_a_follower_freezes_and_then_the_leader_
 
     open_incidents(0, 2)
     os.killpg(follower.group.pid, signal.SIGSTOP)
-    wait_until(lambda: count(site, _FINISHED) == 2, PATIENCE, "the leader to take the work back")
+    wait_until(lambda: count(site, FINISHED_QUERY) == 2, PATIENCE, "the leader to take the work back")
     assert outcomes(site, leader, "taken_back") >= 1
     os.killpg(follower.group.pid, signal.SIGCONT)
 
     open_incidents(2, 4)
-    wait_until(lambda: count(site, _FINISHED) == 4, PATIENCE, "the investigations after the freeze")
+    wait_until(lambda: count(site, FINISHED_QUERY) == 4, PATIENCE, "the investigations after the freeze")
     assert outcomes(site, leader, "delivered") >= 1
     wait_until(lambda: readings(site) == 0, PATIENCE, "an empty queue")
     assert count(site, "SELECT count(DISTINCT executor_id) FROM dbos.workflow_status") == 1
 
     open_incidents(4, 7)
     leader.group.kill()
-    wait_until(lambda: count(site, _FINISHED) == 7, PATIENCE, "the new leader to finish the work")
+    wait_until(lambda: count(site, FINISHED_QUERY) == 7, PATIENCE, "the new leader to finish the work")
     assert count(site, _DOUBLED) == 0
     wait_until(lambda: readings(site) == 0, PATIENCE, "the new leader to delete the old readings")
 
@@ -110,7 +110,7 @@ def test_a_leader_without_the_log_files_leaves_the_diagnosis_to_a_follower(site,
     leader, _ = start_with_and_without_logs(site, tmp_path, ("without", "with"))
     wait_until(lambda: beat(site) > 5, PATIENCE, "an offer that the leader has seen")
     site.post("/api/alerts/alertmanager", {"alerts": [build_alert(0, get_utc_now())]})
-    wait_until(lambda: count(site, _FINISHED) == 1, PATIENCE, "the investigation")
+    wait_until(lambda: count(site, FINISHED_QUERY) == 1, PATIENCE, "the investigation")
     assert outcomes(site, leader, "delivered") == 1
     diagnoses = "SELECT count(*) FROM ledger_events WHERE kind = 'diagnosis.made' AND payload NOT LIKE '%shop.log%'"
     assert count(site, diagnoses) == 1
