@@ -7,9 +7,10 @@ were removed from the end. If the whole database is replaced with an old copy, o
 """
 
 import logging
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Collection, Mapping, Sequence
 from datetime import datetime
 from functools import lru_cache
+from operator import attrgetter
 from typing import TypeVar, get_args
 
 from cachetools import LRUCache, cached
@@ -107,6 +108,7 @@ _SAME = ("incident_id", "kind", "actor", "clock", "payload")
 _log = logging.getLogger(__name__)
 _BATCH = 500
 """The number of keys to look up at a time."""
+_EVENTS_AT_ONCE = 100
 _LATEST_INCIDENTS = 20
 """How many of a role's latest incidents, and of its latest open ones, are searched for the newest events."""
 
@@ -279,12 +281,16 @@ class Ledger:
         query = select(*_COLUMNS).where(col(EventRow.sequence) > sequence).order_by(col(EventRow.sequence)).limit(limit)
         return _valid((await self._session.execute(query)).all(), None)
 
-    async def recent(self, kind: EventKind | None, limit: int, containing: str = "") -> tuple[Event, ...]:
-        """Return at most `limit` events whose JSON payload contains the given text, newest first.
+    async def recent(
+        self, kind: EventKind | None, limit: int, containing: str = "", after: int = 0
+    ) -> tuple[Event, ...]:
+        """Return at most `limit` events after a sequence number whose JSON payload contains a text, newest first.
 
         A `kind` of None matches all kinds.
         """
         query = select(*_COLUMNS).order_by(col(EventRow.sequence).desc()).limit(limit)
+        if after:
+            query = query.where(col(EventRow.sequence) > after)
         if kind is not None:
             query = query.where(col(EventRow.kind) == kind)
         if containing:
@@ -306,6 +312,19 @@ class Ledger:
         query = select(*_COLUMNS).where(col(EventRow.kind).in_(kinds)).order_by(col(EventRow.sequence))
         return await self._read(query)
 
+    async def iterate_newest_first(self, kinds: Sequence[EventKind]) -> AsyncIterator[Event]:
+        """Yield the events of these kinds, newest first. They are read in batches, so a caller can stop early."""
+        before = await self.last_of_kinds(kinds) + 1
+        while sequences := (await self._session.scalars(_sequences_before(tuple(kinds)), {"before": before})).all():
+            for event in sorted(await self.with_sequences(sequences), key=attrgetter("sequence"), reverse=True):
+                yield event
+            before = sequences[-1]
+
+    async def find_last_sequence(self) -> int:
+        """Return the sequence number of the newest event, or 0 if there is none."""
+        await self.flush()
+        return await self._session.scalar(_LAST) or 0
+
     async def last_of_kinds(self, kinds: Sequence[EventKind]) -> int:
         """Return the sequence number of the newest event of these kinds, or 0 if there is none."""
         await self.flush()
@@ -321,14 +340,14 @@ class Ledger:
         outside = frozenset(value for event in events for value in _find_outside_contacts(event, self._key))
         return outside and outside - find_responders(events)
 
-    async def archives(self, after: int = 0, newest: int | None = None) -> tuple[Archived, ...]:
-        """Return the records of archived events after a sequence number, or the `newest` of them, oldest first.
+    async def archives(self, after: int = 0) -> tuple[Archived, ...]:
+        """Return the records of archived events after a sequence number, oldest first.
 
         Invalid records are logged and skipped, and `verify` reports them.
         """
         found = []
         query = select(*_COLUMNS).where(_TABLE.c.kind == "incidents.archived", _TABLE.c.sequence > after)
-        for event in reversed(await self._read(query.order_by(_TABLE.c.sequence.desc()).limit(newest))):
+        for event in await self._read(query.order_by(_TABLE.c.sequence)):
             try:
                 found.append(Archived.model_validate(event.payload))
             except ValidationError:
@@ -517,6 +536,14 @@ def _newest(kinds: tuple[EventKind, ...], limit: int) -> "Select[tuple[object, .
     newest = _TABLE.c.sequence.desc()
     each = (_NUMBERS.where(_TABLE.c.kind == kind).order_by(newest).limit(limit).subquery().select() for kind in kinds)
     return select(*_COLUMNS).where(_TABLE.c.sequence.in_(union_all(*each))).order_by(newest).limit(limit)
+
+
+def _sequences_before(kinds: tuple[EventKind, ...]) -> "Select[int]":
+    """Build the query for the next batch of `iterate_newest_first`. Each kind is read from its own index range."""
+    earlier = select(_TABLE.c.sequence).where(_TABLE.c.sequence < bindparam("before"))
+    newest = earlier.order_by(_TABLE.c.sequence.desc()).limit(_EVENTS_AT_ONCE)
+    found = union_all(*(newest.where(_TABLE.c.kind == kind).subquery().select() for kind in kinds)).subquery()
+    return select(found.c.sequence).order_by(found.c.sequence.desc()).limit(_EVENTS_AT_ONCE)
 
 
 @lru_cache(maxsize=64)

@@ -5,10 +5,11 @@ from typing import TypeVar, cast
 from sqlalchemy import ColumnElement, collate
 from sqlmodel import col, select
 
-from ..base import JsonObject
+from ..base import IncidentId, JsonObject
 from .keys import ReadableKey, ValueKey
 from .repository import Repository
 from .tables import ValueRow
+from .upkeep.derived import NAME_PARTS
 
 T = TypeVar("T")
 K = TypeVar("K")
@@ -41,6 +42,11 @@ class Values(Repository):
         name = self._get_bytewise_name()
         names = select(col(ValueRow.name)).where(name >= prefix, name < prefix + _LAST_CHARACTER)
         return list(await self._session.scalars(names.where(name.endswith(suffix, autoescape=True))))
+
+    async def list_names_of_incident(self, incident_id: IncidentId, prefix: str) -> list[str]:
+        """Return the names with this prefix in which an incident's ID follows a slash."""
+        names = await self._session.scalars(select(NAME_PARTS.c.name).where(NAME_PARTS.c.part == incident_id))
+        return [name for name in names if name.startswith(prefix)]
 
     async def page_of_names(self, prefix: str, after: str, limit: int) -> list[str]:
         """Return the first names with this prefix that follow `after`, which is the prefix or one of those names."""

@@ -121,7 +121,8 @@ async def find_thread_incident(unit: Unit, thread: Posted) -> IncidentId | None:
 
 async def find_first_thread(unit: Unit, incident: IncidentId) -> str:
     """Return the timestamp of an incident's oldest thread, or an empty string if it has none."""
-    return min((name.split("/")[3] for name in await unit.values.names(_THREADS.prefix, f"/{incident}")), default="")
+    names = await unit.values.list_names_of_incident(incident, _THREADS.prefix)
+    return min((name.split("/")[3] for name in names), default="")
 
 
 async def add_waiting(unit: Unit, mention: SlackMention) -> bool:

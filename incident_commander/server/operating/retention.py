@@ -2,7 +2,7 @@
 
 An incident is deleted only after its events have been verified, and their file has been stored and read back. Each
 deletion is recorded in the ledger, so the ledger can still be verified. If this is interrupted, the remaining incidents
-go into another file the next time.
+go into another file the next time. So does an incident that gets a new event or value after its file was written.
 """
 
 import asyncio
@@ -21,6 +21,7 @@ from incident_commander.core.store.upkeep.checkpoint import (
     record_ledger_damage,
     verify_from_checkpoint,
 )
+from incident_commander.core.store.upkeep.newest_archived import store_newest_archived_event
 from incident_commander.incidents.workers import Workers
 
 from .archive.files import ArchiveFile, write_archive_file
@@ -63,6 +64,7 @@ async def archive_incidents(
         if not removed:  # Another process is archiving them, or they keep changing.
             return archived
         archived[file.name] = removed
+        await store_newest_archived_event(database)
 
 
 def compute_cutoff(days: int) -> datetime:
@@ -105,6 +107,8 @@ async def _remove(database: Database, incident: IncidentId, file: ArchiveFile, b
             step = await unit.archive.plan_removal(incident)
             if not file.rows.hashes.issuperset(step.hashes.values()):
                 return False
+            if step.is_last and not file.rows.value_hashes.issuperset(await unit.archive.hash_values(incident)):
+                return False
             has_lock = await unit.archive.lock_events()
             if has_lock:
                 await _take_step(unit, incident, file, step)
@@ -129,6 +133,6 @@ async def _take_step(unit: Unit, incident: IncidentId, file: ArchiveFile, step: 
         )
     )
     if step.is_last:
-        await unit.archive.remove([incident], file.rows.value_names[incident])
+        await unit.archive.remove([incident])
     else:
         await unit.archive.remove_part(incident, step)

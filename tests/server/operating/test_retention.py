@@ -17,7 +17,9 @@ from incident_commander.core.store.upkeep.archive import Archive
 from incident_commander.incidents.impact.periods import ALL, parse_reporting_period
 from incident_commander.incidents.impact.results import LedgerResults
 from incident_commander.incidents.summaries.storage import has_expired_summary, store_summary
-from tests.core.store.databases import Home, opened, tamper
+from incident_commander.server.operating import retention
+from tests.core.store.databases import NOON, Home, new_event, opened, tamper
+from tests.core.store.databases import incident as build_incident
 from tests.incidents.impact.test_figures import values
 from tests.incidents.serving import commander, first
 from tests.postgres import POSTGRESQL
@@ -89,6 +91,35 @@ def test_a_large_incident_is_removed_in_steps_that_each_leave_a_valid_ledger(
     assert column(restored, "SELECT name FROM alerts") == {"mail"}
     assert "archived 0 incident(s)" in command("ledger", "archive", "--days", "0")[1]
     assert command("ledger", "verify", "--archive")[0] == 0
+
+
+@pytest.mark.parametrize("name", ["ask/old/earlier", "ask/old/new", "slack/thread/C1/1.5/old"])
+async def test_a_value_that_is_written_after_the_export_is_archived_the_next_time(
+    home: Home, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, name: str
+) -> None:
+    settings, write_file = Settings(archive_dir=tmp_path / "archive"), retention._write_file
+
+    async def write_file_and_then_the_value(*arguments: object) -> object:
+        file = await write_file(*arguments)
+        async with database.write() as unit:
+            await unit.values.put(name, {"text": "late"})
+        return file
+
+    async with opened(home) as database:
+        async with database.write() as unit:
+            await unit.incidents.add(build_incident("old", status="closed", ended_at=NOON))
+            await unit.ledger.append(new_event("closed", incident_id="old"))
+            for earlier in ("ask/old/earlier", 'ask/"old\\/earlier', "old/other"):
+                await unit.values.put(earlier, {"text": "early"})
+        with monkeypatch.context() as patch:
+            patch.setattr(retention, "_write_file", write_file_and_then_the_value)
+            assert await retention.archive_incidents(settings, database, datetime.now(UTC)) == {}
+        (file,) = await retention.archive_incidents(settings, database, datetime.now(UTC))
+    lines = map(json.loads, gzip.decompress((tmp_path / "archive" / file).read_bytes()).splitlines())
+    assert {"name": name, "document": '{"text":"late"}'} in [line["row"] for line in lines]
+    left = column(home.url, "SELECT name FROM named_values")
+    assert {name for name in left if "old" in name} == {'ask/"old\\/earlier', "old/other"}
+    assert column(home.url, "SELECT name FROM value_name_parts") == {name for name in left if "/" in name}
 
 
 @pytest.mark.parametrize("restored", [POSTGRESQL], indirect=True)

@@ -1,12 +1,12 @@
 """Finds the rows of old incidents, exports them, and removes them from the database."""
 
+import hashlib
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from io import BufferedIOBase
-from itertools import chain
 
-from sqlalchemy import ColumnElement, Connection, Table, delete, exists, func, or_, select, text
+from sqlalchemy import ColumnElement, RowMapping, Table, delete, exists, func, or_, select, text
 from sqlalchemy.exc import OperationalError
 
 from incident_commander.core.base import Digest, IncidentId
@@ -23,6 +23,7 @@ from ..search.index import TEXTS
 from ..search.writing import get_indexed_words
 from ..sqlite import SCANS
 from ..tables import EventRow
+from .derived import NAME_PARTS
 from .rows import serialise_row
 
 _TABLES = EventRow.metadata.tables
@@ -45,10 +46,10 @@ class DamagedEvent(Exception):
 
 @dataclass(frozen=True, slots=True)
 class ExportedRows:
-    """What an export contains: the hashes of its verified events, and the names of each incident's values."""
+    """What an export contains: the hashes of its verified events, and those of the incidents' values."""
 
     hashes: frozenset[Digest]
-    value_names: Mapping[IncidentId, Sequence[str]]
+    value_hashes: frozenset[bytes]
 
 
 @dataclass(frozen=True, slots=True)
@@ -121,6 +122,11 @@ class Archive(Repository):
         rows = await self._session.execute(events.where(_EVENTS.c.kind.not_in(_LASTING)))
         return RemovalStep({row.sequence: row.hash for row in rows}, is_last=True)
 
+    async def hash_values(self, incident: IncidentId) -> set[bytes]:
+        """Return a hash of the name and content of each value that `remove` would delete with an incident."""
+        rows = await self._session.execute(select(_VALUES).where(_values_of([incident])))
+        return set(map(_hash_value, rows.mappings()))
+
     async def remove_part(self, incident: IncidentId, step: RemovalStep) -> None:
         """Delete the events of a step that is not the last, and some of the incident's alerts and index entries.
 
@@ -133,22 +139,16 @@ class Archive(Repository):
         await self._session.execute(delete(_VALUES).where(_masked_values_of("id", alerts)))
         await self._session.execute(delete(_ALERTS).where(_ALERTS.c.id.in_(alerts)))
 
-    async def remove(self, incidents: Sequence[IncidentId], value_names: Sequence[str] | None = None) -> None:
+    async def remove(self, incidents: Sequence[IncidentId]) -> None:
         """Delete the rows that `export_incidents` covers for these incidents, along with their index entries and facts.
 
         The caller must record the resulting gaps in the ledger in the same transaction.
-
-        Args:
-            value_names: The names of the incidents' values. Without them, all names are searched.
         """
-        if value_names is None:
-            by_incident = await (await self._session.connection()).run_sync(_find_value_names, incidents)
-            value_names = list(chain.from_iterable(by_incident.values()))
         await self._delete_events(_EVENTS.c.incident_id.in_(incidents))
         await self._session.execute(delete(TEXTS).where(TEXTS.c.incident_id.in_(incidents)))
         await Milestones(self._session).replace_facts(incidents, ())
         get_indexed_words(self._session).clear()
-        for table, condition in _other_rows(incidents, value_names):
+        for table, condition in _other_rows(incidents):
             await self._session.execute(delete(table).where(condition))
 
     async def _delete_events(self, condition: ColumnElement[bool]) -> None:
@@ -169,8 +169,9 @@ def export_incidents(url: str, key: LedgerKey, incidents: Sequence[IncidentId], 
     """
     hashes: set[Digest] = set()
     with open_database_snapshot(url) as connection:
-        value_names = _find_value_names(connection, incidents)
-        for table, condition in _other_rows(incidents, list(chain.from_iterable(value_names.values()))):
+        values = connection.execute(select(_VALUES).where(_values_of(incidents)))
+        value_hashes = frozenset(map(_hash_value, values.mappings()))
+        for table, condition in _other_rows(incidents):
             out.writelines(
                 serialise_row(table, row) for row in connection.execute(select(table).where(condition)).mappings()
             )
@@ -180,7 +181,7 @@ def export_incidents(url: str, key: LedgerKey, incidents: Sequence[IncidentId], 
                 raise DamagedEvent(*damaged)
             out.writelines(serialise_row(_EVENTS, row) for row in rows)
             hashes.update(row["hash"] for row in rows)
-    return ExportedRows(frozenset(hashes), value_names)
+    return ExportedRows(frozenset(hashes), value_hashes)
 
 
 def _conditions_of_due(before: datetime) -> tuple[ColumnElement[bool], ...]:
@@ -199,13 +200,13 @@ def _conditions_of_due(before: datetime) -> tuple[ColumnElement[bool], ...]:
     )
 
 
-def _find_value_names(connection: Connection, incidents: Sequence[IncidentId]) -> dict[IncidentId, list[str]]:
-    """Return the names in which each incident's ID follows a slash. This reads the index of all names."""
-    names: dict[IncidentId, list[str]] = {incident: [] for incident in incidents}
-    for name in connection.scalars(select(_VALUES.c.name)):
-        for incident in names.keys() & name.split("/")[1:]:
-            names[incident].append(name)
-    return names
+def _values_of(incidents: Sequence[IncidentId]) -> ColumnElement[bool]:
+    """Match the values in whose name the ID of one of these incidents follows a slash."""
+    return _VALUES.c.name.in_(select(NAME_PARTS.c.name).where(NAME_PARTS.c.part.in_(incidents)))
+
+
+def _hash_value(row: RowMapping) -> bytes:
+    return hashlib.sha256(serialise_row(_VALUES, row)).digest()
 
 
 def _masked_values_of(column: str, wanted: Sequence[int | str]) -> ColumnElement[bool]:
@@ -217,9 +218,7 @@ def _masked_values_of(column: str, wanted: Sequence[int | str]) -> ColumnElement
     return _VALUES.c.name.in_(names)
 
 
-def _other_rows(
-    incidents: Sequence[IncidentId], value_names: Sequence[str]
-) -> Iterator[tuple[Table, ColumnElement[bool]]]:
+def _other_rows(incidents: Sequence[IncidentId]) -> Iterator[tuple[Table, ColumnElement[bool]]]:
     """Yield the incidents' rows outside the ledger, in deletion order.
 
     A demo run is removed with its last incident.
@@ -227,7 +226,7 @@ def _other_rows(
     yield _VALUES, _masked_values_of("incident_id", incidents)
     for name in _DEPENDENT:
         yield _TABLES[name], _TABLES[name].c.incident_id.in_(incidents)
-    yield _VALUES, _VALUES.c.name.in_(value_names)
+    yield _VALUES, _values_of(incidents)
     these, other, journal = _INCIDENTS.c.id.in_(incidents), _INCIDENTS.alias(), _TABLES["practice_journal"]
     has_others = exists().where(other.c.practice_run == _INCIDENTS.c.practice_run, other.c.id.not_in(incidents))
     finished = select(_INCIDENTS.c.practice_run).where(these, ~has_others)

@@ -10,7 +10,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from typer.testing import CliRunner
 
-from incident_commander.core.settings import BadSettings
+from incident_commander.core.settings import BadSettings, Settings
 from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.server.cli import build_command_line
 from incident_commander.server.operating import retention
@@ -21,6 +21,7 @@ from incident_commander.web.views.reports import public_incident
 from incident_commander.web.views.reports.status.file import load_status_file
 from incident_commander.web.views.reports.status.history import read_status
 from tests.core.access.team import team_in
+from tests.core.store import databases
 from tests.fixes.agents.shop import causes
 from tests.web.api.served import webhook
 
@@ -156,6 +157,35 @@ async def test_the_time_of_archived_incidents_is_not_counted_as_free_of_incident
     async with database.read() as unit:
         status = await read_status(unit, load_status_file(settings.status_file), before)
     assert (status.incidents, status.components[0].share_without_incident) == ((), None)
+
+
+async def test_an_archived_outage_stays_unknown_however_many_incidents_are_archived_after_it(tmp_path, monkeypatch):
+    monkeypatch.setattr(retention, "REST_FACTOR", 0)
+    (tmp_path / "status.toml").write_text(FILE)
+    now, short = datetime.now(UTC), [f"inc-{number}" for number in range(100)]
+
+    async def record_events(names, days_ago, **state):
+        database.now = lambda: now - timedelta(days_ago)
+        async with database.write() as unit:
+            for name in names:
+                if await unit.incidents.find(name) is None:
+                    await unit.incidents.add(databases.incident(name, **state))
+                await unit.ledger.append(databases.new_event(f"{name}/{days_ago}", incident_id=name))
+
+    async def count_known_days():
+        async with database.read() as unit:
+            status = await read_status(unit, load_status_file(tmp_path / "status.toml"), now)
+        return sum(day.state != "unknown" for day in status.components[0].days)
+
+    async with databases.opened(tmp_path) as database:
+        await record_events(["long outage"], 30, status="closed", ended_at=now - timedelta(10))
+        await record_events(short, 25, status="closed", ended_at=now - timedelta(25))
+        await record_events(["open"], 20)
+        await record_events(["long outage"], 10)
+        await record_events(["open"], 2)
+        assert await count_known_days() == 31
+        await retention.archive_incidents(Settings(data_dir=tmp_path), database, datetime.now(UTC))
+        assert await count_known_days() == 3
 
 
 async def test_a_reopened_incident_has_two_spans_and_its_reports_say_that_it_is_open(team, monkeypatch):

@@ -10,14 +10,13 @@ from incident_commander.core.event import Event
 from incident_commander.core.incident import Incident
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit
+from incident_commander.core.store.upkeep.newest_archived import find_newest_archived_event
 from incident_commander.core.telemetry import Window
 from incident_commander.incidents.people.versions import PUBLIC_POSTMORTEM, Version, find_report_versions
 
 from ..public_incident import READ, Level, PublicIncident, build_public_incident, was_an_outage
 from .file import StatusFile
 
-_MAX_ARCHIVE_RECORDS = 100
-"""How many records of archived incidents are read: those of the four newest files."""
 DAYS = 90
 MIN_HISTORY_SECONDS = 24 * 3600
 """The minimum length of history that is needed to show the percentage of time without incidents.
@@ -131,9 +130,7 @@ async def _public(unit: Unit, file: StatusFile, incidents: Sequence[Incident]) -
 
 async def _on_record_since(unit: Unit) -> datetime | None:
     """Return the time of the first ledger event after the last archived event. Earlier incidents are unknown."""
-    # Incidents are archived soon after they become due, so the newest records have the newest archived events.
-    archives = await unit.ledger.archives(newest=_MAX_ARCHIVE_RECORDS)
-    archived = max((archive.gaps[-1].last for archive in archives if archive.gaps), default=0)
+    archived = await find_newest_archived_event(unit)
     return next((event.recorded_at for event in await unit.ledger.after(archived, 1)), None)
 
 
