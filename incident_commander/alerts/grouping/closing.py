@@ -3,10 +3,11 @@
 from collections.abc import Sequence
 from datetime import datetime
 
-from incident_commander.core.alert import Alert
-from incident_commander.core.base import Fingerprint, IncidentId
+from incident_commander.core.alert import Alert, AlertSource
+from incident_commander.core.base import Fingerprint, IncidentId, Value
 from incident_commander.core.event import NewEvent
 from incident_commander.core.store import StoredAlert, Unit
+from incident_commander.core.store.keys import KeyFamily
 
 from ..senders import identify_resolving_sender
 from .events import build_alert_event_key, build_alert_payload
@@ -18,6 +19,14 @@ _TOOLS_THAT_RESOLVE = frozenset({"azure", "opsgenie", "better stack", "pingdom",
 This list is needed for alerts that earlier versions stored without the `resolves` field.
 """
 _RESOLUTIONS_READ = 500
+
+
+class _LedgerPosition(Value):
+    sequence: int = 0
+
+
+_READ_UP_TO = KeyFamily("resolutions read/{}", _LedgerPosition)
+"""For each source of alerts, the newest resolution that `_note_recorded_resolutions` has passed."""
 
 
 async def end_alerts(unit: Unit, incident_id: IncidentId, by: str, now: datetime, *, every: bool = False) -> bool:
@@ -79,13 +88,21 @@ async def find_resolving_senders(unit: Unit, alerts: Sequence[Alert]) -> set[str
     Each sender is identified by the name that `identify_resolving_sender` returns.
     """
     senders = {identify_resolving_sender(alert): alert.source for alert in alerts}
-    found = {sender for sender in senders if await unit.senders.has_resolved(sender)}
-    # Resolutions that earlier versions received are only in the ledger.
-    resolved = {
-        Fingerprint(str(event.payload["fingerprint"]))
-        for source in {source for sender, source in senders.items() if sender not in found}
-        for event in await unit.ledger.recent("alert.resolved", _RESOLUTIONS_READ, f'"source":"{source}"')
-    }
+    for source in {source for sender, source in senders.items() if not await unit.senders.has_resolved(sender)}:
+        await _note_recorded_resolutions(unit, source)
+    return {sender for sender in senders if await unit.senders.has_resolved(sender)}
+
+
+async def _note_recorded_resolutions(unit: Unit, source: AlertSource) -> None:
+    """Note the senders of the resolutions that are only in the ledger, such as those that earlier versions received."""
+    position = await unit.values.get(_READ_UP_TO.of(source)) or _LedgerPosition()
+    newest = await unit.ledger.last_of_kinds(("alert.resolved",))
+    if newest <= position.sequence:
+        return
+    events = await unit.ledger.recent("alert.resolved", _RESOLUTIONS_READ, f'"source":"{source}"', position.sequence)
+    resolved = {Fingerprint(str(event.payload["fingerprint"])) for event in events}
     await unit.alerts.prefetch(resolved)
-    stored = [stored for each in resolved for stored in await unit.alerts.list_latest_copies(each)]
-    return found | {identify_resolving_sender(each.alert) for each in stored}
+    for fingerprint in resolved:
+        for stored in await unit.alerts.list_latest_copies(fingerprint):
+            await unit.senders.note_resolution(identify_resolving_sender(stored.alert))
+    await unit.values.put(_READ_UP_TO.of(source), _LedgerPosition(sequence=newest))

@@ -21,7 +21,7 @@ from incident_commander.telemetry.unconfigured import NoTelemetry
 
 from ..collecting.details import add_constant_series
 from ..collecting.observe import LOOKBACK, collect_telemetry, find_wave_start, has_telemetry, select_alert_sources
-from ..learning.labels import LABEL_EVENTS, find_current_labels
+from ..learning.labels import read_label
 from ..learning.memory import read_memory_corrections
 from .case_secrets import hide_case_secrets
 from .host_history import rewind_host_state
@@ -129,9 +129,10 @@ def describe_missing_case_data(case: CaseFolder) -> list[str]:
 
 async def read_stated_cause(unit: Unit, incident_id: IncidentId) -> GroundTruth | None:
     """Return the cause that a person has confirmed or corrected, or None if nobody has done so."""
-    if label := find_current_labels(await unit.ledger.of_kinds(LABEL_EVENTS)).get(incident_id):
+    if label := await read_label(unit, incident_id):
         return _ground_truth(label)
-    corrections, _ = await read_memory_corrections(unit)  # earlier releases stored corrections without a label
+    # Earlier releases stored corrections without a label.
+    corrections, _ = await read_memory_corrections(unit, [incident_id])
     if incident_id not in corrections:
         return None
     if (cause := corrections[incident_id].cause) is None:

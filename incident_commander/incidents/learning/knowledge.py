@@ -37,8 +37,9 @@ async def build_knowledge_articles(
     """Return the articles for all ended incidents in `world`, and the file names of incidents removed from memory."""
     found: list[KnowledgeArticle] = []
     async with database.read() as unit:
-        corrected, forgotten = await read_memory_corrections(unit)
-        for incident in await unit.incidents.all():
+        incidents = await unit.incidents.all()
+        corrected, forgotten = await read_memory_corrections(unit, [incident.id for incident in incidents])
+        for incident in incidents:
             if incident.ended_at is None or incident.traits.world != world:
                 continue
             if incident.id in forgotten:

@@ -1,6 +1,7 @@
 """Records people's cause labels in the ledger, and reads the current labels."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
+from operator import attrgetter
 
 from incident_commander.core.base import IncidentId, JsonObject, get_utc_now
 from incident_commander.core.diagnosis.labels import CauseLabel, StatedFault
@@ -9,6 +10,7 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit
 from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.core.texts.model_texts import UNNAMED
+from incident_commander.core.utilities.time_slices import iterate_in_time_slices
 
 from ..postmortem.revising import update_postmortem
 from .examples import StoredRows, load_candidate_causes, store_training_example
@@ -16,25 +18,43 @@ from .examples import StoredRows, load_candidate_causes, store_training_example
 MAX_LABELS = 200
 """The number of recent labels that the weights are fitted to. It limits the fitting time and the stored examples."""
 LABEL_EVENTS: tuple[EventKind, ...] = ("cause.labelled", "label.withdrawn", "weights.reset")
+_INCIDENTS_AT_ONCE = 200
 
 
-def find_current_labels(events: Iterable[Event]) -> dict[str, CauseLabel]:
-    """Return each incident's current label, in the order in which they were recorded. Withdrawn labels are omitted."""
-    labels: dict[str, CauseLabel] = {}
-    for event in events:
-        if event.kind in ("cause.labelled", "label.withdrawn"):
-            labels.pop(str(event.payload["incident"]), None)
-        if event.kind == "cause.labelled":
-            labels[str(event.payload["incident"])] = CauseLabel.model_validate(event.payload)
+async def read_label(unit: Unit, incident: str) -> CauseLabel | None:
+    """Return an incident's current label, or None if it has none or the label was withdrawn."""
+    for event in reversed(await read_statements(unit, [IncidentId(incident)], ("cause.labelled", "label.withdrawn"))):
+        if event.payload["incident"] == incident:
+            return CauseLabel.model_validate(event.payload) if event.kind == "cause.labelled" else None
+    return None
+
+
+async def read_statements(unit: Unit, incidents: Sequence[IncidentId], kinds: Sequence[EventKind]) -> list[Event]:
+    """Return the events of these kinds that may be about these incidents, oldest first.
+
+    These include the events on the installation's timeline, which can be about any incident.
+    """
+    timelines = list({INSTALLATION, *incidents})
+    events: list[Event] = []
+    async for start in iterate_in_time_slices(range(0, len(timelines), _INCIDENTS_AT_ONCE)):
+        events += await unit.ledger.of_incidents(timelines[start : start + _INCIDENTS_AT_ONCE], kinds)
+    return sorted(events, key=attrgetter("sequence"))
+
+
+async def read_training_labels(unit: Unit, limit: int | None = None) -> list[CauseLabel]:
+    """Return the usable labels since the last reset, newest first. With a limit, older labels are not read."""
+    labels: list[CauseLabel] = []
+    seen: set[str] = set()
+    async for event in unit.ledger.iterate_newest_first(LABEL_EVENTS):
+        if event.kind == "weights.reset" or len(labels) == limit:
+            break
+        incident = str(event.payload["incident"])
+        if event.kind == "cause.labelled" and incident not in seen:
+            label = CauseLabel.model_validate(event.payload)
+            if not label.unusable:
+                labels.append(label)
+        seen.add(incident)
     return labels
-
-
-async def read_training_labels(unit: Unit) -> list[CauseLabel]:
-    """Return the usable labels since the last reset, newest first."""
-    events = await unit.ledger.of_kinds(LABEL_EVENTS)
-    reset = max((each.sequence for each in events if each.kind == "weights.reset"), default=0)
-    labels = find_current_labels(each for each in events if each.sequence > reset)
-    return [each for each in reversed(labels.values()) if not each.unusable]
 
 
 async def label_cause(
@@ -79,14 +99,14 @@ async def record_labels(unit: Unit, given: Sequence[tuple[CauseLabel, StoredRows
         recorded.append(checked := check_cause_label(label, rows))
         await store_training_example(unit, checked.incident, None if checked.unusable else rows)
         await _append(unit, checked.incident, "cause.labelled", checked.by, checked.model_dump(mode="json"))
-    for old in (await read_training_labels(unit))[MAX_LABELS : MAX_LABELS + len(given)]:
+    for old in (await read_training_labels(unit, MAX_LABELS + len(given)))[MAX_LABELS:]:
         await store_training_example(unit, old.incident, None)
     return recorded
 
 
 async def withdraw_label(unit: Unit, incident: str, by: str, reason: str) -> CauseLabel | None:
     """Withdraw the label of an incident and return it, or return None if the incident has no label."""
-    if label := find_current_labels(await unit.ledger.of_kinds(LABEL_EVENTS)).get(incident):
+    if label := await read_label(unit, incident):
         await store_training_example(unit, incident, None)
         await _append(unit, incident, "label.withdrawn", by, {"incident": incident, "by": by, "reason": reason})
     return label

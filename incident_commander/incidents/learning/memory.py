@@ -56,7 +56,7 @@ from incident_commander.diagnosis.learning.track_record import (
 )
 
 from ..collecting.former_names import apply_present_names, find_successor_services, list_former_symptoms
-from .labels import label_cause, withdraw_label
+from .labels import label_cause, read_statements, withdraw_label
 
 MAX_REMEMBERED_INCIDENTS = 1000
 """The maximum number of incidents in memory. The newest ones are used."""
@@ -346,11 +346,13 @@ def _summarise_memories(
     )
 
 
-async def read_memory_corrections(unit: Unit) -> tuple[Mapping[IncidentId, Correction], frozenset[IncidentId]]:
-    """Return the current correction of each incident, and the ids of the forgotten incidents."""
+async def read_memory_corrections(
+    unit: Unit, incidents: Sequence[IncidentId]
+) -> tuple[Mapping[IncidentId, Correction], frozenset[IncidentId]]:
+    """Return the current corrections of these incidents, and the ids of all forgotten incidents."""
     corrections: dict[IncidentId, Correction] = {}
     gone: set[IncidentId] = set()
-    for event in await unit.ledger.of_kinds(_SAID):
+    for event in await read_statements(unit, incidents, _SAID):
         if event.kind == "memory.forgotten":
             gone.add(Forgetting.model_validate(event.payload).incident_id)
         elif event.kind == "memory.corrected":
@@ -361,13 +363,13 @@ async def read_memory_corrections(unit: Unit) -> tuple[Mapping[IncidentId, Corre
         else:
             correction = _correction_of(CauseLabel.model_validate(event.payload))
             corrections[correction.incident_id] = correction
-    return corrections, frozenset(gone)
+    return {key: corrections[key] for key in incidents if key in corrections}, frozenset(gone)
 
 
 async def reindex_incident(unit: Unit, incident_id: IncidentId) -> None:
     """Index a remembered incident for text search, including its current correction."""
     if event := await unit.ledger.get(f"{incident_id}/outcome.remembered"):
-        corrected, gone = await read_memory_corrections(unit)
+        corrected, gone = await read_memory_corrections(unit, [incident_id])
         if incident_id not in gone:
             await _index_outcome(unit, Remembered.model_validate(event.payload), corrected.get(incident_id))
 
@@ -404,7 +406,7 @@ async def _read_memories(
     unit: Unit, parsed: dict[int, Remembered]
 ) -> tuple[tuple[Memory, ...], tuple[Remembered, ...]]:
     all_of_them = await _read_remembered(unit, parsed)
-    corrected, gone = await read_memory_corrections(unit)
+    corrected, gone = await read_memory_corrections(unit, [remembered.id for remembered in all_of_them])
     held = tuple(
         Memory(remembered=each, correction=corrected.get(each.id)) for each in all_of_them if each.id not in gone
     )

@@ -47,7 +47,7 @@ class Learning:
                 version = await unit.ledger.last_of_kinds(LABEL_EVENTS)
                 if version == self._fitted[0]:
                     return self._fitted[1]
-                labels = (await read_training_labels(unit))[:MAX_LABELS]
+                labels = await read_training_labels(unit, MAX_LABELS)
                 taught = [(each, example) for each in labels if (example := await load_training_example(unit, each))]
             self._fitted = version, await asyncio.to_thread(_fit, taught)
             return self._fitted[1]
