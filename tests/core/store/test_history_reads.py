@@ -1,13 +1,21 @@
 """The stored counts and the bounded reads give the answers that reading all history would give."""
 
+import asyncio
+from dataclasses import replace
 from datetime import timedelta
 
 from incident_commander.core.store import Database
+from incident_commander.core.store.migrations import downgrade_schema, upgrade_schema
 from incident_commander.core.store.repositories.alerts import MAX_LATEST_COPIES
 from incident_commander.core.store.repositories.incident_list import Filters, ListingMoment
 from incident_commander.incidents.follow_up import note_missing_postmortems
+from incident_commander.incidents.people.edits import add_incident_note
+from incident_commander.incidents.people.requests import NoteAsked
+from incident_commander.web.views.pages.address import PageAddress
+from incident_commander.web.views.pages.ended_matches import EndedMatchesCache
+from incident_commander.web.views.pages.incident_list import build_incident_list
 
-from .databases import NOON, alert, incident, new_event
+from .databases import NOON, Home, alert, incident, new_event
 
 ENDED = {"status": "closed", "ended_at": NOON + timedelta(hours=1)}
 
@@ -68,3 +76,50 @@ async def test_a_missing_postmortem_is_found_however_long_ago_it_was_noted(datab
     assert await record("a", "incident.status_changed") == ["a"]
     assert await record("b", "incident.status_changed") == ["a", "b"]
     assert await record("b", "postmortem.written") == ["a"]
+
+
+async def test_a_cached_search_follows_incidents_that_end_get_a_note_reopen_and_are_archived(
+    database: Database,
+) -> None:
+    cache, address = EndedMatchesCache(), PageAddress.of("/ops", {"q": "cart"})
+
+    async def search(within: tuple[str, ...] | None = None) -> dict[str, str]:
+        async with database.read() as unit:
+            listed = await build_incident_list(unit, replace(address, within=within), ListingMoment(NOON), None, cache)
+        assert sum(group.total for group in listed.groups) == len(listed.rows)
+        return {row.id: row.group for row in listed.rows}
+
+    async with database.write() as unit:
+        await unit.incidents.add(incident("a", services=("cart",)))
+        await unit.incidents.add(incident("b", **ENDED))
+    assert await search() == {"a": "working"}
+    async with database.write() as unit:
+        await unit.incidents.update(incident("a", services=("cart",), **ENDED))
+    assert await search() == {"a": "over"}
+    await add_incident_note(database, "b", "Ada", NoteAsked(text="The cart was affected too."))
+    assert await search() == {"a": "over", "b": "over"}
+    assert await search(within=("cart",)) == {"a": "over"}
+    async with database.write() as unit:
+        await unit.incidents.update(incident("a", services=("cart",)))
+    assert await search() == {"a": "working", "b": "over"}
+    async with database.write() as unit:
+        await unit.archive.remove(["b"])
+    assert await search() == {"a": "working"}
+
+
+async def test_events_are_read_newest_first_across_batches(database: Database, monkeypatch) -> None:
+    monkeypatch.setattr("incident_commander.core.store.ledger._EVENTS_AT_ONCE", 2)
+    kinds = ["cause.labelled"] * 3 + ["label.withdrawn", "alert.resent", "cause.labelled"]
+    async with database.write() as unit:
+        await unit.ledger.append_all([new_event(str(key)).updated({"kind": kind}) for key, kind in enumerate(kinds)])
+        events = unit.ledger.iterate_newest_first(("label.withdrawn", "cause.labelled"))
+        assert [event.key async for event in events] == ["5", "3", "2", "1", "0"]
+
+
+async def test_a_value_from_before_the_upgrade_is_found_by_its_incident(database: Database, home: Home) -> None:
+    async with database.write() as unit:
+        await unit.values.put("slack/thread/C1/1.5/inc-1", {})
+    await asyncio.to_thread(downgrade_schema, home.url, "0020")
+    await asyncio.to_thread(upgrade_schema, home.url)
+    async with database.read() as unit:
+        assert await unit.values.list_names_of_incident("inc-1", "slack/") == ["slack/thread/C1/1.5/inc-1"]

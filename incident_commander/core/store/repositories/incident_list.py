@@ -42,6 +42,7 @@ _ORIGINAL = "\x1e"
 """Separates the names of the services that were split or joined, which come last in that column."""
 
 _INCIDENT = IncidentRow.metadata.tables["incidents"].c
+_EVENT = IncidentRow.metadata.tables["ledger_events"].c
 _NOTIFIED = IncidentRow.metadata.tables["notified"].c
 NOT_A_FIX = ~_INCIDENT.id.startswith(FIX_PREFIX)
 """The SQL condition that a row is an incident, and not the record of a risk's fix."""
@@ -90,6 +91,11 @@ class Filters:
     within: tuple[str, ...] | None = None
     responder: ListedResponder | None = None
 
+    @property
+    def scans_history(self) -> bool:
+        """Whether finding the ended incidents that match can take as long as reading all of them."""
+        return bool(self.text or self.responder)
+
 
 @dataclass(frozen=True, slots=True)
 class ListingMoment:
@@ -123,16 +129,25 @@ class IncidentList(Repository):
         """Count the incidents in each group. If `over` is False, ended incidents are not counted."""
         grouped = select(_group(moment).label("name")).where(*await self._where(filters, _OPEN)).subquery()
         query = select(grouped.c.name, func.count()).group_by(grouped.c.name)
-        options = _options(filters)
         found = dict.fromkeys(GROUPS, 0)
-        found |= {row[0]: row[1] for row in await self._session.execute(query, execution_options=options)}
+        found |= {row[0]: row[1] for row in await self._session.execute(query, execution_options=_options(filters))}
         if over:
-            is_stored = not (filters.text or filters.since or filters.only_public or filters.responder)
-            ended = build_ended_count(filters)
-            if not is_stored:
-                ended = select(func.count()).where(*await self._where(filters, ~_OPEN))
-            found["over"] = (await self._session.execute(ended, execution_options=options)).scalar_one()
+            found["over"] = await self.count_ended(filters)
         return found
+
+    async def count_ended(self, filters: Filters) -> int:
+        """Count the ended incidents."""
+        query = build_ended_count(filters)
+        if filters.scans_history or filters.since or filters.only_public:
+            query = select(func.count()).where(*await self._where_ended(filters))
+        return (await self._session.execute(query, execution_options=_options(filters))).scalar_one()
+
+    async def has_ended_changed(self, after: int) -> bool:
+        """Return whether the ledger has an event after a sequence number whose incident has ended."""
+        ended_at = select(_INCIDENT.ended_at).where(_INCIDENT.id == _EVENT.incident_id).scalar_subquery()
+        # Without the order, PostgreSQL may look for the first such event in the whole table.
+        query = select(_EVENT.sequence).where(_EVENT.sequence > after, ended_at.is_not(None)).order_by(_EVENT.sequence)
+        return await self._session.scalar(query.limit(1)) is not None
 
     async def most_urgent(self, within: tuple[str, ...] | None, moment: ListingMoment) -> MostUrgent | None:
         """Return the most urgent real incident, and count the incidents that are as severe.
@@ -170,13 +185,16 @@ class IncidentList(Repository):
         With the `urgent` sorting, open incidents are sorted by severity and then newest first, and ended incidents are
         sorted by their end time.
         """
-        chosen = await self._where(filters, ~_OPEN if group == "over" else _OPEN & (_group(moment) == group))
+        if group == "over":
+            chosen = await self._where_ended(filters)
+        else:
+            chosen = [*await self._where(filters, _OPEN), _group(moment) == group]
         query = select(_INCIDENT.document).where(*chosen)
         if sorting == "urgent":
             query = query.order_by(_INCIDENT.ended_at.desc() if group == "over" else _URGENCY)
         query = query.order_by(_INCIDENT.recorded_at if sorting == "oldest" else _INCIDENT.recorded_at.desc())
         query = query.limit(limit).offset(offset)
-        return list(await self._documents(Incident, wrap_query_for_thread(query) if filters.text else query))
+        return list(await self._documents(Incident, wrap_query_for_thread(query) if filters.scans_history else query))
 
     async def list_recent_demos(self, filters: Filters, since: datetime, limit: int) -> list[tuple[Incident, datetime]]:
         """Return the open demo incidents, followed by the ended ones that were opened after `since`.
@@ -196,7 +214,12 @@ class IncidentList(Repository):
         return group
 
     async def _where(self, filters: Filters, which: ColumnElement[bool]) -> list[ColumnElement[bool]]:
-        return [which, *_build_filter_conditions(filters), await build_search_condition(self._session, filters.text)]
+        """Return the conditions for the matches among a few incidents, such as the open ones."""
+        conditions = [which, *_build_filter_conditions(filters)]
+        return [*conditions, await build_search_condition(self._session, filters.text, and_(*conditions))]
+
+    async def _where_ended(self, filters: Filters) -> list[ColumnElement[bool]]:
+        return [~_OPEN, *_build_filter_conditions(filters), await build_search_condition(self._session, filters.text)]
 
 
 def wrap_query_for_thread(query: Select[str]) -> Select[str]:
@@ -233,7 +256,7 @@ def _lists(services: ColumnElement[str], names: Sequence[str], mark: str) -> Col
 
 
 def _options(filters: Filters) -> dict[str, bool]:
-    return {SCANS: bool(filters.text or filters.responder)}
+    return {SCANS: filters.scans_history}
 
 
 def _group(moment: ListingMoment) -> ColumnElement[Group]:

@@ -54,19 +54,28 @@ def is_label(word: str) -> bool:
     return "=" in word[1:]
 
 
-async def build_search_condition(session: AsyncSession, text: str) -> ColumnElement[bool]:
+async def build_search_condition(
+    session: AsyncSession, text: str, scope: ColumnElement[bool] | None = None
+) -> ColumnElement[bool]:
     """Return the SQL condition that an incident matches each word of a search. Each session searches only once.
 
     A word matches any part of the id, title, services, environment or assignee, or the beginning of a word in an alert
     or a note. `name=value` matches a label, or the same pair in a text.
+
+    Args:
+        scope: The condition for the only incidents to search, such as the open ones. None searches all history.
     """
-    if (build_search_condition, text) not in session.info:
-        found: set[str] | None = None
-        # Long words tend to be rare, and leave few incidents to check for the other words.
-        for word in sorted(dict.fromkeys(parse_search_words(text)), key=len, reverse=True):
+    # Long words tend to be rare, and leave few incidents to check for the other words.
+    words = sorted(dict.fromkeys(parse_search_words(text)), key=len, reverse=True)
+    if not words:
+        return true()
+    found = None if scope is None else await _select_ids(session, scope)
+    key = build_search_condition, text, None if found is None else frozenset(found)
+    if key not in session.info:
+        for word in words:
             found = await _with_word(session, word, found)
-        session.info[build_search_condition, text] = true() if found is None else _among(session, found)
-    condition: ColumnElement[bool] = session.info[build_search_condition, text]
+        session.info[key] = _among(session, found or ())
+    condition: ColumnElement[bool] = session.info[key]
     return condition
 
 
@@ -116,8 +125,12 @@ async def _with_word(session: AsyncSession, word: str, among: set[str] | None) -
     matches = directly | case((to_read, has_word), else_=false())
     if among is not None:
         certain, matches = certain & among, _among(session, among - certain) & matches
-    query = select(func.aggregate_strings(_INCIDENTS.c.id, "\n")).where(matches)
-    return certain | _ids(await session.scalar(query, execution_options={SCANS: True}))
+    return certain | await _select_ids(session, matches)
+
+
+async def _select_ids(session: AsyncSession, condition: ColumnElement[bool]) -> set[str]:
+    query = select(func.aggregate_strings(_INCIDENTS.c.id, "\n")).where(condition)
+    return _ids(await session.scalar(query, execution_options={SCANS: True}))
 
 
 async def _is_in_most_rows(session: AsyncSession, word: str) -> bool:

@@ -24,6 +24,7 @@ from incident_commander.core.times import START_KINDS
 
 from ..stories import load_stories
 from .address import PATHS, PERIODS, PageAddress
+from .ended_matches import EndedMatchesCache
 from .incident_row import (
     ENDINGS,
     GROUP_NAMES,
@@ -139,29 +140,39 @@ class _Section:
 
 
 async def build_incident_list(
-    unit: Unit, address: PageAddress, moment: ListingMoment, responder: ListedResponder | None = None
+    unit: Unit,
+    address: PageAddress,
+    moment: ListingMoment,
+    responder: ListedResponder | None = None,
+    cache: EndedMatchesCache | None = None,
 ) -> IncidentListContent:
     """Return the first incidents of each group, or one page of a group if the address specifies a group.
 
     With a `responder`, only that person's incidents are listed.
     """
     filters, only = replace(_filters(address, moment), responder=responder), address.get("status")
-    counts = await unit.incident_list.counts(filters, moment)
+    ended = await (cache or EndedMatchesCache()).find(unit, filters)
+    counts = await unit.incident_list.counts(filters, moment, over=False)
+    counts["over"] = ended.count
     size, sorting = OF_ONE_GROUP if only else OF_EACH_GROUP, cast(Sorting, address.get("sort") or "urgent")
     pages = max(1, ceil(counts.get(cast(Group, only), 0) / size))
     page = min(pages, int(address.get("page") or 1))
     is_overview = address.replace_filters(mine="").href == PATHS["list"]
+    smaller_sizes = {"low": OF_CALM_GROUP, "over": OF_CALM_GROUP} if is_overview else {}
     groups, found, sections = [], dict[Group, list[Incident]](), list[_Section]()
     for group in GROUPS:
         found[group] = []
         if counts[group] and only in ("", group):
-            most = OF_CALM_GROUP if is_overview and group in ("low", "over") else size
-            found[group] = await unit.incident_list.page(filters, moment, group, sorting, most, (page - 1) * size)
+            most = smaller_sizes.get(group, size)
+            if group == "over":
+                found[group] = await ended.read_page(unit, moment, sorting, most, (page - 1) * size)
+            else:
+                found[group] = await unit.incident_list.page(filters, moment, group, sorting, most, (page - 1) * size)
         label, href = GROUP_NAMES[group], address.replace_filters(status=group).href
         groups.append(IncidentGroupRow(name=group, label=label, total=counts[group]))
         rows = await build_incident_rows(unit, found[group], group, address.within, is_signed_in=address.is_signed_in)
         if is_overview and group in ("needs_you", "low"):
-            rows = [row.updated({"folded": True}) if _is_old_warning(row, moment.now) else row for row in rows]
+            rows = _fold_old_warnings(rows, moment.now)
         sections.append(_Section(group, label, counts[group], rows, "" if only else href))
     if address.page == "list" and address.within is None and not only:
         sections.insert(GROUPS.index("low"), await _demo(unit, filters, moment))
@@ -187,6 +198,10 @@ def _filters(address: PageAddress, moment: ListingMoment) -> Filters:
         since=moment.now - period if period else None,
         within=address.within,
     )
+
+
+def _fold_old_warnings(rows: Sequence[IncidentSummaryRow], now: datetime) -> list[IncidentSummaryRow]:
+    return [row.updated({"folded": True}) if _is_old_warning(row, now) else row for row in rows]
 
 
 def _is_old_warning(row: IncidentSummaryRow, now: datetime) -> bool:

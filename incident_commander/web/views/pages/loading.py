@@ -50,6 +50,7 @@ from ..trial_mode import build_trial_mode_view
 from .address import BACKTEST, RECORDING, PageAddress, build_incident_href, is_within
 from .attention import News, find_newest_announcement
 from .demo import build_demo_views
+from .ended_matches import EndedMatchesCache
 from .held_pages import HeldPages
 from .hidden import describe_hidden
 from .incident.data import IncidentData
@@ -78,6 +79,7 @@ class Pages:
         default_factory=lambda: LRUCache(_MAX_DASHBOARDS), init=False
     )
     risks: Risks = field(default_factory=Risks, init=False)
+    _ended_matches: EndedMatchesCache = field(default_factory=EndedMatchesCache, init=False)
     _held_pages: HeldPages = field(default_factory=HeldPages, init=False)
 
     async def bar(self, within: tuple[str, ...] | None = None) -> OpsView:
@@ -120,7 +122,7 @@ class Pages:
                 filtered = address.replace_filters(risks="", page=address.get("page"))
                 async with self.operations.database.read() as unit:
                     listed = await build_incident_list(
-                        unit, filtered, await read_silences_at(unit, datetime.now(UTC)), mine
+                        unit, filtered, await read_silences_at(unit, datetime.now(UTC)), mine, self._ended_matches
                     )
                 incidents = await self._held_pages.mark(self.operations, listed.rows)
                 view = OpsView(listing=listed.view, groups=listed.groups, sections=listed.sections, incidents=incidents)
