@@ -23,7 +23,7 @@ from .web.views.operations import Operations
 from .web.views.recording.demo_runs import DemoRuns
 from .web.views.recording.folder import RecordingsFolder
 
-COLLECTION_THRESHOLDS = (2_000, 1, 250)
+COLLECTION_THRESHOLDS = (10_000, 1, 50)
 """The thresholds of Python's garbage collector.
 
 Small young generations keep the collector's pauses short during an alert storm. Full collections stay rare.

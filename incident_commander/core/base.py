@@ -31,6 +31,8 @@ def find_day_start(moment: datetime) -> datetime:
 
 
 def _as_utc(value: datetime) -> datetime:
+    if value.tzinfo is UTC:
+        return value
     if value.tzinfo is None:
         raise ValueError(f"the time {value.isoformat()!r} has no time zone; write it with an offset, such as Z")
     try:
@@ -94,8 +96,11 @@ def _sort_keys(value: JsonValue) -> JsonValue:
     if isinstance(value, dict):
         if not "".join(value).isascii():
             raise _NotPlain
-        # Most values are strings: checking them here saves a call for each.
-        return {key: each if type(each := value[key]) is str else _sort_keys(each) for key in sorted(value)}
+        ordered = dict(sorted(value.items()))
+        for key, item in ordered.items():
+            if type(item) is not str and item is not None:  # Most values need no call.
+                ordered[key] = _sort_keys(item)
+        return ordered
     if isinstance(value, list):
         return [_sort_keys(each) for each in value]
     if value is None or isinstance(value, str) or (isinstance(value, int) and abs(value) <= _MAX_EXACT_INTEGER):

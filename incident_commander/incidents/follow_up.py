@@ -42,6 +42,8 @@ LOOK_AT_ALL_EVERY = timedelta(minutes=1)
 
 LOOK_EVERY_SECONDS = 1.0
 """How often to queue the incidents that have changed or become due. A new incident is queued immediately."""
+LOOK_IN_STORM_SECONDS = 5.0
+"""The same interval during an alert storm, in which most incidents change with every transaction."""
 LOOKS_APART_SECONDS = 0.05
 """The minimum pause between two checks, so that many new incidents share one query."""
 
@@ -199,7 +201,7 @@ class FollowUp:
                 await self._respond(incident_id, 1)
             await asyncio.sleep(LOOKS_APART_SECONDS)
             with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(LOOK_EVERY_SECONDS):
+                async with asyncio.timeout(LOOK_IN_STORM_SECONDS if queue.in_storm() else LOOK_EVERY_SECONDS):
                     await self._hurry.wait()
             await self._database.activity.wait_while_idle()
 

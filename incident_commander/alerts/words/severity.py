@@ -72,7 +72,9 @@ def find_stated_severity(labels: Mapping[str, str]) -> Severity | None:
 
 def has_assumed_severity(alert: Alert) -> bool:
     """Return whether an alert has the default severity only because its own is missing or unknown."""
-    return alert.assumes_severity or (alert.source in _LABELS_ONLY and is_assumed(alert.severity, [alert.labels]))
+    if alert.assumes_severity:
+        return True
+    return alert.source in _LABELS_ONLY and alert.severity == UNSTATED and not _states_default_severity(alert.labels)
 
 
 def is_assumed(
@@ -81,11 +83,7 @@ def is_assumed(
     """Return whether a severity is only the default, because none of the labels and words that it is from means it."""
     if level != UNSTATED or any(parse_severity_word(word, source) == UNSTATED for word in words):
         return False
-    return not any(
-        _level(labels.get("alertname", "")) == UNSTATED
-        or any(parse_severity_word(word) == UNSTATED for _, word in _stating(labels))
-        for labels in labelled
-    )
+    return not any(map(_states_default_severity, labelled))
 
 
 def find_first_severity(words: Iterable[str], source: str = "") -> Severity | None:
@@ -133,6 +131,13 @@ def is_severity_label(label: str) -> bool:
     return _rank(label) is not None
 
 
+def _states_default_severity(labels: Mapping[str, str]) -> bool:
+    for _, word in _stating(labels):
+        if parse_severity_word(word) == UNSTATED:
+            return True
+    return _level(labels.get("alertname", "")) == UNSTATED
+
+
 @lru_cache(maxsize=1024)
 def _level(rule: str, *words: str) -> Severity | None:
     named = _IN_NAME.search(rule) or _WORD_IN_NAME.search(rule)
@@ -148,8 +153,13 @@ def _meaning(value: str, source: str) -> _Meaning | None:
 
 def _stating(labels: Mapping[str, str]) -> list[tuple[str, str]]:
     """Return the labels that specify a severity, in order of precedence."""
-    ranked = [(rank, name, word) for name, word in labels.items() if word and (rank := _rank(name)) is not None]
-    return [(name, word) for _, name, word in sorted(ranked)]
+    return [(name, labels[name]) for name in _select_severity_labels(*labels) if labels[name]]
+
+
+@lru_cache(maxsize=1024)
+def _select_severity_labels(*names: str) -> tuple[str, ...]:
+    ranked = [(rank, name) for name in names if (rank := _rank(name)) is not None]
+    return tuple(name for _, name in sorted(ranked))
 
 
 @lru_cache(maxsize=4096)

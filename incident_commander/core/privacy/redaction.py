@@ -191,7 +191,8 @@ def _find_candidates(text: str, hides_contacts: bool) -> Iterator[_Found]:
     for word in LONG_WORD.finditer(text):
         for shape in TOKEN_SHAPES:
             yield from _find_shape(shape, text, *word.span())
-    hinted = {index for hint, index in _HINTS[hides_contacts] if hint in lower}
+    hints = _HINTS[hides_contacts]
+    hinted = {index for hint in filter(lower.__contains__, hints) for index in hints[hint]}
     for index in sorted(hinted):
         if _SHAPES[index].pattern.search(text):  # This is faster than listing no matches.
             yield from _find_shape(_SHAPES[index], text, 0, len(text))
@@ -199,11 +200,16 @@ def _find_candidates(text: str, hides_contacts: bool) -> Iterator[_Found]:
         yield _Found(start, end, "SECRET")
 
 
+def _index_by_hint(shapes: Sequence[SecretShape]) -> dict[str, list[int]]:
+    positions: dict[str, list[int]] = {}
+    for index, shape in enumerate(shapes):
+        for hint in shape.hints:
+            positions.setdefault(hint, []).append(index)
+    return positions
+
+
 _SHAPES = (*SECRET_SHAPES, *CONTACT_SHAPES)
-_HINTS = {
-    hides_contacts: [(hint, index) for index, shape in enumerate(shapes) for hint in shape.hints]
-    for hides_contacts, shapes in ((False, SECRET_SHAPES), (True, _SHAPES))
-}
+_HINTS = {False: _index_by_hint(SECRET_SHAPES), True: _index_by_hint(_SHAPES)}
 
 
 def _find_contacts(text: str) -> Iterator[_Found]:

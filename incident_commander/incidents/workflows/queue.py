@@ -93,7 +93,7 @@ class InvestigationQueue:
         self.offered: Mapping[str, int] = {}
         self.followers_only = False
         self._at_once = at_once
-        self._in_storm = in_storm
+        self.in_storm = in_storm
         self._waiting: dict[IncidentId, Rank] = {}
         self._turns: dict[IncidentId, SlotTurn] = {}
         self._last: SlotTurn | None = None
@@ -168,7 +168,7 @@ class InvestigationQueue:
         if self._is_outranked(rank) or (worker := self._free_worker(rank)) is None:
             return None
         paused = self._last is not None and self._last.rank <= rank and time.monotonic() < self._storm_pause_ends
-        return None if paused and self._in_storm() else (first, worker)
+        return None if paused and self.in_storm() else (first, worker)
 
     def _free_worker(self, rank: Rank) -> str | None:
         """Return the leader if it has a free slot, or else the follower with the most free slots, or else None."""

@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Hashable, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from datetime import datetime
 from functools import lru_cache
 from typing import NamedTuple, cast
@@ -109,7 +109,7 @@ class ConditionFactory:
         name, service, severity = str(payload["name"]), str(payload["service"]), cast("Severity", payload["severity"])
         places = list_environment_names(environment, namespace, scope)
         annotations = cast("Mapping[str, str]", alert.get("annotations") or {})
-        sent = Labels(labels, None, annotations, cast("Mapping[str, str]", payload.get(ORIGINALS) or {}))
+        originals = cast("Mapping[str, str]", payload.get(ORIGINALS) or {})
         is_test = has_test_labels(labels) or (name, service) == SETUP_TEST
         condition = Condition(
             name,
@@ -117,11 +117,11 @@ class ConditionFactory:
             severity,
             environment,
             places,
-            labels=sent,
+            labels=Labels(labels, None, annotations, originals),
             assumes_severity="assumes_severity" in payload,
             is_requested=is_test or payload.get("source") == DECLARED_SOURCE,
         )
-        return condition._replace(labels=replace(sent, matched=self._matched(condition.criteria)))
+        return condition._replace(labels=Labels(labels, self._matched(condition.criteria), annotations, originals))
 
     def _matched(self, alert: RouteCriteria) -> Hashable:
         holding = (

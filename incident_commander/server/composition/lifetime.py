@@ -24,7 +24,14 @@ from incident_commander.web.setup.live import RELOAD_SECONDS
 
 from ..operating import part_monitor, remasking, retention
 from ..operating.data_folder import prepare_data_folder
-from ..operating.jobs import Job, create_following_job, create_periodic_job, create_resting_job, run_background_jobs
+from ..operating.jobs import (
+    Job,
+    create_following_job,
+    create_periodic_job,
+    create_resting_job,
+    run_background_jobs,
+    skip_while,
+)
 from ..operating.leader import create_leader_lock, join_election
 from ..operating.leadership import REPORT_SECONDS
 from ..process import ensure_installation_id
@@ -116,10 +123,11 @@ async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[N
     settings, intake = commander.settings, commander.intake
     activity = commander.database.activity
     every = partial(create_resting_job, activity)
+    outside_storms = partial(skip_while, lambda: intake.in_storm)
     jobs: list[Job] = [
         create_periodic_job(REPORT_SECONDS, commander.leadership.report),
         every(TIDY_SECONDS, intake.expire),
-        every(remasking.LOOK_SECONDS, partial(remasking.mask_earlier_texts, commander.database)),
+        every(remasking.LOOK_SECONDS, outside_storms(partial(remasking.mask_earlier_texts, commander.database))),
         every(expiry.LOOK_SECONDS, expiry.Expiry(commander.database, intake, commander.notifications.routing).look),
         investigations,
         create_following_job(
@@ -128,7 +136,7 @@ async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[N
             commander.assessor.read_prices,
             lambda: commander.reloader.loaded.settings.find_file("costs"),
         ),
-        every(STORE_SECONDS, partial(commander.operations.results.count_all, store=True)),
+        every(STORE_SECONDS, outside_storms(partial(commander.operations.results.count_all, store=True))),
         every(STORE_SECONDS, commander.operations.memory.store_totals),
         create_periodic_job(NOTE_POSTMORTEMS_SECONDS, partial(note_missing_postmortems, commander.database)),
         commander.notifications.run,

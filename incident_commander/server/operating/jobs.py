@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import functools
 import logging
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable
@@ -75,6 +76,17 @@ def create_following_job(activity: Activity, seconds: float, step: Job, read_inp
                 due_at = time.monotonic() + seconds
 
     return repeat
+
+
+def skip_while(is_busy: Callable[[], bool], step: Job) -> Job:
+    """Return a step that does nothing while the worker is busy. Use it for work that can catch up later."""
+
+    @functools.wraps(step)
+    async def run_unless_busy() -> None:
+        if not is_busy():
+            await step()
+
+    return run_unless_busy
 
 
 async def _until_done(job: Job) -> None:

@@ -6,7 +6,7 @@ from datetime import datetime
 from typing import NamedTuple, cast
 
 from pydantic_core import from_json
-from sqlalchemy import ColumnElement, case, func, or_, select, union
+from sqlalchemy import Executable, bindparam, case, func, or_, select, union
 from sqlalchemy.ext.asyncio import AsyncSession
 
 from incident_commander.core.alert import Alert, Severity
@@ -29,7 +29,16 @@ _PAYLOAD = case((_EVENT.kind == "update.published", "{}"), else_=_EVENT.payload)
 
 Paging does not need the text of these messages, which makes up most of the data of a long escalation.
 """
-_FACTS = select(_EVENT.incident_id, _EVENT.sequence, _EVENT.kind, _EVENT.actor, _EVENT.recorded_at, _PAYLOAD)
+_FACTS = select(_EVENT.incident_id, _EVENT.sequence, _EVENT.kind, _EVENT.actor, _EVENT.recorded_at, _PAYLOAD).order_by(
+    _EVENT.sequence
+)
+_BETWEEN = _FACTS.where(
+    _EVENT.sequence > bindparam("after"),
+    _EVENT.sequence <= bindparam("last"),
+    _EVENT.kind.in_(bindparam("kinds", expanding=True)),
+    _EVENT.clock == "wall",
+)
+_NEWEST_SEQUENCE = select(func.max(_EVENT.sequence))
 _ONLY_NEWEST: tuple[EventKind, ...] = ("diagnosis.made", "update.published")
 _REAL = IS_REAL & NOT_A_FIX
 
@@ -65,12 +74,11 @@ class PagingFacts(Repository):
 
     async def newest_sequence(self) -> int:
         """Return the sequence number of the ledger's last event."""
-        return (await self._session.execute(select(func.max(_EVENT.sequence)))).scalar_one() or 0
+        return (await self._session.execute(_NEWEST_SEQUENCE)).scalar_one() or 0
 
     async def between(self, after: int, last: int, kinds: Sequence[EventKind]) -> list[PagingEvent]:
         """Return real incidents' events of these kinds within a range of sequence numbers, oldest first."""
-        in_range = _EVENT.sequence > after, _EVENT.sequence <= last
-        return await self._facts(*in_range, _EVENT.kind.in_(kinds), _EVENT.clock == "wall")
+        return await self._facts(_BETWEEN, after=after, last=last, kinds=list(kinds))
 
     async def of_incident(self, incident_id: IncidentId, last: int, kinds: Sequence[EventKind]) -> list[PagingEvent]:
         """Return an incident's events up to a sequence number.
@@ -80,7 +88,8 @@ class PagingFacts(Repository):
         own = _EVENT.incident_id == incident_id, _EVENT.sequence <= last
         newest = select(func.max(_EVENT.sequence)).where(*own, _EVENT.kind.in_(_ONLY_NEWEST)).group_by(_EVENT.kind)
         others = [kind for kind in kinds if kind not in _ONLY_NEWEST]
-        return await self._facts(*own, or_(_EVENT.kind.in_(others), _EVENT.sequence.in_(newest.correlate(None))))
+        is_wanted = or_(_EVENT.kind.in_(others), _EVENT.sequence.in_(newest.correlate(None)))
+        return await self._facts(_FACTS.where(*own, is_wanted))
 
     async def states(self, incidents: Collection[IncidentId]) -> list[tuple[Incident, NotifiedState | None]]:
         """Return the real incidents among those given, each with its state as of its last notification."""
@@ -139,9 +148,9 @@ class PagingFacts(Repository):
         documents = {row.id: row.document for row in found}
         return dict(zip(documents, await self._masked.read(list(documents.values())), strict=True))
 
-    async def _facts(self, *conditions: ColumnElement[bool]) -> list[PagingEvent]:
+    async def _facts(self, query: Executable, **parameters: object) -> list[PagingEvent]:
         facts: list[PagingEvent] = []
-        rows = await self._session.execute(_FACTS.where(*conditions).order_by(_EVENT.sequence))
+        rows = await self._session.execute(query, parameters)
         masked_alerts: list[tuple[Fingerprint, JsonObject]] = []
         for incident_id, sequence, kind, actor, at, document in rows:
             try:

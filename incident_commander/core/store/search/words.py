@@ -13,6 +13,8 @@ MAX_INDEXED_CHARACTERS = 8_000
 _MAX_WORD_LENGTH = 48
 """The length to which words are truncated, both in the index and in searches."""
 
+_MAX_CACHED_CHARACTERS = 200
+
 _ACCENTS = dict.fromkeys(range(0x300, 0x370))
 _STROKES = str.maketrans("øłđħ\N{LATIN SMALL LETTER DOTLESS I}", "oldhi")
 _DOT = "\N{MIDDLE DOT}"
@@ -53,8 +55,8 @@ def list_searchable_texts(
     name: str, service: str | None, labels: Mapping[str, str], annotations: Mapping[str, str]
 ) -> list[str]:
     """Return the texts of an alert that a search covers."""
-    summary, *details = (annotations.get(each, "") for each in ("summary", "description", "message"))
-    return [name, service or "", summary, *labels.values(), *details]
+    details = annotations.get("description", ""), annotations.get("message", "")
+    return [name, service or "", annotations.get("summary", ""), *labels.values(), *details]
 
 
 def build_index_text(texts: Iterable[str]) -> str:
@@ -66,8 +68,8 @@ def build_index_text(texts: Iterable[str]) -> str:
     words: list[str] = []
     left = MAX_INDEXED_CHARACTERS
     for text in texts:
-        for chunk in text[:left].split():
-            words += _split_index_words(chunk) if len(chunk) > 4 * _MAX_WORD_LENGTH else _remembered(chunk)
+        indexed = text[:left]
+        words += _split_text(indexed) if len(indexed) > _MAX_CACHED_CHARACTERS else _split_short_text(indexed)
         if (left := left - len(text)) <= 0:
             break
     return " ".join(dict.fromkeys(words))
@@ -92,7 +94,7 @@ def build_pair_term(word: str) -> Term:
 
 def list_label_words(alert: Mapping[str, Any]) -> list[str]:
     """Return one word for each `name=value` pair that finds an alert, which is given as a mapping of its fields."""
-    fields = ((name, alert.get(name)) for name in FIELDS)
+    fields = zip(FIELDS, map(alert.get, FIELDS), strict=True)
     pairs = dict.fromkeys((*alert.get("labels", {}).items(), *alert.get("annotations", {}).items(), *fields))
     return [hash_label(name, value) for name, value in pairs if value is not None and " " not in value]
 
@@ -101,6 +103,17 @@ def list_label_words(alert: Mapping[str, Any]) -> list[str]:
 def hash_label(name: str, value: str) -> str:
     """Return the word that represents a label in the index. It is a hash, because labels can be long."""
     return _SYMBOLS * 2 + hashlib.blake2b(f"{name}={value}".lower().encode(errors="replace"), digest_size=6).hexdigest()
+
+
+def _split_text(text: str) -> tuple[str, ...]:
+    words: list[str] = []
+    for chunk in text.split():
+        words += _split_index_words(chunk) if len(chunk) > _MAX_CACHED_CHARACTERS else _remembered(chunk)
+    return tuple(words)
+
+
+_split_short_text = lru_cache(maxsize=2048)(_split_text)
+"""A cached version of `_split_text`, because the alerts of a storm share most labels and their summary."""
 
 
 def _split_index_words(chunk: str) -> tuple[str, ...]:
