@@ -93,6 +93,8 @@ def main() -> None:
         build_command_line([asked] if asked in COMMANDS else COMMANDS, summaries_only=summaries_only)()
     except SystemExit:
         raise
+    except KeyboardInterrupt:  # while the command is imported; afterwards Typer does the same
+        raise SystemExit(130) from None
     except tuple(_mistakes()) as error:
         told = next(told for kind, told in _mistakes().items() if isinstance(error, kind))
         typer.echo(f"{told}{error}", err=True)

@@ -66,10 +66,10 @@ def serve(host: str, port: int, *, announces: bool = False) -> None:
 
 def _start_worker(reader: Connection, writer: Connection) -> "ASGIApp":
     """Return a worker's application. The arguments are the ends of a pipe from the parent to all workers."""
+    _handle_worker_signals()
     writer.close()
     is_loaded = threading.Event()
     threading.Thread(target=_follow_parent, args=(reader, is_loaded), name="parent", daemon=True).start()
-    signal.signal(signal.SIGHUP, lambda *_: None)  # It ends the parent, and this worker then stops in order.
     import_without_unused_extras()
 
     from incident_commander.core.settings import read_valid_settings
@@ -85,6 +85,20 @@ def _start_worker(reader: Connection, writer: Connection) -> "ASGIApp":
         application = _load_application(None if is_built else cache)
     is_loaded.set()
     return application
+
+
+def _handle_worker_signals() -> None:
+    """Stop this worker only at SIGTERM. A terminal's signals also reach the parent, whose stop causes one SIGTERM."""
+    # Granian sets its handlers only after the application has loaded. The parent's handler would lose the signal.
+    signal.signal(signal.SIGTERM, signal.SIG_DFL)
+    for number in (signal.SIGINT, signal.SIGHUP):
+        signal.signal(number, lambda *_: None)
+
+    import asyncio
+
+    # This runs after Granian has set its handlers. With its handler, a repeated Ctrl-C would freeze the worker.
+    loop = asyncio.get_event_loop()
+    loop.call_soon(loop.add_signal_handler, signal.SIGINT, lambda: None)
 
 
 def import_without_unused_extras() -> None:
@@ -143,6 +157,7 @@ def _announce(is_loaded: threading.Event) -> None:
 if __name__ == "__main__":
     gc.set_threshold(100_000)  # for the imports; the app sets its own when it has started
     try:
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGINT])  # `up` has blocked it
         serve(os.environ["IC_HOST"], int(os.environ["IC_PORT"]), announces=ANNOUNCE in sys.argv)
     except KeyboardInterrupt:
         sys.exit(130)

@@ -2,6 +2,7 @@
 
 import os
 import re
+import signal
 import sys
 from collections.abc import Mapping
 from pathlib import Path
@@ -60,6 +61,7 @@ def _become_server(environment: Mapping[str, str]) -> NoReturn:
     sys.stderr.flush()
     # Without the column numbers for tracebacks, the loaded code is several MiB smaller.
     command = [sys.executable, "-P", "-X", "no_debug_ranges", "-m", f"{__package__}.server", ANNOUNCE]
+    signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGINT])  # until the server can handle Ctrl-C
     os.execve(sys.executable, command, {"MALLOC_ARENA_MAX": str(MAX_MEMORY_ARENAS), **environment})
 
 
