@@ -44,6 +44,7 @@ from .on_call.cover_links import build_cover_links_router
 from .on_call.editing import build_editing_router
 from .on_call.overrides import build_overrides_router
 from .on_call.schedules import build_schedules_router
+from .openapi import OpenApiInThread
 from .opsgenie import OpsgeniePaths, opsgenie_alerts_router, opsgenie_heartbeats_router
 from .pagerduty_webhook import build_pagerduty_webhook_router
 from .problems import map_errors
@@ -84,6 +85,7 @@ def build_api(services: ApiServices) -> FastAPI:
     map_errors(app)
     keep_released_schema_names(app)
     opsgenie = (opsgenie_alerts_router(services), opsgenie_heartbeats_router(services))
+    app.add_middleware(OpenApiInThread, api=app)
     app.add_middleware(NearMisses, services=services, gate=gate)
     app.add_middleware(OpsgeniePaths, routers=opsgenie)
     app.add_middleware(IntegrationPaths)

@@ -41,6 +41,8 @@ from incident_commander.incidents.people.permission import RUNS_SECONDS, TooMany
 from incident_commander.incidents.voting.quarantine import NotQuarantined
 from incident_commander.oncall.pager_testing import TooManyTests
 
+from .openapi import load_openapi
+
 RETRY_AFTER_SECONDS = 5
 """The retry delay that is sent with a 503 response.
 
@@ -212,7 +214,7 @@ def map_errors(app: FastAPI) -> None:
         value = format_rejected_value(f"{request.method} {request.url.path}")
         headers = dict(error.headers) if error.headers else None
         if error.status_code == 405:
-            headers = {"Allow": _list_allowed_methods(app, request.url.path)}
+            headers = {"Allow": await _list_allowed_methods(app, request.url.path)}
         fault = Fault(field="request", value=value, problem=str(error.detail), remedy="see /docs for all endpoints")
         return build_error_response(error.status_code, fault, headers)
 
@@ -248,11 +250,12 @@ async def _bad_alert(status: int, _: Request, error: BadAlert) -> JSONResponse:
     return build_error_response(status, convert_bad_alert(error))
 
 
-def _list_allowed_methods(app: FastAPI, path: str) -> str:
+async def _list_allowed_methods(app: FastAPI, path: str) -> str:
     """Return all HTTP methods that are allowed on a path. Starlette reports the methods of only one matching route."""
+    document = await load_openapi(app)
     found = [
         (len(convertors), operations.keys() & {"get", "put", "post", "delete", "patch"})
-        for template, operations in app.openapi()["paths"].items()
+        for template, operations in document["paths"].items()
         for pattern, _, convertors in [compile_path(template)]
         if pattern.match(path)
     ]
