@@ -4,7 +4,6 @@ import asyncio
 import contextlib
 import gc
 import logging
-import sys
 from collections.abc import AsyncIterator
 
 from .core.access import require_safe_bind
@@ -13,7 +12,7 @@ from .core.access.open_reading import warn_of_open_reading
 from .server.composition import build_commander, open_worker
 from .server.operating.logs import configure_logs
 from .server.operating.startup import exit_if_settings_were_missed, read_server_settings, switch_off_broken_parts
-from .server.process import allow_many_connections
+from .server.process import allow_many_connections, switch_threads_often
 from .web.api import create_alert_shortcut, prepare_routes
 from .web.ui.app import create_live_sockets, create_reflex_app
 from .web.ui.hosting.app import apply_reflex_addresses
@@ -28,9 +27,6 @@ COLLECTION_THRESHOLDS = (10_000, 1, 50)
 
 Small young generations keep the collector's pauses short during an alert storm. Full collections stay rare.
 """
-
-THREAD_SWITCH_SECONDS = 0.001
-"""The maximum time that the event loop waits for the GIL after each SQLite call. Python's default is 5 ms."""
 
 allow_many_connections()
 settings, invalid = read_server_settings()
@@ -64,7 +60,7 @@ async def services() -> AsyncIterator[None]:
         gc.collect()
         gc.freeze()
         gc.set_threshold(*COLLECTION_THRESHOLDS)
-        sys.setswitchinterval(THREAD_SWITCH_SECONDS)
+        switch_threads_often()
         yield
 
 

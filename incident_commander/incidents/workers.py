@@ -13,6 +13,7 @@ from concurrent.futures.process import BrokenProcessPool
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import partial
+from importlib import import_module
 from typing import TYPE_CHECKING, Concatenate, Generic, ParamSpec, TypeVar
 
 START_METHOD = "spawn"
@@ -23,10 +24,10 @@ files there.
 """
 _NICENESS = 10
 """The niceness of low-priority workers. On a busy machine they still get a tenth of a CPU, so that they finish."""
-WAKE_SECONDS = 1.0
-"""How long `wake` waits before it starts the workers, so that their imports take no CPU time from a first page."""
-MAX_THREAD_SERIES, MAX_THREAD_RECORDS, MAX_THREAD_HOSTS = 500, 5_000, 20
-"""The size of a case that may be examined in a thread. An agent needs well under a second for such a case."""
+WAKE_SECONDS = 2.0
+"""How long `wake` waits before it starts the workers, so that their imports take no CPU time from a critical page."""
+MAX_THREAD_SERIES, MAX_THREAD_OBJECTS, MAX_THREAD_RECORDS, MAX_THREAD_HOSTS = 2_000, 2_000, 20_000, 80
+"""The size of a case that may be examined in a thread. A larger one takes longer than a critical page waits."""
 
 if TYPE_CHECKING:
     from incident_commander.fixes.agents.case import Case
@@ -52,8 +53,8 @@ class Workers:
             addition.
         idle_seconds: Idle workers are stopped after this time and started again when needed. None disables this.
         patient: Whether the workers run at low priority, for results that nobody is waiting for.
-        bridges_start: Whether a small case of a real incident is examined in a thread of this process while no worker
-            is ready. A first page waits for the diagnosis, and a worker needs over a second to start.
+        bridges_start: Whether work that a first page waits for is done in a thread of this process while no worker is
+            ready. A worker needs about a second to start.
     """
 
     def __init__(
@@ -68,9 +69,9 @@ class Workers:
         self._closed = False
         self._pool: ProcessPoolExecutor | None = None
         self._is_ready = False
-        self._waking: asyncio.Task[None] | None = None
+        self._waking: asyncio.Task[object] | None = None
         self._thread = ThreadPoolExecutor(1, "analyst") if bridges_start else None
-        self._calls_in_thread = 0
+        self._thread_turn = asyncio.Lock()
 
     async def run(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> Timed[T]:
         """Run `function(*args, **kwargs)` in a worker process. The function, arguments and result must be picklable.
@@ -94,20 +95,31 @@ class Workers:
         Demo runs have a separate queue, so they never delay real incidents.
         """
         world = case.incident.traits.world
-        if self._thread is not None and not self._is_ready and world == "live" and _is_small(case):
-            return await self._run_in_thread(partial(function, case, *args, **kwargs))
+        may_bridge = self._needs_bridge and world == "live" and _fits_thread(case)
+        if may_bridge and (result := await self.bridge(partial(function, case, *args, **kwargs))):
+            return result
         async with self._places[world]:
             return await self._run(function, case, *args, **kwargs)
 
-    async def _run_in_thread(self, call: Callable[[], T]) -> Timed[T]:
+    async def bridge(self, call: Callable[[], T], module: str = "") -> Timed[T] | None:
+        """Run a short call in a thread of this process if no worker is ready. Otherwise, return None.
+
+        Args:
+            module: What the workers import if they have to start. By default, they import the agents.
+        """
         self._require_open()
-        if self._calls_in_thread:  # There is more work than the thread should do beside the event loop.
-            self.wake()
-        self._calls_in_thread += 1
-        try:
+        if not self._needs_bridge:
+            return None
+        if self._thread_turn.locked():  # There is more work than the thread should do beside the event loop.
+            self.wake(module)
+        async with self._thread_turn:
+            if not self._needs_bridge:  # A worker has become ready meanwhile.
+                return None
             return await asyncio.get_running_loop().run_in_executor(self._thread, _time_call, call)
-        finally:
-            self._calls_in_thread -= 1
+
+    @property
+    def _needs_bridge(self) -> bool:
+        return self._thread is not None and not (self._is_ready or self._closed)
 
     async def _run(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> Timed[T]:
         self._busy += 1
@@ -121,16 +133,15 @@ class Workers:
             self._busy -= 1
             self._stop_when_idle()
 
-    def wake(self) -> None:
-        """Start the workers in the background, because work is coming. This applies only with `bridges_start`."""
-        is_waking = self._waking is not None and not self._waking.done()
-        if self._thread is not None and not (self._is_ready or is_waking or self._closed):
-            self._waking = asyncio.create_task(self._warm_soon())
+    def wake(self, module: str = "") -> None:
+        """Start the workers soon, because work is coming. This applies only with `bridges_start`; see `bridge`."""
+        if self._needs_bridge:
+            asyncio.get_running_loop().call_later(WAKE_SECONDS, self._start_in_background, module)
 
-    async def _warm_soon(self) -> None:
-        await asyncio.sleep(WAKE_SECONDS)
-        if self._pool is None:
-            await self.warm()
+    def _start_in_background(self, module: str) -> None:
+        is_waking = self._waking is not None and not self._waking.done()
+        if self._needs_bridge and self._pool is None and not is_waking:
+            self._waking = asyncio.create_task(self.run(_import_module, module) if module else self.warm())
 
     async def warm(self) -> None:
         """Start the workers and import the agents in them."""
@@ -191,12 +202,18 @@ class Workers:
         return result
 
 
-def _is_small(case: "Case") -> bool:
+def _fits_thread(case: "Case") -> bool:
     seen = case.observations
     series = len(seen.metrics) + len(seen.instances) + len(seen.discovered) + len(seen.quiet_days)
     records = len(seen.logs) + len(seen.traces) + len(seen.changes) + len(case.alerts)
-    is_within_limits = series <= MAX_THREAD_SERIES and records <= MAX_THREAD_RECORDS
-    return is_within_limits and len(seen.hosts) <= MAX_THREAD_HOSTS and not (seen.clusters or seen.accounts)
+    objects = sum(len(of_kind) for cluster in seen.clusters for of_kind in cluster.objects.values())
+    objects += sum(len(account.resources) for account in seen.accounts)
+    return (
+        series <= MAX_THREAD_SERIES
+        and objects <= MAX_THREAD_OBJECTS
+        and records <= MAX_THREAD_RECORDS
+        and len(seen.hosts) <= MAX_THREAD_HOSTS
+    )
 
 
 def _time_call(function: Callable[[], T]) -> Timed[T]:
@@ -224,6 +241,10 @@ def _end_with_parent() -> None:
     if parent is not None:
         parent.join()
         os._exit(1)
+
+
+def _import_module(name: str) -> None:
+    import_module(name)  # A module cannot be returned to another process.
 
 
 def _import_agents() -> None:

@@ -5,6 +5,7 @@ import fcntl
 import os
 import resource
 import secrets
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -20,6 +21,8 @@ _INSTALLATION_ID = "installation-id"
 _OPEN_FILES = 10_240
 MAX_CONNECTIONS = _OPEN_FILES - 2_048
 """The maximum number of open connections, including idle ones. Some file descriptors are reserved for other work."""
+THREAD_SWITCH_SECONDS = 0.001
+"""The maximum time that the event loop waits for the GIL after each SQLite call. Python's default is 5 ms."""
 
 
 class AlreadyRunning(Exception):
@@ -32,6 +35,11 @@ def allow_many_connections() -> None:
     wanted = _OPEN_FILES if hard == resource.RLIM_INFINITY else min(hard, _OPEN_FILES)
     if 0 < soft < wanted:
         resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
+
+
+def switch_threads_often() -> None:
+    """Keep the event loop responsive while a thread computes."""
+    sys.setswitchinterval(THREAD_SWITCH_SECONDS)
 
 
 @contextlib.contextmanager

@@ -13,6 +13,12 @@ class PicklingPool:
     async def run(self, function):
         return SimpleNamespace(value=_copy(await asyncio.to_thread(_copy(function))))
 
+    async def bridge(self, call, module):
+        """The pool is always ready, so it declines."""
+
+    def wake(self, module):
+        """There is no process to start."""
+
     def close(self):
         """There is no process to stop."""
 

@@ -18,7 +18,7 @@ from ..operating.jobs import run_background_jobs
 from ..operating.logs import configure_logs
 from ..operating.preflight import describe_ignored_settings
 from ..operating.startup import exit_if_settings_were_missed, prepare_start, read_server_settings, wait_for_port
-from ..process import KEEP_ALIVE_SECONDS, allow_many_connections
+from ..process import KEEP_ALIVE_SECONDS, allow_many_connections, switch_threads_often
 
 DRAIN_SECONDS = 10
 """How long in-flight requests have to finish after a stop signal."""
@@ -53,6 +53,7 @@ def worker(
         timeout_graceful_shutdown=DRAIN_SECONDS,
     )
     gc.freeze()
+    switch_threads_often()
     with asyncio.Runner(loop_factory=config.get_loop_factory()) as runner:
         runner.run(_serve(commander, uvicorn.Server(config)))
 

@@ -1,5 +1,6 @@
 """Scans the logs of all services in turns, and gives up on a disk that does not answer."""
 
+import time
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -12,6 +13,9 @@ from incident_commander.core.telemetry import Gap, LogRecord
 
 from ..source import SourceState
 from .service_logs import LogScan
+
+MAX_ATTEMPT_SECONDS = 1.5
+"""How long the process that pages may read log files. After a longer reading, a critical page has gone out anyway."""
 
 _THREADS = ThreadPoolExecutor(2, "log-files")  # A read that hangs cannot be interrupted, so it is left in its thread.
 _LOADED_AT = get_utc_now()
@@ -41,6 +45,22 @@ def run_log_scans(
     except TimeoutError:
         running.cancel()
         gaps.append(Gap(signal="logs", reason="reading the log files did not finish", remedy="check their disk"))
+    return _combine_scans(scans, gaps)
+
+
+def attempt_log_scans(scans: Sequence[LogScan], steps: Callable[[LogScan], Iterator[None]]) -> LogScanResult | None:
+    """Run the steps of each scan to their end, or give up after MAX_ATTEMPT_SECONDS and return None."""
+    ends_at = time.monotonic() + MAX_ATTEMPT_SECONDS
+    running = _THREADS.submit(lambda: all(time.monotonic() < ends_at for _ in zip_longest(*map(steps, scans))))
+    try:
+        is_complete = running.result(MAX_ATTEMPT_SECONDS)
+    except TimeoutError:
+        running.cancel()
+        return None
+    return _combine_scans(scans, []) if is_complete else None
+
+
+def _combine_scans(scans: Sequence[LogScan], gaps: list[Gap]) -> LogScanResult:
     gaps += chain.from_iterable(scan.gaps for scan in scans)
     records = chain.from_iterable(scan.records for scan in scans)
     return LogScanResult(

@@ -17,7 +17,7 @@ from incident_commander.core.texts.wording import format_count
 from ..log_parsing.helpers import FILE_HELPER
 from ..source import LastSeen, SourceState, State, TrackedSource
 from ..topology_file import LogPattern, ServiceFacts
-from .scanning import LogScanResult, run_log_scans
+from .scanning import LogScanResult, attempt_log_scans, run_log_scans
 from .service_logs import LogScan
 
 READ_SECONDS = 20.0  # anything that is not read by then is reported as a gap
@@ -69,9 +69,9 @@ class LogFilesSource(TrackedSource):
         return pattern.updated({"path": str(self._folder / pattern.path)})
 
     async def _scan(self, steps: Callable[[LogScan], Iterator[None]]) -> LogScanResult:
-        """Run the steps of all services in the helper, and record the state."""
+        """Run the steps of all services, and record the state."""
         try:
-            result = await FILE_HELPER.run(partial(run_log_scans, self._scans(), steps, ABANDON_SECONDS, get_utc_now()))
+            result = await self._run_scans(steps)
         except SourceUnavailable as error:
             result = LogScanResult(error.gaps)
         detail = (
@@ -81,3 +81,10 @@ class LogFilesSource(TrackedSource):
         state_with_gaps: State = "degraded" if result.readable_logs else "down"
         self._last.note(state_with_gaps if result.gaps else "ok", detail)
         return result
+
+    async def _run_scans(self, steps: Callable[[LogScan], Iterator[None]]) -> LogScanResult:
+        if self._search is None:  # No page waits for a search, and its pattern may be slow.
+            attempt = partial(attempt_log_scans, self._scans(), steps)
+            if result := await FILE_HELPER.run_while_starting(attempt):
+                return result
+        return await FILE_HELPER.run(partial(run_log_scans, self._scans(), steps, ABANDON_SECONDS, get_utc_now()))

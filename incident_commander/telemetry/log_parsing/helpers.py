@@ -1,6 +1,7 @@
 """Runs the reading and parsing of logs in helper processes, so that it cannot slow down the process that pages.
 
-A command pages nobody and provides no processes, so it uses threads.
+While a helper starts, a thread does short work in its place, because the first page waits for the logs. A command
+pages nobody and provides no processes, so it always uses threads.
 """
 
 import asyncio
@@ -8,6 +9,7 @@ from collections.abc import Awaitable, Callable, Iterator
 from concurrent.futures import BrokenExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass
+from functools import partial
 from typing import Protocol, TypeVar
 
 from incident_commander.core.ports import SourceUnavailable
@@ -18,6 +20,8 @@ T_co = TypeVar("T_co", covariant=True)
 
 MIN_LINES_FOR_PROCESS = 500
 """Fewer lines are parsed in a thread. They take a twentieth of a second, and starting a process takes most of one."""
+MAX_LINES_WHILE_STARTING = 10_000
+"""How many lines a thread parses while no helper is ready. They take about as long as the helper's start."""
 
 
 class _Result(Protocol[T_co]):
@@ -29,6 +33,10 @@ class ProcessPool(Protocol):
     """Processes that start when they are needed, and stop when they are idle."""
 
     def run(self, function: Callable[[], T], /) -> Awaitable[_Result[T]]: ...
+
+    def bridge(self, call: Callable[[], T], module: str, /) -> Awaitable[_Result[T] | None]: ...
+
+    def wake(self, module: str, /) -> None: ...
 
     def close(self) -> None: ...
 
@@ -56,12 +64,24 @@ class LogHelper:
         """
         if not _pools or (lines is not None and lines < MIN_LINES_FOR_PROCESS):
             return await asyncio.to_thread(work)
+        is_short = lines is not None and lines <= MAX_LINES_WHILE_STARTING
+        if is_short and (result := await self.run_while_starting(work)) is not None:
+            return result
         try:
             return (await _pools[-1][self].run(work)).value
         except (BrokenExecutor, OSError) as error:
             reason = f"the process that reads {self.subject} crashed or could not be started"
             remedy = "check that the server has enough memory"
             raise SourceUnavailable(Gap(signal="logs", reason=reason, remedy=remedy)) from error
+
+    async def run_while_starting(self, work: Callable[[], T]) -> T | None:
+        """If no helper is ready, start one, and do short work in a thread meanwhile. Otherwise, return None."""
+        if not _pools:
+            return None
+        pool, function = _pools[-1][self], work.func if isinstance(work, partial) else work
+        pool.wake(function.__module__)
+        result = await pool.bridge(work, function.__module__)
+        return result.value if result else None
 
 
 FILE_HELPER = LogHelper("log files", processes=2)  # A reading can take all of its time limit, so two can overlap.

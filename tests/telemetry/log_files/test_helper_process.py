@@ -1,6 +1,7 @@
 """A server reads log files in another process, with the same result, and survives the loss of that process."""
 
 import asyncio
+import multiprocessing
 import os
 import signal
 from functools import partial
@@ -11,7 +12,8 @@ import pytest
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import LogRecord
 from incident_commander.incidents.workers import Workers
-from incident_commander.telemetry.log_parsing.helpers import use_log_processes
+from incident_commander.telemetry.log_files import scanning
+from incident_commander.telemetry.log_parsing.helpers import API_HELPER, MAX_LINES_WHILE_STARTING, use_log_processes
 
 from .logs import WINDOW, line, messages, read, source
 
@@ -35,6 +37,34 @@ async def test_a_helper_returns_the_same_masked_records_and_gaps(tmp_path: Path)
     assert (there, there.gaps) == (here, here.gaps)
     assert messages(there) == ["ERROR login failed with password=[hidden]", "INFO retrying"]
     assert logs.get_state().state == "degraded"
+
+
+async def test_until_a_helper_is_ready_only_a_short_reading_is_done_here(tmp_path: Path, monkeypatch) -> None:
+    await read(tmp_path, line("ERROR it broke") + line("INFO retrying", 1))
+    monkeypatch.setattr("incident_commander.incidents.workers.WAKE_SECONDS", 3600)
+    monkeypatch.setattr(scanning, "MAX_ATTEMPT_SECONDS", 3600)
+    earlier = set(multiprocessing.active_children())
+
+    with use_log_processes(partial(Workers, bridges_start=True)):
+        here = await source(tmp_path).logs(WINDOW)
+        assert set(multiprocessing.active_children()) <= earlier
+
+        monkeypatch.setattr(scanning, "MAX_ATTEMPT_SECONDS", 0)
+        there = await source(tmp_path).logs(WINDOW)
+        assert set(multiprocessing.active_children()) - earlier
+
+    assert messages(here) == messages(there) == ["ERROR it broke", "INFO retrying"]
+
+
+async def test_lines_are_parsed_here_until_the_helper_that_they_started_is_ready(monkeypatch) -> None:
+    monkeypatch.setattr("incident_commander.incidents.workers.WAKE_SECONDS", 0)
+    find_parser = partial(API_HELPER.run, os.getpid, lines=MAX_LINES_WHILE_STARTING)
+
+    with use_log_processes(partial(Workers, bridges_start=True)):
+        assert await find_parser() == os.getpid()
+        async with asyncio.timeout(180):
+            while await find_parser() == os.getpid():  # noqa: ASYNC110 - the start of a process sets no event
+                await asyncio.sleep(0.05)
 
 
 async def test_a_helper_that_crashes_is_reported_as_a_failed_source_and_is_replaced(tmp_path: Path) -> None:
