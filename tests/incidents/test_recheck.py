@@ -125,6 +125,22 @@ async def test_an_unrelated_alert_and_a_test_alert_stay_apart_from_an_outage(
     assert (unrelated.diagnosis.cause, unrelated.incident.ended_at) == (None, None)
 
 
+async def test_a_new_incident_is_read_once_for_its_analysis_and_again_for_the_vote(tmp_path, monkeypatch) -> None:
+    watched, readings = Watched(monkeypatch, OVERLOADED), []
+
+    async def observe(*given):
+        async with watched.serving.database.read() as unit:
+            readings.extend(incident.stage for incident in await unit.incidents.unfinished())
+        return await watched._observe(*given)
+
+    monkeypatch.setattr(stages.base, "collect_telemetry", observe)
+    monkeypatch.setattr(stages.first_readings, "KEEP_SECONDS", 3600)
+    async with watched.served(sqlite_home(tmp_path)):
+        record = await watched.open()
+    assert record.diagnosis.cause.service == "search"
+    assert readings[:2] == ["detect", "deliberate"]
+
+
 async def test_without_telemetry_there_is_no_vote_and_the_pages_say_why(
     home: Home, monkeypatch: pytest.MonkeyPatch
 ) -> None:

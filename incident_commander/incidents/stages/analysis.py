@@ -44,7 +44,7 @@ class AnalysisStages(BaseStages):
         if await context.is_test() or (self.advisor is None and await self._skips_vote(context)):
             return "go_on"
         if has_telemetry(context.environment):
-            self.analysts.wake()  # They start while the telemetry is read.
+            self.analysts.wake()
         case = await self._case(context)
         done = await run_and_record_agent(
             context, "detection", case, obtain_agent_answer(self.analysts, detection.examine, case, context.reading)

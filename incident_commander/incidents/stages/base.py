@@ -35,6 +35,7 @@ from ..voting.ballots import Voters
 from ..voting.faults import InjectedFaults
 from ..voting.quarantine import Quarantine
 from ..workers import Workers
+from .first_readings import FirstReadings
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,6 +74,7 @@ class BaseStages:
     read_elsewhere: Read = skip_remote_reading
     summarise: Callable[[Case, Diagnosis | None], None] = lambda case, diagnosis: None
     is_sender_authenticated: Callable[[Alert], bool] = lambda _: False
+    first_readings: FirstReadings = field(default_factory=FirstReadings)
 
     @property
     def advisor(self) -> AiAdvisor | None:
@@ -84,7 +86,7 @@ class BaseStages:
     ) -> Case:
         """Return the case, which is the data that the agents see about an incident, as of `now`.
 
-        If another worker's `reading` is given, the case has its time and its telemetry instead.
+        If a `reading` is given, the case has its time and its telemetry instead.
         """
         incident = record.incident
         if incident.risk is not None:
@@ -112,11 +114,14 @@ class BaseStages:
     async def _case(self, context: StageContext) -> Case:
         """Return the case as of the start of the stage, so that a repeated stage sees the same data.
 
-        If another worker has just read the telemetry for this investigation, that reading is used instead.
+        If another worker or an earlier stage has just read the telemetry for this investigation, that reading is used.
         """
         if context.incident.risk is None:
             context.reading = await self.read_elsewhere(context.incident.id, context.began_at, "investigation")
-        case = await self.case_at(context.record, context.environment, context.began_at, context.reading)
+        reading = context.reading or await self.first_readings.find(context)
+        case = await self.case_at(context.record, context.environment, context.began_at, reading)
+        if reading is None:
+            self.first_readings.keep(context, case)
         context.gaps = case.observations.gaps
         return case
 
