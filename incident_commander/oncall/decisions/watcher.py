@@ -27,9 +27,14 @@ from .dispatch import Dispatch, prepare_dispatch, store_dispatches
 from .emergency import Emergency
 from .histories import Histories
 from .route_pages import select_route_receipts
+from .updates import PATIENCE
 
 PAUSE_SECONDS = 0.1
 """The pause after each pass, so that a burst of commits is handled together."""
+SHORT_PAUSE_SECONDS = 0.01
+"""The pause while an urgent page waits for the result of an investigation, which can arrive with any commit."""
+MAX_HURRIED_INCIDENTS = 3
+"""If more urgent pages are waiting, they are part of a burst, and the usual pause applies."""
 MAX_PAUSE_SECONDS = 0.4
 """The longest pause between passes. While no urgent incident is waiting, the pause is a multiple of the last pass's
 duration.
@@ -37,7 +42,10 @@ duration.
 TICK_SECONDS = 1.0
 """How often shifts, silences, trial mode and the active hours of routes are checked."""
 IDLE_TICK_SECONDS = 10.0
-"""The same while the worker is idle. A pass must end well within the time after which paging counts as stalled."""
+"""The same while the worker is idle and no incident is open.
+
+A pass must end well within the time after which paging counts as stalled.
+"""
 INCIDENTS_AT_ONCE = 20
 """How many incidents share a transaction. A critical incident waits for at most one such batch."""
 RETRY_AFTER = timedelta(seconds=5)
@@ -119,7 +127,7 @@ class Watcher:
                     await asyncio.sleep(0)
                     continue
                 took = time.monotonic() - began
-                await asyncio.sleep(max(self._pause_seconds, min(2 * took, MAX_PAUSE_SECONDS)))
+                await asyncio.sleep(max(self._choose_min_pause(), min(2 * took, MAX_PAUSE_SECONDS)))
                 if not self._waiting:
                     await self._until_needed()
         finally:
@@ -132,10 +140,18 @@ class Watcher:
         while self._histories.is_behind or self._waiting:
             await self._look_once()
 
+    def _choose_min_pause(self) -> float:
+        soon = self._database.now() + PATIENCE["high"]
+        hurried = sum(at <= soon and self._is_urgent(incident_id) for incident_id, at in self._deadlines.items())
+        if 0 < hurried <= MAX_HURRIED_INCIDENTS:
+            return min(SHORT_PAUSE_SECONDS, self._pause_seconds)
+        return self._pause_seconds
+
     async def _until_needed(self) -> None:
         now = self._database.now()
         seconds = (min(self._deadlines.values(), default=now + timedelta(hours=1)) - now).total_seconds()
-        tick_seconds = IDLE_TICK_SECONDS if self._database.activity.is_idle else TICK_SECONDS
+        may_rest = self._database.activity.is_idle and not self._severities
+        tick_seconds = IDLE_TICK_SECONDS if may_rest else TICK_SECONDS
         # Not `wait_for`, which may swallow a cancellation in Python 3.11.
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(max(0.0, min(seconds, tick_seconds))):

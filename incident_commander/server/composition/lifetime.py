@@ -38,7 +38,7 @@ from ..process import ensure_installation_id
 from . import optional, spreading
 from .commander import Commander
 from .idling import OTHERS_SECONDS, IdleWatch
-from .warm_up import prepare_diagnosis
+from .warm_up import prepare_first_page
 
 TIDY_SECONDS = 1.0
 """How often alerts are expired, demo simulations are advanced and missing workflows are started."""
@@ -74,7 +74,8 @@ async def open_worker(commander: Commander, *, wait: bool = True) -> AsyncIterat
         for pool in (commander.analysts, commander.judges, commander.verifiers):
             pool.open()
             stack.callback(pool.close)
-        stack.enter_context(use_log_processes(partial(Workers, idle_seconds=LOG_HELPERS_REST_SECONDS)))
+        create_log_pool = partial(Workers, idle_seconds=LOG_HELPERS_REST_SECONDS, bridges_start=True)
+        stack.enter_context(use_log_processes(create_log_pool))
         every, idle_watch = partial(create_resting_job, database.activity), IdleWatch(commander)
         commander.reloader.follow(lambda _: database.activity.wake())
         commander.model.follow(database.activity.wake)
@@ -91,7 +92,7 @@ async def open_worker(commander: Commander, *, wait: bool = True) -> AsyncIterat
             *optional.create_part_watch_jobs(commander),
             partial(optional.check_new_sources, commander),
             commander.lost_alerts.run,
-            prepare_diagnosis,
+            partial(prepare_first_page, database),
             lambda: commander.notifications.stand_by(lambda: leadership.leads),
             lambda: commander.notifications.reload(lambda: leadership.leads),
         ]
