@@ -78,6 +78,11 @@ class Engine:
         self._has_failed = False
         self._loop: asyncio.AbstractEventLoop | None = None
 
+    @property
+    def is_busy(self) -> bool:
+        """Whether a workflow is running or waiting in this process."""
+        return bool(self._tasks)
+
     @contextlib.asynccontextmanager
     async def running(self, executor_id: str, version: str, postponed: Postponed) -> AsyncIterator[None]:
         """Launch the engine in this event loop and resume unfinished workflows. Cancel running workflows on exit."""

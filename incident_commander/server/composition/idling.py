@@ -28,7 +28,7 @@ MAX_CLOCK_DRIFT_SECONDS = 1.0
 
 
 class IdleWatch:
-    """Lets the worker's jobs rest while nothing changes, nothing is open and no deadline is near."""
+    """Lets the worker's jobs rest while nothing changes, nothing is in progress and no deadline is near."""
 
     def __init__(self, commander: Commander) -> None:
         self._commander, self._database = commander, commander.database
@@ -92,15 +92,24 @@ class IdleWatch:
 
     async def _has_work_soon(self) -> bool:
         now, routing = self._database.now(), self._commander.notifications.routing
+        leads = self._commander.leadership.leads
+        if leads and self._investigates_by(now + LOOK_AHEAD):
+            return True
         async with self._database.read() as unit:
-            if await _has_open_work(unit) or await _has_deadline(unit, now, now + LOOK_AHEAD):
+            if await _has_open_work(unit, leads=leads) or await _has_deadline(unit, now, now + LOOK_AHEAD):
                 return True
         return routing.state_at(now) != routing.state_at(now + LOOK_AHEAD)
 
+    def _investigates_by(self, until: datetime) -> bool:
+        """Return whether an investigation is queued or running, or an open incident is checked again by `until`."""
+        lifecycle, due_at = self._commander.lifecycle, self._commander.follow_up.due_at
+        return lifecycle.engine.is_busy or len(lifecycle.queue) > 0 or (due_at is not None and due_at <= until)
 
-async def _has_open_work(unit: Unit) -> bool:
-    """Return whether an incident, a demo run or a drill is in progress."""
-    if await unit.incidents.has_unfinished() or await unit.practice.active():
+
+async def _has_open_work(unit: Unit, *, leads: bool) -> bool:
+    """Return whether the response to an incident, a demo run or a drill is in progress."""
+    # A follower does not know when the leader will hand it the next check of an escalated incident.
+    if await unit.incidents.has_unfinished(with_escalated=not leads) or await unit.practice.active():
         return True
     drill = await unit.values.get(LATEST_DRILL)
     return drill is not None and drill.is_running

@@ -12,17 +12,23 @@ from incident_commander.bench.chaos.servers import open_http_receiver
 from incident_commander.core.base import get_utc_now
 from incident_commander.core.store.repositories.heartbeats import Heartbeat
 from incident_commander.core.utilities.activity import Activity
+from incident_commander.incidents.last_check import read_last_check
 from incident_commander.server.composition import build_commander
 from incident_commander.server.composition.idling import IdleWatch
 from incident_commander.server.operating.jobs import run_background_jobs
 from tests.core.store.databases import alert, opened, sqlite_home
-from tests.incidents.serving import commander, post
+from tests.incidents.serving import commander, handed_over, post
 
 from .test_broken_parts import CRITICAL, until, without_investigations
 
 __all__ = ["without_investigations"]
 
-pytestmark = pytest.mark.usefixtures("without_investigations")
+
+@pytest.fixture(autouse=True)
+def workflow_engine(request):
+    """Only the tests that may start processes investigate their incidents."""
+    if "processes" not in request.fixturenames:
+        request.getfixturevalue("without_investigations")
 
 
 @pytest.fixture(autouse=True)
@@ -113,6 +119,28 @@ async def test_an_idle_leader_pages_for_an_alert_that_another_process_accepted(h
         await until(lambda: received)
 
 
+@pytest.mark.usefixtures("processes")
+async def test_a_leader_rests_with_an_escalated_incident_but_keeps_paging_and_checks_it_again(home, patch):
+    patch("incidents.follow_up.AFTER", (timedelta(hours=1),))
+    async with commander(home) as serving:
+        (incident_id,) = await post(serving, CRITICAL)
+        record = await handed_over(serving, incident_id)
+        await until_resting(serving)
+
+        watcher = serving.notifications.watcher
+        looked_at = watcher.looked_at
+        await until(lambda: watcher.looked_at > looked_at)
+
+        async def is_checked_again():
+            async with serving.database.read() as unit:
+                return (await read_last_check(unit, incident_id)).at >= record.incident.opened_at + timedelta(hours=1)
+
+        # The jump wakes the worker, but it would be idle again before the check is due.
+        ahead = serving.follow_up.due_at - get_utc_now() - timedelta(seconds=3)
+        serving.database.now = lambda: get_utc_now() + ahead
+        await until(is_checked_again)
+
+
 async def test_a_worker_wakes_up_while_its_watch_waits_for_a_connection(tmp_path, patch, monkeypatch):
     patch("server.composition.idling.REST_SECONDS", 0.1)
     patch("server.composition.idling.MAX_UNWATCHED_SECONDS", 0.5)
@@ -123,7 +151,8 @@ async def test_a_worker_wakes_up_while_its_watch_waits_for_a_connection(tmp_path
 
     async with opened(sqlite_home(tmp_path)) as database:
         notifications = SimpleNamespace(routing=SimpleNamespace(state_at=lambda _: None))
-        watch = IdleWatch(SimpleNamespace(database=database, notifications=notifications))
+        leadership = SimpleNamespace(leads=False)
+        watch = IdleWatch(SimpleNamespace(database=database, notifications=notifications, leadership=leadership))
         async with run_background_jobs(watch.run):
             await until(lambda: database.activity.is_idle)
             monkeypatch.setattr(database, "open_change_mark", wait_for_connection)

@@ -240,10 +240,16 @@ class Incidents:
         ended = await self._read(query.where(ended_at >= window.start).order_by(ended_at))
         return await self._read(query.where(ended_at.is_(None))) + ended
 
-    async def has_unfinished(self) -> bool:
-        """Return whether any incident, demo incident or fix of a risk has not ended."""
+    async def has_unfinished(self, *, with_escalated: bool = True) -> bool:
+        """Return whether any incident, demo incident or fix of a risk has not ended.
+
+        Args:
+            with_escalated: Whether to count the real incidents that have been left to people.
+        """
         await self._flush_all()
         query = select(col(IncidentRow.id)).where(col(IncidentRow.ended_at).is_(None)).limit(1)
+        if not with_escalated:
+            query = query.where(~((_TABLE.c.status == "escalated") & _TABLE.c.practice_run.is_(None) & NOT_A_FIX))
         return await self._session.scalar(query) is not None
 
     async def unfinished(self, practice: bool | None = None) -> tuple[Incident, ...]:
