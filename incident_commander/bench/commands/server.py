@@ -166,7 +166,7 @@ def start(runs: Runs = 5, as_json: Json = False) -> None:
 
 def footprint(
     previous: Previous = None,
-    starts: Annotated[int, typer.Option(min=1, help="How many times to start each version.")] = 3,
+    starts: Annotated[int, typer.Option(min=1, help="How many times to start and measure each version.")] = 3,
     settle: Annotated[int, typer.Option(min=0, help="How many seconds pass before the idle period begins.")] = 60,
     idle: Annotated[int, typer.Option(min=1, help="How many seconds the idle period lasts.")] = 120,
     as_json: Json = False,

@@ -1,7 +1,7 @@
 """Measures a server's start, its idle memory and CPU, and its first page, beside those of another version.
 
 Each server has an empty SQLite database, one notification URL and no telemetry. Its pages are built beforehand. The
-versions start one after the other, and then idle at the same time.
+versions start one after the other, and then idle at the same time. Each round starts new servers.
 """
 
 import asyncio
@@ -48,9 +48,16 @@ def measure_footprint(
     versions = [_Version(checkout) for checkout in dict.fromkeys((None, previous))]
     for version in versions:
         subprocess.run([find_program(version.checkout), "build-pages"], check=True, stdout=subprocess.DEVNULL)
-    for version in versions * (starts - 1):
-        with contextlib.ExitStack() as stack:
-            version.start(stack)
+    for _ in range(starts):
+        _measure_round(versions, settle_seconds, idle_seconds)
+    details = {_CPU: f"over {idle_seconds:g} s, from {settle_seconds:g} s after the start"}
+    figures = []
+    for measure in (_START, _START_CPU, _MEMORY, _PROCESSES, _CPU, _FIRST_PAGE):
+        figures += _compare(measure, [version.samples[measure] for version in versions], details.get(measure, ""))
+    return figures
+
+
+def _measure_round(versions: list["_Version"], settle_seconds: float, idle_seconds: float) -> None:
     with contextlib.ExitStack() as stack:
         servers = {version: version.start(stack) for version in versions}
         time.sleep(settle_seconds)
@@ -63,11 +70,21 @@ def measure_footprint(
         for version, server in servers.items():
             version.page(server)
             server.group.stop()  # or its investigation would compete with the next version's page
-    details = {_CPU: f"over {idle_seconds:g} s, from {settle_seconds:g} s after the start"}
-    figures = []
-    for measure in (_START, _START_CPU, _MEMORY, _PROCESSES, _CPU, _FIRST_PAGE):
-        figures += _compare(measure, [version.samples[measure] for version in versions], details.get(measure, ""))
-    return figures
+
+
+class _TimedRequests(list[bytes]):
+    """The bodies that a receiver has got. Their times are exact, which the time of polling for them is not."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._times: list[float] = []
+
+    def append(self, body: bytes) -> None:
+        self._times.append(time.perf_counter())
+        super().append(body)
+
+    def find_arrival(self, text: bytes) -> float | None:
+        return next((at for at, body in zip(self._times, self, strict=False) if text in body), None)
 
 
 class _Version:
@@ -76,10 +93,11 @@ class _Version:
     def __init__(self, checkout: Path | None) -> None:
         self.checkout = checkout
         self.samples: dict[_Measure, list[float]] = defaultdict(list)
-        self._pages: list[bytes] = []
+        self._pages = _TimedRequests()
 
     def start(self, stack: contextlib.ExitStack) -> Product:
         """Start a server, and measure how long it takes until a tab has received the data of /ops."""
+        self._pages = _TimedRequests()
         port = stack.enter_context(open_http_receiver(self._pages))
         settings = {"IC_NOTIFY_URLS": json.dumps([f"json://127.0.0.1:{port}"])}
         began = time.perf_counter()
@@ -95,8 +113,8 @@ class _Version:
         with httpx.Client(base_url=server.url, timeout=SERVED_SECONDS) as client:
             began = time.perf_counter()
             client.post(ENDPOINT, json=body).raise_for_status()
-        server.group.wait_until(lambda: any(b"checkout" in page for page in self._pages), SERVED_SECONDS, "a page")
-        self.samples[_FIRST_PAGE].append(time.perf_counter() - began)
+        arrived = server.group.wait_until(lambda: self._pages.find_arrival(b"checkout"), SERVED_SECONDS, "a page")
+        self.samples[_FIRST_PAGE].append(arrived - began)
 
 
 async def _open_ops(url: str) -> None:
