@@ -48,7 +48,7 @@ def run_log_scans(
     return _combine_scans(scans, gaps)
 
 
-def attempt_log_scans(scans: Sequence[LogScan], steps: Callable[[LogScan], Iterator[None]]) -> LogScanResult | None:
+def run_short_log_scans(scans: Sequence[LogScan], steps: Callable[[LogScan], Iterator[None]]) -> LogScanResult | None:
     """Run the steps of each scan to their end, or give up after MAX_ATTEMPT_SECONDS and return None."""
     ends_at = time.monotonic() + MAX_ATTEMPT_SECONDS
     running = _THREADS.submit(lambda: all(time.monotonic() < ends_at for _ in zip_longest(*map(steps, scans))))

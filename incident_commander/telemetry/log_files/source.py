@@ -17,7 +17,7 @@ from incident_commander.core.texts.wording import format_count
 from ..log_parsing.helpers import FILE_HELPER
 from ..source import LastSeen, SourceState, State, TrackedSource
 from ..topology_file import LogPattern, ServiceFacts
-from .scanning import LogScanResult, attempt_log_scans, run_log_scans
+from .scanning import LogScanResult, run_log_scans, run_short_log_scans
 from .service_logs import LogScan
 
 READ_SECONDS = 20.0  # anything that is not read by then is reported as a gap
@@ -84,7 +84,7 @@ class LogFilesSource(TrackedSource):
 
     async def _run_scans(self, steps: Callable[[LogScan], Iterator[None]]) -> LogScanResult:
         if self._search is None:  # No page waits for a search, and its pattern may be slow.
-            attempt = partial(attempt_log_scans, self._scans(), steps)
+            attempt = partial(run_short_log_scans, self._scans(), steps)
             if result := await FILE_HELPER.run_while_starting(attempt):
                 return result
         return await FILE_HELPER.run(partial(run_log_scans, self._scans(), steps, ABANDON_SECONDS, get_utc_now()))
