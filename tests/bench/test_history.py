@@ -5,8 +5,10 @@ import re
 from collections import Counter
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path
+from unittest.mock import patch
 
 import httpx
 import pytest
@@ -16,8 +18,10 @@ from incident_commander.bench.history.copying import build_store_settings, copy_
 from incident_commander.bench.history.originals import ALERT_ENDPOINT, build_alert_request, record_originals
 from incident_commander.core.base import get_utc_now
 from incident_commander.core.configuration.secret_key import build_database
+from incident_commander.incidents.impact import history
 from incident_commander.server.composition import build_commander, open_worker
 from incident_commander.web.api.guards.gate import create_in_process_transport
+from incident_commander.web.views.insights.tables import hash_row_key
 from incident_commander.web.views.pages.address import PATHS, PageAddress
 from incident_commander.web.views.pages.loading import Pages
 from incident_commander.web.views.recording.folder import RecordingsFolder
@@ -35,7 +39,8 @@ LIMITS = {
     "incidents.impact.assessor._OVERLAPPING": FEW,
     "web.views.dashboard.loading.AGENT_RUNS": FEW,
     "web.views.pages.loading.AGENT_RUNS": FEW,
-    "incidents.insights.follow_ups.MAX_INCIDENTS_PER_COMMAND": 0,
+    "incidents.impact.totals.MAX_LISTED_INCIDENTS": 2,
+    "web.views.insights.listing.MAX_INCIDENTS_PER_PAGE": 4,
     "core.store.ledger._LATEST_INCIDENTS": 4,
 }
 """The limits on how many rows are read, lowered so that both stores reach them."""
@@ -44,6 +49,13 @@ ROUTES = (
     "/api/on-call", "/api/risks",
 )  # fmt: skip
 LIMITED = ("service-0",)
+TEAM = "shop"
+OF_INSIGHTS = (
+    {"tab": "overview"},
+    {"tab": "overview", "figure": f"alerts.{hash_row_key('Errors0')}.incidents"},
+    {"tab": "results"},
+    {"tab": "results", "figure": "real..handled"},
+)
 
 
 @contextmanager
@@ -74,16 +86,20 @@ def list_addresses(incident_id: str) -> Iterator[PageAddress]:
         yield PageAddress.of("/ops", {name: value})
     for tab in ("", "investigate", "timeline", "postmortem"):
         yield PageAddress.of(f"/ops/incidents/{incident_id}", {"tab": tab})
-    for window in ("7d", "30d", "all"):
-        yield PageAddress.of("/ops/insights", {"tab": "results", "window": window})
-    yield from (PageAddress.of("/ops/insights", {"tab": tab}) for tab in ("overview", "report"))
     yield PageAddress("list", within=LIMITED)
+    for window in ("30d", "365d", "all"):
+        yield PageAddress.of("/ops/insights", {"tab": "report", "window": window})
+        for query in OF_INSIGHTS:
+            address = replace(PageAddress.of("/ops/insights", {**query, "window": window}), is_signed_in=True)
+            yield from (address, replace(address, within=LIMITED))
+            yield address.replace_insights(team=TEAM, figure=address.get("figure"))
 
 
 async def use_store(data_dir: Path, incidents: int) -> Counter[str]:
     """Start a server, which runs each timer once, open every page, and let an alert open an incident."""
     with count_instructions() as instructions:
         async with open_worker(build_commander(build_store_settings(data_dir))) as commander:
+            commander.operations.teams = {TEAM: ["service-0", "service-1"]}
             pages = Pages(commander.operations, RecordingsFolder(data_dir))
             transport = create_in_process_transport(commander.api)
             async with httpx.AsyncClient(transport=transport, base_url="http://localhost") as client:
@@ -99,7 +115,8 @@ async def use_store(data_dir: Path, incidents: int) -> Counter[str]:
                 await pages.bar(within)
                 await pages.dashboard(within)
             for address in list_addresses(opened.id):
-                await pages.page(address)
+                page = await pages.page(address)
+                assert not address.get("figure") or page.counted.rows
     return instructions
 
 
@@ -112,12 +129,14 @@ async def test_ten_times_the_history_makes_no_statement_do_more_work(tmp_path: P
     for name, limit in LIMITS.items():
         monkeypatch.setattr(f"incident_commander.{name}", limit)
     await record_originals(tmp_path / "originals", with_telemetry=False)
-    now, work = get_utc_now(), {}
+    now, work, facts_read = get_utc_now(), {}, {}
     recent = list_even_times(RECENT, now - timedelta(days=6), now - timedelta(hours=2))
     for count in (FEW, MANY):
         old = list_even_times(count, now - timedelta(days=300), now - timedelta(days=290))
         await copy_incidents(tmp_path / "originals", tmp_path / str(count), [*old, *recent])
-        work[count] = await use_store(tmp_path / str(count), count + RECENT)
+        with patch.object(history, "_parse", side_effect=history._parse) as parse_facts:
+            work[count] = await use_store(tmp_path / str(count), count + RECENT)
+        facts_read[count] = sum(len(call.args[0]) for call in parse_facts.call_args_list)
 
     grown = {
         statement: (work[FEW][statement], instructions)
@@ -125,6 +144,7 @@ async def test_ten_times_the_history_makes_no_statement_do_more_work(tmp_path: P
         if instructions > work[FEW][statement] + MAX_EXTRA_INSTRUCTIONS
     }
     assert not grown, "\n\n".join(f"{counts}: {statement}" for statement, counts in grown.items())
+    assert max(facts_read.values()) < FEW + RECENT, facts_read
 
     database = build_database(build_store_settings(tmp_path / str(FEW)))
     await database.open()

@@ -335,13 +335,20 @@ _IS_OUTDATED = text("document IS NULL")
 
 
 class DayTotalsRow(SQLModel, table=True):
-    """The totals of the facts that are counted on a day in UTC. `document` is None while they are outdated."""
+    """The totals of the facts that are counted on a day in UTC. `document` is None while they are outdated.
+
+    `incidents/impact/day_documents.py` explains the documents.
+    """
 
     __tablename__ = "day_totals"
     __table_args__ = (Index("ix_day_totals_outdated", "day", sqlite_where=_IS_OUTDATED, postgresql_where=_IS_OUTDATED),)
 
     day: datetime = Field(sa_column=Column(UtcTime, primary_key=True))
     document: str | None = Field(default=None, sa_column=Column(Text, nullable=True))
+    by_audience: str | None = Field(default=None, sa_column=Column(Text, nullable=True))
+    responses: str | None = Field(default=None, sa_column=Column(Text, nullable=True))
+    follow_ups: str | None = Field(default=None, sa_column=Column(Text, nullable=True))
+    figures: str | None = Field(default=None, sa_column=Column(Text, nullable=True))
 
 
 class ValueRow(SQLModel, table=True):

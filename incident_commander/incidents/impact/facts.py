@@ -1,6 +1,5 @@
 """Processes ledger events in order and extracts the facts about each incident that the business metrics need."""
 
-from collections.abc import Collection
 from dataclasses import dataclass, field
 from datetime import datetime
 from decimal import Decimal
@@ -162,11 +161,6 @@ class IncidentFacts:
         """When the postmortem was last edited, or None if it has no done follow-up."""
         review = self.review
         return (review.edited_at or self.opened_at) if review and review.done_follow_ups else None
-
-    def is_within(self, services: Collection[str] | None) -> bool:
-        """Return whether a role for these services covers the incident. None stands for all services."""
-        established = self.services if self.former_services is None else self.former_services
-        return services is None or any(name in services for name in established)
 
     @property
     def may_have_model_fix(self) -> bool:

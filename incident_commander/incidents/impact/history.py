@@ -13,9 +13,9 @@ To change the meaning of stored facts, add a migration that deletes the rows, th
 import asyncio
 import contextlib
 import logging
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
-from functools import lru_cache
+from typing import TypeVar
 
 from pydantic import BaseModel, TypeAdapter, ValidationError
 
@@ -25,15 +25,15 @@ from incident_commander.core.privacy.log_access import limit_logs_to
 from incident_commander.core.store import Database
 from incident_commander.core.store.chain import Archived
 from incident_commander.core.store.keys import ValueKey
-from incident_commander.core.store.repositories.milestones import Milestone, StoredFacts
+from incident_commander.core.store.repositories.milestones import DayColumn, Milestone, StoredFacts
 from incident_commander.core.utilities.time_slices import PAUSE_SECONDS, iterate_in_time_slices
 
+from .day_documents import write_day
 from .facts import ImpactHistory, IncidentFacts
 from .model_fixes import read_model_fix_results
 from .periods import Period
 from .review import REVIEWED_AFTER, read_incident_review
 from .selection import select_incidents
-from .totals import TimeTotals, sum_time
 
 EVENTS_AT_ONCE = 500
 """How many events are applied in one step. It limits the time in the event loop, and the parameters of a query."""
@@ -41,11 +41,10 @@ MAX_EVENTS_BEHIND = 5000
 """How many events a page may apply before it is shown. With more, it says that the counting is not finished."""
 MAX_FOLLOWED_INCIDENTS = 500
 """After this many new incidents, the facts in memory are dropped. They are loaded again when they are needed."""
-MAX_CACHED_DAYS = 4000
-"""For how many days the totals are parsed only once. It is more than ten years."""
 _EVER = datetime.min.replace(tzinfo=UTC)
 _DAY = timedelta(days=1)
-_FACTS, _TOTALS = TypeAdapter(IncidentFacts), TypeAdapter(TimeTotals)
+_FACTS = TypeAdapter(IncidentFacts)
+T = TypeVar("T")
 _log = logging.getLogger(__name__)
 
 
@@ -101,21 +100,24 @@ class StoredHistory:
             await self._apply(min(newest, self._read + EVENTS_AT_ONCE))
         return self._read < newest
 
-    async def load(self, start: datetime | None, end: datetime) -> None:
-        """Load the stored facts of the incidents that are counted between two times."""
-        await self.load_days(start, end, _EVER)
-
-    async def load_days(self, start: datetime | None, end: datetime, totals_until: datetime) -> list[TimeTotals]:
-        """Return the valid totals of the days from `start` to `totals_until`, and load the facts of other days."""
-        first = find_day_start(start) if start else _EVER
+    async def load_days(
+        self, period: Period, column: DayColumn, parse: Callable[[str], T], totals_until: datetime
+    ) -> dict[datetime, T]:
+        """Return the valid totals of a period's whole days before `totals_until`, and load the other days' facts."""
+        first = find_day_start(period.start) if period.start else _EVER
+        until = min(totals_until, find_day_start(period.end))
         async with self._database.read() as unit:
             checkpoint = await unit.values.get(FACTS_CHECKPOINT)
-            documents = await unit.milestones.read_day_totals(first, end, totals_until)
+            documents = await unit.milestones.read_day_totals(column, first, period.end, until)
         if checkpoint and checkpoint.sequence >= self._read:
             self._forget_changes()  # The leader has stored them.
-        usable = {day: document for day, document in documents.items() if document and day not in self._changed_days}
-        totals = await asyncio.to_thread(lambda: list(filter(None, map(_parse_totals, usable.values()))))
-        await self.load_facts(documents.keys() - {day.start for day in totals})
+        usable = {
+            day: document
+            for day, document in documents.items()
+            if document is not None and period.holds(day) and day not in self._changed_days
+        }
+        totals = await asyncio.to_thread(_parse_days, usable, parse)
+        await self._load_facts(documents.keys() - totals.keys())
         return totals
 
     async def load_incidents(self, incidents: Collection[IncidentId]) -> None:
@@ -124,7 +126,7 @@ class StoredHistory:
             async with self._database.read() as unit:
                 self._adopt(_parse(await unit.milestones.read_facts_of(missing)))
 
-    async def load_facts(self, days: Collection[datetime]) -> None:
+    async def _load_facts(self, days: Collection[datetime]) -> None:
         """Load the stored facts of some days."""
         if not (days := sorted(set(days) - self._loaded_days)):
             return
@@ -257,19 +259,20 @@ def _list_archived(event: Milestone) -> Sequence[IncidentId]:
     return ()
 
 
-def _sum_day(day: datetime, documents: Sequence[str]) -> str:
+def _sum_day(day: datetime, documents: Sequence[str]) -> dict[DayColumn, str]:
     history = ImpactHistory({facts.id: facts for facts in _parse(documents)})
-    incidents = select_incidents(history, Period(name="", start=day, end=day + _DAY))
-    return _TOTALS.dump_json(sum_time(day, incidents), exclude_defaults=True).decode()
+    return write_day(day, select_incidents(history, Period(name="", start=day, end=day + _DAY)))
 
 
-@lru_cache(maxsize=MAX_CACHED_DAYS)
-def _parse_totals(document: str) -> TimeTotals | None:
-    try:
-        return _TOTALS.validate_json(document)
-    except ValidationError as error:
-        _log.error(f"error=<{error.errors()[0]['msg']}> | the totals of a day are damaged, so its facts are used")
-        return None
+def _parse_days(documents: Mapping[datetime, str], parse: Callable[[str], T]) -> dict[datetime, T]:
+    parsed = {}
+    for day, document in documents.items():
+        try:
+            parsed[day] = parse(document)
+        except ValueError as error:
+            reason = error.errors()[0]["msg"] if isinstance(error, ValidationError) else type(error).__name__
+            _log.error(f"day=<{day:%Y-%m-%d}> error=<{reason}> | the day's totals are damaged, so its facts are used")
+    return parsed
 
 
 def _parse(documents: Sequence[str]) -> list[IncidentFacts]:

@@ -2,7 +2,7 @@
 
 import asyncio
 import time
-from collections.abc import Awaitable, Callable, Hashable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Collection, Hashable, Iterator, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from itertools import chain
@@ -17,8 +17,10 @@ from incident_commander.core.provenance import Figure, Provenance
 from incident_commander.core.store import Database
 from incident_commander.core.store.repositories.risks import count_risk_outcomes
 
+from .day_documents import GroupLine, GroupParser, TotalsParser, combine_groups, write_groups
 from .facts import Amounts, Bounds, ImpactHistory, IncidentFacts
 from .figures import build_money_figure, compute_incident_figures, compute_risk_figures, sum_known_amounts
+from .groups import IncidentGroup, TableGrouping
 from .history import StoredHistory
 from .model_record import ModelRecord, compute_model_records
 from .periods import Period
@@ -30,6 +32,10 @@ STORE_SECONDS = 5.0
 """How often the leader counts new events and stores the facts."""
 _INCIDENTS_PER_SECOND_OF_REUSE = 4000
 """A result is reused for a second for every so many incidents, so that a storm does not keep a thread computing."""
+_MAX_CACHED_RESULTS = 64
+MAX_CACHED_INCIDENTS = 60_000
+"""For how many incidents the cached tables of Insights may have groups. Each takes up to a kilobyte."""
+P = TypeVar("P")
 T = TypeVar("T")
 _MONTH = timedelta(days=30)
 _EVER = datetime(2000, 1, 1, tzinfo=UTC)
@@ -128,11 +134,16 @@ class Trend(Value):
 
 
 class _Cached(NamedTuple):
-    """A result, the revision of the facts behind it, and until when it is used even if they change."""
+    """A result, the revision of the facts behind it, until when it is used even if they change, and its incidents."""
 
     value: Any
     revision: int
     usable_until: float
+    incidents: int
+
+    def weigh(self) -> int:
+        """Return the share of MAX_CACHED_INCIDENTS that a table takes. Between 2 and 64 tables fit."""
+        return min(max(self.incidents, MAX_CACHED_INCIDENTS // _MAX_CACHED_RESULTS), MAX_CACHED_INCIDENTS // 2)
 
 
 class _PeriodTotals(NamedTuple):
@@ -161,7 +172,8 @@ class LedgerResults:
     def __init__(self, database: Database) -> None:
         self._database = database
         self._stored = StoredHistory(database)
-        self._cache = LRUCache[Hashable, _Cached](64)
+        self._cache = LRUCache[Hashable, _Cached](_MAX_CACHED_RESULTS)
+        self._tables = LRUCache[Hashable, _Cached](MAX_CACHED_INCIDENTS, getsizeof=_Cached.weigh)
         self._lock = asyncio.Lock()
 
     async def of(self, period: Period, *, within: Within = None, amounts: Amounts = "measured") -> Results:
@@ -215,55 +227,37 @@ class LedgerResults:
     async def summarise(
         self,
         key: Hashable,
-        compute: Callable[[Sequence[IncidentFacts]], T],
+        grouping: TableGrouping[P],
+        compute: Callable[[Sequence[IncidentGroup[P]]], T],
         period: Period,
         *,
         within: Within = None,
         team: TeamScope | None = None,
     ) -> T:
-        """Call `compute` in a thread with a period's real and demo incidents, as far as the ledger has been counted.
+        """Call `compute` in a thread with the groups of a period's incidents, oldest first, as far as they are counted.
 
         Args:
             key: Identifies the computation and its other inputs, so that its result can be cached.
         """
+        parser = GroupParser(grouping, within, team)
 
-        def run() -> tuple[T, int]:
-            incidents = select_incidents(self._stored.history, period, within, team)
-            return compute(incidents), len(incidents)
-
-        async def load_and_run() -> tuple[T, int]:
-            await self._stored.load(period.start, period.end)
-            return await asyncio.to_thread(run)
-
-        return await self._reuse((key, period, within, team), load_and_run)
-
-    async def summarise_follow_ups(
-        self,
-        key: Hashable,
-        compute: Callable[[Sequence[IncidentFacts], IncidentTotals], T],
-        skip: Callable[[Sequence[TimeTotals]], Sequence[TimeTotals]],
-        period: Period,
-        *,
-        within: Within = None,
-        team: TeamScope | None = None,
-    ) -> T:
-        """Like `summarise`, but `skip` chooses days whose facts are not needed. `compute` also gets their totals.
-
-        Those totals are not limited to `within` and `team`.
-        """
-
-        def run(skipped: Sequence[TimeTotals]) -> tuple[T, int]:
-            incidents = _leave_out_days(select_incidents(self._stored.history, period, within, team), skipped)
-            return compute(incidents, combine_totals(day.real for day in skipped)), len(incidents)
+        def run(days: Mapping[datetime, Sequence[GroupLine[P]]]) -> tuple[T, int]:
+            others = _leave_out_days(select_incidents(self._stored.history, period, within, team), days)
+            groups = combine_groups([*days.values(), parser.parse(write_groups(grouping, others))])
+            return compute(groups), sum(group.size for group in groups)
 
         async def load_and_run() -> tuple[T, int]:
-            days = await self._stored.load_days(period.start, period.end, period.end - HOURLY_SPAN)
-            skipped = skip(days)
-            await self._stored.load_facts({day.start for day in days} - {day.start for day in skipped})
-            return await asyncio.to_thread(run, skipped)
+            days = await self._stored.load_days(period, parser.column, parser.parse, period.end)
+            return await asyncio.to_thread(run, days)
 
-        # A person who has ticked a follow-up must see that at once, so the edit ends the reuse of a result.
-        return await self._reuse((key, period, within, team), load_and_run, until_edit=True)
+        return await self._reuse((key, period, within, team), load_and_run, is_table=True)
+
+    async def load_facts(self, incidents: Collection[IncidentId]) -> dict[IncidentId, IncidentFacts]:
+        """Return the facts of up to a few hundred incidents. One is missing if it was archived a moment ago."""
+        async with self._lock:
+            await self._stored.load_incidents(incidents)
+            loaded = self._stored.history.incidents
+            return {key: loaded[key] for key in incidents if key in loaded}
 
     async def measure_progress(self) -> float:
         """Return the share of the ledger that has been counted. It is below 1 only while old events are being read."""
@@ -285,27 +279,28 @@ class LedgerResults:
                 has_more = await self._stored.store_next_day(self._database.now() - HOURLY_SPAN)
 
     async def _reuse(
-        self, key: Hashable, compute: Callable[[], Awaitable[tuple[T, int]]], *, until_edit: bool = False
+        self, key: Hashable, compute: Callable[[], Awaitable[tuple[T, int]]], *, is_table: bool = False
     ) -> T:
         """Return a cached result, or compute it. `compute` also returns how many incidents the result covers."""
         async with self._lock:
             await self._stored.catch_up()
-            key = key, self._stored.edits if until_edit else None
-            cached, revision = self._cache.get(key), self._stored.revision
+            cache = self._tables if is_table else self._cache
+            # A person who has ticked a follow-up must see that at once, so the edit ends the reuse of a table.
+            key = key, self._stored.edits if is_table else None
+            cached, revision = cache.get(key), self._stored.revision
             if cached and (cached.revision == revision or time.monotonic() < cached.usable_until):
                 return cast(T, cached.value)
             value, count = await compute()
             seconds = count // _INCIDENTS_PER_SECOND_OF_REUSE if self._stored.share_read == 1 else 0
-            self._cache[key] = _Cached(value, revision, time.monotonic() + seconds)
+            cache[key] = _Cached(value, revision, time.monotonic() + seconds, count)
             return value
 
     async def _sum_period(self, period: Period, within: Within, team: TeamScope | None = None) -> _PeriodTotals:
         """Return the totals of a period, and load the facts of the incidents that they rank."""
-        days: Sequence[TimeTotals] = ()
-        if within is None and team is None and period.has_whole_days:
-            days = await self._stored.load_days(period.start, period.end, period.end - HOURLY_SPAN)
-        else:  # The stored totals cannot be divided by service, by person or by hour.
-            await self._stored.load(period.start, period.end)
+        parser = TotalsParser(within, team)
+        # If a period has parts of days, the steps of its trend do not begin at midnight.
+        totals_until = period.end - HOURLY_SPAN if period.has_whole_days else _EVER
+        days = await self._stored.load_days(period, parser.column, parser.parse, totals_until)
         totals = await asyncio.to_thread(_sum_period, self._stored.history, period, within, team, days)
         await self._stored.load_incidents(totals.list_ranked())
         return totals
@@ -325,27 +320,26 @@ def results_of(history: ImpactHistory, period: Period, within: Within = None, am
 
     A merged incident counts as part of the incident that it was merged into.
     """
-    return _compute_results(history, _sum_period(history, period, within), period, within, amounts)
+    return _compute_results(history, _sum_period(history, period, within, None, {}), period, within, amounts)
 
 
 def _sum_period(
     history: ImpactHistory,
     period: Period,
     within: Within,
-    team: TeamScope | None = None,
-    days: Sequence[TimeTotals] = (),
+    team: TeamScope | None,
+    days: Mapping[datetime, Sequence[TimeTotals]],
 ) -> _PeriodTotals:
     """Combine the stored totals of some days with the facts of the period's other incidents."""
     others = _leave_out_days(select_incidents(history, period, within, team), days)
-    parts = [*days, *sum_by_time(others, period)]
+    parts = [*chain(*days.values()), *sum_by_time(others, period)]
     return _PeriodTotals(
         combine_totals(part.real for part in parts), combine_totals(part.demo for part in parts), parts
     )
 
 
-def _leave_out_days(incidents: Sequence[IncidentFacts], days: Sequence[TimeTotals]) -> list[IncidentFacts]:
-    starts = {day.start for day in days}
-    return [facts for facts in incidents if find_day_start(facts.counted_at) not in starts]
+def _leave_out_days(incidents: Sequence[IncidentFacts], days: Collection[datetime]) -> list[IncidentFacts]:
+    return [facts for facts in incidents if find_day_start(facts.counted_at) not in days]
 
 
 def _compute_results(

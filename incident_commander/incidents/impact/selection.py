@@ -16,12 +16,35 @@ class TeamScope(NamedTuple):
     services: frozenset[str] = frozenset()
     people: frozenset[str] = frozenset()
 
-    def covers(self, facts: IncidentFacts) -> bool:
-        """Return whether an incident is in one of the services, or one of the people was paged or responded."""
-        if not self.services.isdisjoint((*facts.services, *(facts.former_services or ()))):
+
+class Audience(NamedTuple):
+    """Everything that decides which roles and teams count an incident. All names are in lower case.
+
+    Totals are stored for each audience, so they stay valid when roles and teams change.
+
+    Attributes:
+        former_services: The names that roles are checked against, or None if no service was renamed.
+        people: Those who were paged or responded.
+    """
+
+    services: tuple[str, ...]
+    former_services: tuple[str, ...] | None
+    people: tuple[str, ...]
+
+    def is_selected(self, within: Within, team: TeamScope | None = None) -> bool:
+        """Return whether the role covers the incident, and it concerns the team's services or people."""
+        established = self.services if self.former_services is None else self.former_services
+        if within is not None and not any(name in within for name in established):
+            return False
+        if team is None:
             return True
-        involved = (facts.response.responder, *(page.recipient for page in facts.response.pages))
-        return not self.people.isdisjoint(map(str.lower, involved))
+        return not (team.services.isdisjoint((*self.services, *established)) and team.people.isdisjoint(self.people))
+
+
+def find_audience(facts: IncidentFacts) -> Audience:
+    """Return the audience of an incident."""
+    involved = (facts.response.responder, *(page.recipient for page in facts.response.pages))
+    return Audience(facts.services, facts.former_services, tuple(sorted(set(map(str.lower, involved)))))
 
 
 def select_incidents(
@@ -29,8 +52,6 @@ def select_incidents(
 ) -> list[IncidentFacts]:
     """Return the real and the demo incidents that were opened in a period, oldest first."""
     incidents = [facts for facts in history.incidents.values() if period.holds(facts.counted_at) and facts.counts]
-    if within is not None:
-        incidents = [facts for facts in incidents if facts.is_within(within)]
-    if team is not None:
-        incidents = [facts for facts in incidents if team.covers(facts)]
+    if within is not None or team is not None:
+        incidents = [facts for facts in incidents if find_audience(facts).is_selected(within, team)]
     return sorted(incidents, key=attrgetter("first_sequence"))

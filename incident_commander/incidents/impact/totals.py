@@ -83,13 +83,6 @@ class MoneyTotal(NamedTuple):
     saved_high: Decimal = Decimal(0)
 
 
-class FollowUpTotal(NamedTuple):
-    """How many incidents have an open follow-up, and when the first of them ended."""
-
-    incidents: int
-    since: datetime
-
-
 class Ranked(NamedTuple):
     """An incident's place in a ranking. The highest score is first, and `earliness` decides between equal scores."""
 
@@ -110,8 +103,6 @@ class IncidentTotals:
     Attributes:
         outages: The start and the end of each outage, in microseconds since 1970. The gaps between them cannot be
             added up, because an outage can cover those of later days.
-        follow_ups: The open follow-ups, by their key.
-        ticked_at: The last edit of any postmortem that has a done follow-up.
     """
 
     counts: IncidentCounts = field(default_factory=IncidentCounts)
@@ -121,8 +112,6 @@ class IncidentTotals:
     rankings: dict[str, list[Ranked]] = field(default_factory=dict)
     outages: list[tuple[int, int | None]] = field(default_factory=list)
     models: list[ModelTotals] = field(default_factory=list)
-    follow_ups: dict[str, FollowUpTotal] = field(default_factory=dict)
-    ticked_at: datetime | None = None
     first_counted_at: datetime | None = None
     measuring_since: datetime | None = None
 
@@ -154,8 +143,6 @@ def combine_totals(parts: Iterable[IncidentTotals]) -> IncidentTotals:
         rankings=_combine_by_key((part.rankings for part in filled), lambda lists: _rank(chain(*lists))),
         outages=list(chain.from_iterable(part.outages for part in filled)),
         models=combine_model_totals(chain.from_iterable(part.models for part in filled)),
-        follow_ups=_combine_by_key((part.follow_ups for part in filled), _add_follow_ups),
-        ticked_at=max(filter(None, (part.ticked_at for part in filled)), default=None),
         first_counted_at=min(filter(None, (part.first_counted_at for part in filled))),
         measuring_since=max(filter(None, (part.measuring_since for part in filled)), default=None),
     )
@@ -178,8 +165,6 @@ def _sum_incidents(incidents: Sequence[IncidentFacts]) -> IncidentTotals:
         rankings=_rank_incidents(incidents),
         outages=[_find_span(facts) for facts in outages],
         models=sum_model_work(incidents),
-        follow_ups=_combine_by_key(map(_list_follow_ups, incidents), _add_follow_ups),
-        ticked_at=max(filter(None, (facts.ticked_at for facts in incidents)), default=None),
         first_counted_at=min(facts.counted_at for facts in incidents),
         measuring_since=max(filter(None, (facts.measuring_since for facts in incidents)), default=None),
     )
@@ -261,15 +246,6 @@ def _score(facts: IncidentFacts) -> dict[str, tuple[Decimal, ...]]:
 
 def _rank(ranked: Iterable[Ranked]) -> list[Ranked]:
     return nlargest(MAX_LISTED_INCIDENTS, ranked)
-
-
-def _list_follow_ups(facts: IncidentFacts) -> dict[str, FollowUpTotal]:
-    items = facts.review.follow_ups if facts.review else ()
-    return {item.key: FollowUpTotal(1, facts.ended_at or facts.opened_at) for item in items}
-
-
-def _add_follow_ups(parts: Sequence[FollowUpTotal]) -> FollowUpTotal:
-    return FollowUpTotal(sum(part.incidents for part in parts), min(part.since for part in parts))
 
 
 def _find_span(facts: IncidentFacts) -> tuple[int, int | None]:

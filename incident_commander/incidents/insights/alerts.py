@@ -1,21 +1,25 @@
 """Ranks alert rules by how often they paged somebody. An incident counts for its leading alert only."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
 from incident_commander.core.texts.messages import format_shortened_list
 
-from ..impact.facts import IncidentFacts
+from ..impact.groups import GroupMember
 from .rule_changes import count_pages, suggest_rule_change
 from .staff import Staff
 from .tallies import (
     INCIDENTS,
     NIGHT_PAGES,
     PAGES,
+    IncidentTally,
     InsightColumn,
     InsightTable,
+    ResponseGroup,
     TallyRow,
     count_incidents,
-    group_incidents,
+    split_groups,
+    sum_group_parts,
     sum_parts,
 )
 
@@ -26,52 +30,68 @@ UNPAGED = "unpaged"
 _MAX_NAMED_SERVICES = 3
 
 
-def compute_alerts_table(incidents: Sequence[IncidentFacts], staff: Staff) -> InsightTable:
+def compute_alerts_table(groups: Sequence[ResponseGroup], staff: Staff) -> InsightTable:
     """Return the alert rules that opened these real incidents, noisiest first.
 
     Pages are shown only if there were any. If some incidents paged nobody, pages understate the noise, so the table
     also counts the incidents that were opened at night.
     """
-    unpaged = count_incidents(facts for facts in incidents if facts.response.was_urgent and not facts.response.pages)
-    has_pages = any(facts.response.pages for facts in incidents)
+    unpaged = count_incidents(group for group in groups if group.profile.was_urgent and not group.profile.pages)
+    has_pages = any(group.profile.pages for group in groups)
     columns = [INCIDENTS]
     if unpaged.value or not has_pages:
         columns.append(AT_NIGHT)
     if has_pages:
         columns += PAGES, NIGHT_PAGES
-    rows = [
-        _build_row(name, own, staff, AT_NIGHT in columns)
-        for name, own in group_incidents(incidents, _name_rule).items()
-    ]
+    rows = []
+    for name, own in split_groups(groups, _name_rule).items():
+        row = _build_row(name, own)
+        rows.append(replace(row, tallies={**row.tallies, **_count_nights(own, staff, AT_NIGHT in columns)}))
     rows.sort(key=_rank_by_noise)
     return InsightTable("Alert", [*columns, CLEARED], rows, "Services", "Suggested change", {UNPAGED: unpaged})
 
 
-def _name_rule(facts: IncidentFacts) -> tuple[str, ...]:
-    rule = facts.response.leading_rule
-    return (rule.name,) if rule else ()
+def find_noisiest_alert(groups: Sequence[ResponseGroup]) -> TallyRow | None:
+    """Return the first row of the table, without its figures about nights."""
+    rows = (_build_row(name, own) for name, own in split_groups(groups, _name_rule).items())
+    return min(rows, key=_rank_by_noise, default=None)
 
 
-def _build_row(name: str, incidents: Sequence[IncidentFacts], staff: Staff, counts_nights: bool) -> TallyRow:
-    services = dict.fromkeys(facts.services[0] for facts in incidents if facts.services)
-    pages = sum_parts(incidents, map(count_pages, incidents))
+def _name_rule(group: ResponseGroup) -> tuple[str, ...]:
+    return () if group.profile.rule is None else (group.profile.rule,)
+
+
+def _build_row(name: str, groups: Sequence[ResponseGroup]) -> TallyRow:
+    services = dict.fromkeys(group.audience.services[0] for group in groups if group.audience.services)
+    pages = sum_group_parts(groups, count_pages)
     tallies = {
-        INCIDENTS.key: count_incidents(incidents),
+        INCIDENTS.key: count_incidents(groups),
         PAGES.key: pages,
-        NIGHT_PAGES.key: sum_parts(pages.incidents, (_count_night_pages(facts, staff) for facts in pages.incidents)),
-        CLEARED.key: count_incidents(facts for facts in incidents if facts.has_cleared_by_itself),
+        CLEARED.key: count_incidents(group for group in groups if group.profile.has_cleared_by_itself),
     }
-    if counts_nights:
-        tallies[AT_NIGHT.key] = count_incidents(facts for facts in incidents if staff.is_night(facts.opened_at))
-    remark, basis = suggest_rule_change(incidents, pages) or ("", None)
+    remark, basis = suggest_rule_change(groups, pages) or ("", None)
     return TallyRow(name, name, format_shortened_list(list(services), _MAX_NAMED_SERVICES), tallies, remark, basis)
 
 
-def _count_night_pages(facts: IncidentFacts, staff: Staff) -> int:
+def _count_nights(groups: Sequence[ResponseGroup], staff: Staff, counts_openings: bool) -> dict[str, IncidentTally]:
+    tallies = {NIGHT_PAGES.key: sum_parts(_count_night_pages(groups, staff))}
+    if counts_openings:
+        at_night = [incident for group in groups for incident in group.members if staff.is_night(incident.at)]
+        tallies[AT_NIGHT.key] = IncidentTally(len(at_night), at_night)
+    return tallies
+
+
+def _count_night_pages(groups: Sequence[ResponseGroup], staff: Staff) -> Iterator[tuple[GroupMember, int]]:
     """Count the occurrences that paged a person at night. Shared channels count only if no person was paged."""
-    pages = [(page, staff.find_person(page.recipient)) for page in facts.response.pages]
-    personal = [(page, person) for page, person in pages if person] or pages
-    return len({page.occurrence for page, person in personal if staff.is_night(page.at, person)})
+    for group in groups:
+        pages = [
+            (place, occurrence, staff.find_person(recipient))
+            for place, (occurrence, recipient) in enumerate(group.profile.pages)
+        ]
+        personal = [(place, occurrence, person) for place, occurrence, person in pages if person] or pages
+        for incident in group.members if pages else ():
+            nights = {number for place, number, person in personal if staff.is_night(incident.paged_at[place], person)}
+            yield incident, len(nights)
 
 
 def _rank_by_noise(row: TallyRow) -> tuple[float, float, str]:

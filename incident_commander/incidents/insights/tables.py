@@ -8,17 +8,16 @@ from typing import Literal, NamedTuple
 
 from incident_commander.oncall.routes.routing import Routing
 
-from ..impact.facts import IncidentFacts
+from ..impact.groups import BY_FOLLOW_UPS, BY_RESPONSE
 from ..impact.periods import ALL, Period, parse_reporting_period
 from ..impact.results import LedgerResults
 from ..impact.selection import TeamScope, Within
-from ..impact.totals import IncidentTotals
-from .alerts import compute_alerts_table
+from .alerts import compute_alerts_table, find_noisiest_alert
 from .causes import compute_causes_table
-from .follow_ups import choose_days_to_skip, compute_done_table, compute_follow_ups_table
+from .follow_ups import FollowUpGroup, compute_done_table, compute_follow_ups_table
 from .people import compute_hours_table, compute_people_table, compute_services_table
 from .staff import Staff
-from .tallies import InsightTable, TallyRow
+from .tallies import InsightTable, ResponseGroup, TallyRow, sum_sizes
 
 TableName = Literal["alerts", "people", "services", "hours", "causes", "follow-ups", "done-follow-ups"]
 
@@ -73,23 +72,20 @@ async def load_insights(
     now: datetime,
     reader: InsightsReader,
     team: TeamScope | None = None,
-    *,
-    lists_follow_ups: bool = False,
 ) -> TeamInsights:
     """Return the tables for the real incidents that were opened in a period, as far as they have been counted.
 
-    The tables of follow-ups do not depend on the period. They have all their incidents only with `lists_follow_ups`.
+    The tables of follow-ups do not depend on the period.
     """
     until = min(period.end, now.replace(second=0, microsecond=0) + timedelta(minutes=1))
     compute = partial(_compute_tables, Staff(routing, reader.zone), period.start, until, reader, team)
     version = "insights", reader, until, routing.directory, routing.on_call and routing.on_call.revision
     within, hour = reader.limit_services(team), now.replace(minute=0, second=0, microsecond=0)
-    insights = await results.summarise(version, compute, period, within=within, team=team)
-    lists_all = lists_follow_ups or within is not None or team is not None  # the totals are those of all services
-    follow_ups = await results.summarise_follow_ups(
-        ("follow-ups", reader.has_all_logs, hour, lists_all),
+    insights = await results.summarise(version, BY_RESPONSE, compute, period, within=within, team=team)
+    follow_ups = await results.summarise(
+        ("follow-ups", reader.has_all_logs, hour),
+        BY_FOLLOW_UPS,
         partial(_compute_follow_ups, hour, reader),
-        partial(choose_days_to_skip, now=hour, lists_all=lists_all),
         parse_reporting_period(ALL, now),
         within=within,
         team=team,
@@ -99,12 +95,7 @@ async def load_insights(
 
 async def load_noisiest_alert(results: LedgerResults, period: Period) -> TallyRow | None:
     """Return the first row of the table of alerts. It depends neither on the reader nor on the present routes."""
-
-    def compute(incidents: Sequence[IncidentFacts]) -> TallyRow | None:
-        real = [facts for facts in incidents if not facts.is_demo]
-        return next(iter(compute_alerts_table(real, Staff(Routing(()), UTC)).rows), None)
-
-    return await results.summarise("noisiest alert", compute, period)
+    return await results.summarise("noisiest alert", BY_RESPONSE, find_noisiest_alert, period)
 
 
 def _compute_tables(
@@ -113,29 +104,28 @@ def _compute_tables(
     until: datetime,
     reader: InsightsReader,
     team: TeamScope | None,
-    incidents: Sequence[IncidentFacts],
+    groups: Sequence[ResponseGroup],
 ) -> TeamInsights:
-    real = [facts for facts in incidents if not facts.is_demo]
     tables: dict[TableName, InsightTable] = {
-        "alerts": compute_alerts_table(real, staff),
-        "services": compute_services_table(real, reader.within),
-        "hours": compute_hours_table(real, reader.zone),
-        "causes": compute_causes_table(real, may_read_all=reader.may_read_all),
+        "alerts": compute_alerts_table(groups, staff),
+        "services": compute_services_table(groups, reader.within),
+        "hours": compute_hours_table(groups, reader.zone),
+        "causes": compute_causes_table(groups, may_read_all=reader.may_read_all),
     }
     if reader.is_signed_in:
         within = reader.people_within
-        own = real if within is None else [facts for facts in real if facts.is_within(within)]
-        start = start or min((facts.opened_at for facts in own), default=until)
+        own = [group for group in groups if group.audience.is_selected(within)]
+        start = start or min((group.since for group in own), default=until)
         # A role for some services is like a team that owns them.
         scope = team if within is None else team or TeamScope(services=frozenset(within))
         tables["people"] = compute_people_table(own, staff, start, until, scope)
-    return TeamInsights(len(real), tables)
+    return TeamInsights(sum_sizes(groups), tables)
 
 
 def _compute_follow_ups(
-    now: datetime, reader: InsightsReader, incidents: Sequence[IncidentFacts], skipped: IncidentTotals
+    now: datetime, reader: InsightsReader, groups: Sequence[FollowUpGroup]
 ) -> dict[TableName, InsightTable]:
     return {
-        "follow-ups": compute_follow_ups_table(incidents, skipped, now, may_read_all=reader.has_all_logs),
-        "done-follow-ups": compute_done_table(incidents, now, may_read_all=reader.has_all_logs),
+        "follow-ups": compute_follow_ups_table(groups, now, may_read_all=reader.has_all_logs),
+        "done-follow-ups": compute_done_table(groups, now, may_read_all=reader.has_all_logs),
     }

@@ -3,25 +3,38 @@
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
+from itertools import repeat
 from statistics import median
-from typing import Literal, NamedTuple, TypeVar
+from typing import Any, Literal, NamedTuple, TypeVar
 
-from ..impact.facts import IncidentFacts
+from ..impact.groups import GroupMember, IncidentGroup, ResponseProfile
 
 K = TypeVar("K", bound=Hashable)
+P = TypeVar("P")
+ResponseGroup = IncidentGroup[ResponseProfile]
 
 
 class IncidentTally(NamedTuple):
-    """A figure and its incidents, oldest first.
+    """A figure and its incidents.
 
     Attributes:
         value: None if there is no data for the figure.
-        parts: What each incident contributes, such as its pages. It is empty if the incidents are only counted.
+        counted: Whole groups, or single incidents if the figure depends on their times.
+        parts: For each of those, what one incident contributes, such as its pages. It is empty if the incidents are
+            only counted.
     """
 
     value: float | None
-    incidents: Sequence[IncidentFacts] = ()
+    counted: Sequence[IncidentGroup[Any] | GroupMember] = ()
     parts: Sequence[float] = ()
+
+    def list_incidents(self) -> list[tuple[GroupMember, float | None]]:
+        """Return each incident with its part, oldest first."""
+        incidents: list[tuple[GroupMember, float | None]] = []
+        for counted, part in zip(self.counted, self.parts or repeat(None), strict=False):
+            members = counted.members if isinstance(counted, IncidentGroup) else (counted,)
+            incidents += ((member, part) for member in members)
+        return sorted(incidents, key=lambda incident: incident[0].sequence)
 
 
 class InsightColumn(NamedTuple):
@@ -41,6 +54,7 @@ class TallyRow:
         remark: A sentence that the figures lead to, such as a change to an alert rule.
         basis: The incidents that the remark is about, if it counts any.
         item, url: The ID of a follow-up in the postmortems, and its issue in the tracker.
+        oldest: The incidents in which one click ticks the follow-up.
     """
 
     key: str
@@ -51,6 +65,7 @@ class TallyRow:
     basis: IncidentTally | None = None
     item: str = ""
     url: str = ""
+    oldest: Sequence[GroupMember] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,31 +90,50 @@ PAGES = InsightColumn("pages", "Pages", "page")
 NIGHT_PAGES = InsightColumn("night-pages", "Night pages", "page")
 
 
-def count_incidents(incidents: Iterable[IncidentFacts]) -> IncidentTally:
-    """Return the number of incidents."""
-    counted = list(incidents)
-    return IncidentTally(len(counted), counted)
+def sum_sizes(groups: Iterable[IncidentGroup[P]]) -> int:
+    """Return the number of incidents in some groups."""
+    return sum(group.size for group in groups)
 
 
-def sum_parts(incidents: Sequence[IncidentFacts], parts: Iterable[float]) -> IncidentTally:
+def count_incidents(groups: Iterable[IncidentGroup[P]]) -> IncidentTally:
+    """Return the number of incidents in some groups, as a figure."""
+    counted = list(groups)
+    return IncidentTally(sum_sizes(counted), counted)
+
+
+def sum_group_parts(groups: Iterable[IncidentGroup[P]], measure: Callable[[P], float]) -> IncidentTally:
+    """Return the sum of a part that each incident's profile decides. Incidents that add nothing are left out."""
+    added = [(group, part) for group in groups if (part := measure(group.profile))]
+    total = sum(group.size * part for group, part in added)
+    return IncidentTally(total, [group for group, _ in added], [part for _, part in added])
+
+
+def sum_parts(parts: Iterable[tuple[GroupMember, float]]) -> IncidentTally:
     """Return the sum of one part for each incident. Incidents that add nothing are left out."""
-    added = [(facts, part) for facts, part in zip(incidents, parts, strict=True) if part]
-    return IncidentTally(sum(part for _, part in added), [facts for facts, _ in added], [part for _, part in added])
+    incidents, added = [], []
+    for incident, part in parts:
+        if part:
+            incidents.append(incident)
+            added.append(part)
+    return IncidentTally(sum(added), incidents, added)
 
 
-def measure_median(incidents: Sequence[IncidentFacts], parts: Iterable[float | None]) -> IncidentTally:
+def measure_median(parts: Iterable[tuple[GroupMember, float | None]]) -> IncidentTally:
     """Return the median of one measurement for each incident. Incidents without one are left out."""
-    measured = [(facts, part) for facts, part in zip(incidents, parts, strict=True) if part is not None]
-    known = [part for _, part in measured]
-    return IncidentTally(median(known) if known else None, [facts for facts, _ in measured], known)
+    incidents, known = [], []
+    for incident, part in parts:
+        if part is not None:
+            incidents.append(incident)
+            known.append(part)
+    return IncidentTally(median(known) if known else None, incidents, known)
 
 
-def group_incidents(
-    incidents: Iterable[IncidentFacts], list_keys: Callable[[IncidentFacts], Iterable[K]]
-) -> dict[K, list[IncidentFacts]]:
-    """Return the incidents of each key. An incident can have any number of different keys."""
-    groups: dict[K, list[IncidentFacts]] = defaultdict(list)
-    for facts in incidents:
-        for key in list_keys(facts):
-            groups[key].append(facts)
-    return groups
+def split_groups(
+    groups: Iterable[IncidentGroup[P]], list_keys: Callable[[IncidentGroup[P]], Iterable[K]]
+) -> dict[K, list[IncidentGroup[P]]]:
+    """Return the groups of each key. A group can have any number of different keys."""
+    divided: dict[K, list[IncidentGroup[P]]] = defaultdict(list)
+    for group in groups:
+        for key in list_keys(group):
+            divided[key].append(group)
+    return divided

@@ -1,7 +1,7 @@
 """The facts of incidents are stored, so that a restart reads no event again and an upgrade reads each one once."""
 
 import io
-from datetime import UTC, timedelta
+from datetime import timedelta
 from itertools import product
 from unittest.mock import Mock, patch
 
@@ -11,10 +11,10 @@ from incident_commander.core.store.chain import Archived
 from incident_commander.core.store.repositories.milestones import Milestones
 from incident_commander.core.store.upkeep.dump import dump_database, load_database_dump
 from incident_commander.incidents.impact import history
+from incident_commander.incidents.impact.groups import BY_FIGURES
 from incident_commander.incidents.impact.periods import parse_reporting_period
 from incident_commander.incidents.impact.results import LedgerResults
-from incident_commander.incidents.insights.tables import InsightsReader, load_insights
-from incident_commander.oncall.routes.routing import Routing
+from incident_commander.incidents.insights.tallies import count_incidents
 from incident_commander.web.views.pages.address import PageAddress
 from incident_commander.web.views.pages.loading import Pages
 from incident_commander.web.views.results import COUNTING, build_trend_rows
@@ -30,7 +30,8 @@ NOVEMBER = parse_reporting_period("2026-11", START)
 
 
 async def list_facts(results: LedgerResults) -> list:
-    return await results.summarise("facts", list, NOVEMBER)
+    tally = await results.summarise("facts", BY_FIGURES, count_incidents, NOVEMBER)
+    return list((await results.load_facts([member.id for member, _ in tally.list_incidents()])).values())
 
 
 async def test_after_a_restart_the_facts_are_the_same_and_no_old_event_is_read(home: Home, monkeypatch) -> None:
@@ -108,22 +109,6 @@ async def test_a_later_change_to_an_old_day_is_counted_before_and_after_it_is_st
         async with database.write() as unit:
             await unit.milestones.replace_facts(archived.incidents, ())
         assert await count_everywhere() == {(2, 0)}
-
-
-async def test_follow_ups_are_counted_without_loading_all_their_incidents(home: Home, monkeypatch) -> None:
-    monkeypatch.setattr("incident_commander.incidents.insights.follow_ups.MAX_INCIDENTS_PER_COMMAND", 1)
-    async with opened(home) as database:
-        await store(database, *build_month()[7:13])
-        pretend_that_november_is_over(database)
-        await LedgerResults(database).count_all(store=True)
-        asked = Routing(()), NOVEMBER, database.now(), InsightsReader(None, True, None, UTC)
-        rows = [
-            (await load_insights(LedgerResults(database), *asked, lists_follow_ups=lists)).tables["follow-ups"].rows
-            for lists in (False, True)
-        ]
-    counted, listed = (table[0].tallies for table in rows)
-    assert (counted["incidents"].value, counted["age"]) == (3, listed["age"])
-    assert (len(counted["incidents"].incidents), len(listed["incidents"].incidents)) == (1, 3)
 
 
 async def test_a_restored_backup_has_the_facts_and_reads_no_old_event(home: Home, tmp_path) -> None:

@@ -5,9 +5,9 @@ The events are not validated as an `Event`, which would take much longer.
 
 import asyncio
 import logging
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from datetime import datetime, timedelta
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
 from pydantic_core import from_json
 from sqlalchemy import ColumnElement, Select, bindparam, case, delete, func, literal, select, union_all, update
@@ -22,6 +22,9 @@ from ..repository import Repository
 from ..tables import DayTotalsRow, EventRow, IncidentFactsRow, IncidentRow
 from .incident_list import FORMER
 from .incidents import IS_TEST
+
+DayColumn = Literal["document", "by_audience", "responses", "follow_ups", "figures"]
+"""One of the documents in which the totals of a day are stored."""
 
 
 class Milestone(NamedTuple):
@@ -65,6 +68,8 @@ _FACTS = IncidentFactsRow.metadata.tables["incident_facts"]
 _DAYS = DayTotalsRow.metadata.tables["day_totals"]
 _ROWS_AT_ONCE = 2000
 """How many rows of facts are fetched before other tasks may run. This takes a few milliseconds."""
+_DAYS_AT_ONCE = 50
+"""How many days of totals are fetched before other tasks may run. Those of a busy day have tens of kilobytes."""
 _IDS_AT_ONCE = 500
 _Query = Select[int, str, IncidentId, EventKind, str, str, str, str]
 
@@ -168,12 +173,19 @@ class Milestones(Repository):
             await insert_rows_in_bulk(self._session, _DAYS, [{"day": day} for day in days])
 
     async def read_day_totals(
-        self, start: datetime, end: datetime, totals_until: datetime
+        self, column: DayColumn, start: datetime, end: datetime, totals_until: datetime
     ) -> dict[datetime, str | None]:
         """Return the days with facts from `start` until just before `end`, and the totals of those before a time."""
-        document = case((_DAYS.c.day < totals_until, _DAYS.c.document))
-        query = select(_DAYS.c.day, document).where(_DAYS.c.day >= start, _DAYS.c.day < end)
-        return {row[0]: row[1] for row in await self._session.execute(query)}
+        document = case((_DAYS.c.day < totals_until, _DAYS.c[column]))
+        query = select(_DAYS.c.day, document).where(_DAYS.c.day < end).order_by(_DAYS.c.day).limit(_DAYS_AT_ONCE)
+        documents: dict[datetime, str | None] = {}
+        while True:
+            rows = (await self._session.execute(query.where(_DAYS.c.day >= start))).all()
+            documents.update((day, text) for day, text in rows)
+            if len(rows) < _DAYS_AT_ONCE:
+                return documents
+            start = rows[-1].day + timedelta(days=1)
+            await asyncio.sleep(PAUSE_SECONDS)  # SQLite is read in the event loop
 
     async def find_outdated_day(self, before: datetime) -> datetime | None:
         """Return the newest day that began before a time, and whose totals are outdated."""
@@ -181,11 +193,11 @@ class Milestones(Repository):
         day: datetime | None = await self._session.scalar(query)
         return day
 
-    async def put_day_totals(self, day: datetime, document: str, incidents: int) -> bool:
+    async def put_day_totals(self, day: datetime, documents: Mapping[DayColumn, str], incidents: int) -> bool:
         """Store a day's totals. Return False instead if the number of its facts is no longer `incidents`."""
         of_day = _FACTS.c.counted_at >= day, _FACTS.c.counted_at < day + timedelta(days=1)
         is_unchanged = select(func.count()).where(*of_day).scalar_subquery() == incidents
-        change = update(_DAYS).where(_DAYS.c.day == day, is_unchanged).values(document=document)
+        change = update(_DAYS).where(_DAYS.c.day == day, is_unchanged).values(dict(documents))
         return (await self._session.execute(change.returning(_DAYS.c.day))).first() is not None
 
 

@@ -15,8 +15,8 @@ from ..operations import Operations
 from ..ops import OpsView
 from ..pages.address import PageAddress
 from ..results import PeriodLink, PeriodView
-from .listing import CountedIncidentsView
-from .overview import build_tables_view, list_figure_incidents
+from .listing import CountedIncidentsView, build_missing_figure, build_sign_in_request, load_counted_incidents
+from .overview import build_tables_view, find_figure
 from .results import load_report_tab, load_results_tab
 from .tables import FigurePlace
 
@@ -58,15 +58,15 @@ async def _load_overview(
     operations: Operations, address: PageAddress, period: Period, team: TeamScope | None, reader: InsightsReader
 ) -> OpsView:
     routing = operations.notifications.routing
-    figure, now = address.get("figure"), datetime.now(UTC)
-    is_follow_up = figure.partition(".")[0] == "follow-ups"
-    insights = await load_insights(
-        operations.results, routing, period, now, reader, team, lists_follow_ups=is_follow_up
-    )
-    if figure:
-        place, staff = FigurePlace(*figure.split(".")), Staff(routing, reader.zone)
-        return OpsView(counted=list_figure_incidents(insights, place, address, reader, staff))
-    return OpsView(insight_tables=build_tables_view(insights, routing, address, period.name, reader))
+    insights = await load_insights(operations.results, routing, period, datetime.now(UTC), reader, team)
+    if not address.get("figure"):
+        return OpsView(insight_tables=build_tables_view(insights, routing, address, period.name, reader))
+    place = FigurePlace(*address.get("figure").split("."))
+    if place.table == "people" and not reader.is_signed_in:
+        return OpsView(counted=build_sign_in_request(address))
+    if (figure := find_figure(insights, place, reader, Staff(routing, reader.zone))) is None:
+        return OpsView(counted=build_missing_figure(address))
+    return OpsView(counted=await load_counted_incidents(operations.results, figure, address))
 
 
 def _find_team(operations: Operations, address: PageAddress, now: datetime) -> TeamScope | None:

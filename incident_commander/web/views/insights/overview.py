@@ -8,9 +8,9 @@ from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.texts.reader_zone import get_reader_zone
 from incident_commander.core.texts.wording import add_full_stop, format_count, join_sentences
 from incident_commander.incidents.impact.facts import IncidentFacts
+from incident_commander.incidents.impact.groups import get_cause
 from incident_commander.incidents.insights.alerts import UNPAGED
-from incident_commander.incidents.insights.causes import get_cause, get_cause_title
-from incident_commander.incidents.insights.people import list_page_times
+from incident_commander.incidents.insights.causes import get_cause_title
 from incident_commander.incidents.insights.staff import NIGHT, Staff
 from incident_commander.incidents.insights.tables import InsightsReader, TableName, TeamInsights
 from incident_commander.incidents.insights.tallies import NIGHT_PAGES, InsightTable
@@ -18,13 +18,7 @@ from incident_commander.oncall.routes.routing import Routing
 
 from ..local_times import Verbatim
 from ..pages.address import PageAddress
-from .listing import (
-    CountedIncidentsView,
-    build_counted_incidents,
-    build_missing_figure,
-    build_sign_in_request,
-    name_other_services,
-)
+from .listing import ListedFigure, name_other_services
 from .tables import BASIS, FigureLink, FigurePlace, InsightTableView, build_table_view, hash_row_key
 
 _MAX_NAMED_TIMES = 3
@@ -60,7 +54,7 @@ def build_tables_view(
 ) -> InsightTablesView:
     """Return the tables for the page. `window` is the absolute name of the period."""
     views = {name: build_table_view(name, table, address, window) for name, table in insights.tables.items()}
-    unpaged = len(insights.tables["alerts"].totals[UNPAGED].incidents)
+    unpaged = int(insights.tables["alerts"].totals[UNPAGED].value or 0)
     has_calendars = routing.file is not None and any(known.is_external for known in routing.file.schedules.values())
     return InsightTablesView(
         has_incidents=insights.incidents > 0,
@@ -91,23 +85,21 @@ def build_tables_view(
     )
 
 
-def list_figure_incidents(
-    insights: TeamInsights, place: FigurePlace, address: PageAddress, reader: InsightsReader, staff: Staff
-) -> CountedIncidentsView:
-    """Return the incidents of a figure in one of the tables."""
-    if place.table == "people" and not reader.is_signed_in:
-        return build_sign_in_request(address)
+def find_figure(
+    insights: TeamInsights, place: FigurePlace, reader: InsightsReader, staff: Staff
+) -> ListedFigure | None:
+    """Return a figure in one of the tables, or None if the reader's tables do not have it."""
     table = insights.tables.get(cast(TableName, place.table))
     if table is None:
-        return build_missing_figure(address)
+        return None
     if place.column in table.totals:
-        return build_counted_incidents("Urgent incidents that paged nobody", table.totals[place.column], "", address)
-    return _list_row_incidents(table, place, address, reader, staff)
+        return ListedFigure("Urgent incidents that paged nobody", table.totals[place.column], "")
+    return _find_row_figure(table, place, reader, staff)
 
 
-def _list_row_incidents(
-    table: InsightTable, place: FigurePlace, address: PageAddress, reader: InsightsReader, staff: Staff
-) -> CountedIncidentsView:
+def _find_row_figure(
+    table: InsightTable, place: FigurePlace, reader: InsightsReader, staff: Staff
+) -> ListedFigure | None:
     def describe(facts: IncidentFacts) -> str:
         if (cause := get_cause(facts)) is None:
             return name_other_services(facts)
@@ -117,21 +109,22 @@ def _list_row_incidents(
 
     row = next((row for row in table.rows if hash_row_key(row.key) == place.row), None)
     if row is not None and row.basis is not None and place.column == BASIS:
-        return build_counted_incidents(f"{table.remark}: {row.name}", row.basis, "page", address, describe)
+        return ListedFigure(f"{table.remark}: {row.name}", row.basis, "page", describe)
     column = next((column for column in table.columns if column.key == place.column), None)
     if row is None or column is None:
-        return build_missing_figure(address)
+        return None
     label = "Incidents while on call" if column.unit == "hours" else column.label
     title, tally = f"{label}: {row.name}", row.tallies[column.key]
     if place.table == "people" and column.unit == "page":
         describe_pages = partial(_describe_pages, row.name, staff, column == NIGHT_PAGES)
-        return build_counted_incidents(title, tally, column.unit, address, describe_pages)
-    return build_counted_incidents(title, tally, column.unit, address, describe, "postmortem" if row.item else "")
+        return ListedFigure(title, tally, column.unit, describe_pages)
+    return ListedFigure(title, tally, column.unit, describe, "postmortem" if row.item else "")
 
 
 def _describe_pages(person: str, staff: Staff, only_nights: bool, facts: IncidentFacts) -> str:
     """Say when an incident paged a person, in that person's own time zone."""
-    zone, moments = staff.find_zone(person), list_page_times(facts, person, staff)
+    zone = staff.find_zone(person)
+    moments = [page.at for page in facts.response.pages if staff.find_person(page.recipient) == person]
     counted = [moment for moment in moments if not only_nights or staff.is_night(moment, person)]
     times = format_shortened_list([f"{moment.astimezone(zone):%H:%M}" for moment in counted], _MAX_NAMED_TIMES)
     return f"{person} was paged at {times} local time ({zone})."

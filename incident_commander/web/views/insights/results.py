@@ -4,12 +4,13 @@ from collections.abc import Iterable, Sequence
 from datetime import UTC, datetime
 from urllib.parse import urlencode
 
-from incident_commander.incidents.impact.facts import Amounts, IncidentFacts
+from incident_commander.incidents.impact.facts import Amounts
+from incident_commander.incidents.impact.groups import BY_FIGURES, FIGURES_OF_INCIDENTS, FigureProfile, IncidentGroup
 from incident_commander.incidents.impact.periods import Period
 from incident_commander.incidents.impact.results import Trend
 from incident_commander.incidents.impact.selection import TeamScope
-from incident_commander.incidents.insights.result_tallies import FIGURES_OF_INCIDENTS, tally_error_budget, tally_figure
-from incident_commander.incidents.insights.tallies import IncidentTally
+from incident_commander.incidents.impact.totals import DURATIONS
+from incident_commander.incidents.insights.tallies import IncidentTally, count_incidents
 
 from ..markdown import render_html_around_figure
 from ..model.record import build_model_record_row
@@ -29,7 +30,7 @@ from ..results import (
     drop_repeated_durations,
 )
 from ..trend_plots import draw_trend_plots, split_trend
-from .listing import CountedIncidentsView, build_counted_incidents, build_missing_figure
+from .listing import CountedIncidentsView, ListedFigure, build_missing_figure, load_counted_incidents
 from .tables import FigurePlace, hash_row_key
 
 _REAL, _DEMO, _BUDGETS = "real", "demo", "budgets"
@@ -100,14 +101,18 @@ async def _list_incidents(
     if not service and row is None:
         return build_missing_figure(address)
 
-    def compute(incidents: Sequence[IncidentFacts]) -> IncidentTally:
-        own = [facts for facts in incidents if facts.is_demo == is_demo]
-        return tally_figure(place.column, own, amounts) if row else tally_error_budget(service, own)
+    def is_counted(profile: FigureProfile) -> bool:
+        is_in_figure = profile.is_counted_in(place.column, amounts) if row else service in profile.budgets
+        return profile.is_demo == is_demo and is_in_figure
 
-    key = place, is_demo, amounts
-    tally = await operations.results.summarise(key, compute, trend.results.period, within=address.within, team=team)
+    def compute(groups: Sequence[IncidentGroup[FigureProfile]]) -> IncidentTally:
+        return count_incidents(group for group in groups if is_counted(group.profile))
+
+    key, period = (place, is_demo, amounts), trend.results.period
+    tally = await operations.results.summarise(key, BY_FIGURES, compute, period, within=address.within, team=team)
     title = f"{row.name}{' of demo incidents' if is_demo else ''}: {row.text}" if row else f"Error budget: {service}"
-    return build_counted_incidents(title, tally, "seconds", address)
+    figure = ListedFigure(title, tally, "seconds", measure=DURATIONS.get(place.column) if row else None)
+    return await load_counted_incidents(operations.results, figure, address)
 
 
 async def _report(operations: Operations, address: PageAddress, period: Period) -> ExecutiveView:

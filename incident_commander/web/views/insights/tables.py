@@ -13,13 +13,11 @@ from incident_commander.core.texts.reader_zone import find_time_zone, get_reader
 from incident_commander.core.texts.wording import format_count, format_duration
 from incident_commander.incidents.insights.tables import InsightsReader, TableName
 from incident_commander.incidents.insights.tallies import (
-    INCIDENTS,
     IncidentTally,
     InsightColumn,
     InsightTable,
     TallyRow,
 )
-from incident_commander.incidents.people.requests import MAX_INCIDENTS_PER_COMMAND
 
 from ..local_times import Verbatim
 from ..pages.address import PageAddress
@@ -134,10 +132,9 @@ def _build_row_view(name: TableName, table: InsightTable, row: TallyRow, address
     row_name = hash_row_key(row.key)
 
     def link(column: InsightColumn, tally: IncidentTally) -> FigureLink:
-        href = FigurePlace(name, row_name, column.key).build_href(address) if tally.incidents else ""
+        href = FigurePlace(name, row_name, column.key).build_href(address) if tally.counted else ""
         return FigureLink(label=column.label, text=format_tally_value(tally.value, column.unit), href=href)
 
-    oldest = row.tallies[INCIDENTS.key].incidents[:MAX_INCIDENTS_PER_COMMAND] if row.item else ()
     return InsightRowView(
         name=row.name,
         detail=row.detail,
@@ -145,6 +142,6 @@ def _build_row_view(name: TableName, table: InsightTable, row: TallyRow, address
         remark=row.remark,
         remark_href=FigurePlace(name, row_name, BASIS).build_href(address) if row.basis else "",
         item=row.item,
-        incidents=" ".join(facts.id for facts in oldest),
+        incidents=" ".join(incident.id for incident in row.oldest),
         url=row.url,
     )

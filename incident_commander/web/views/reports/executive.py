@@ -158,7 +158,7 @@ def _summary(trend: Trend, rows: Mapping[str, TrendRow]) -> Iterator[str]:
 
 def _describe_noisiest(alert: TallyRow | None, live: EnvironmentResults) -> Iterator[str]:
     """Name the alert that paged most often, unless it opened only one incident."""
-    if alert is None or (count := len(alert.tallies[INCIDENTS.key].incidents)) < 2:
+    if alert is None or (count := int(alert.tallies[INCIDENTS.key].value or 0)) < 2:
         return
     pages = int(alert.tallies[PAGES.key].value or 0)
     yield text.join_sentences(
