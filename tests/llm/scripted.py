@@ -27,8 +27,8 @@ class Sent:
         ]
 
 
-Script = Callable[[Sent], ToolUse | str]
-"""Returns a tool call, or a text."""
+Script = Callable[[Sent], ToolUse | tuple[ToolUse, ...] | str]
+"""Returns one or more tool calls, or a text."""
 
 
 def finding(*evidence: str, **fields: str) -> dict[str, object]:
@@ -134,6 +134,6 @@ class ScriptedChat:
             input_tokens=len(f"{request.system}{request.messages}{request.tools}") // 3,
             output_tokens=len(str(said)) // 3,
         )
-        return MeteredAnswer(
-            ChatTurn(texts=(said,)) if isinstance(said, str) else ChatTurn(uses=(said,)), usage.provenance, (usage,)
-        )
+        uses = said if isinstance(said, tuple) else (said,)
+        turn = ChatTurn(texts=(said,)) if isinstance(said, str) else ChatTurn(uses=uses)
+        return MeteredAnswer(turn, usage.provenance, (usage,))

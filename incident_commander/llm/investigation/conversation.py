@@ -54,6 +54,8 @@ MAX_CUT_REPEATS = 2
 TOOL_SECONDS = 20.0
 _SHORT_DATA_BYTES = 8_000
 """The size to which a question's data is shortened if the budget cannot pay for all of it."""
+_CALL_BYTES = 350
+"""The room for the IDs and JSON fields of a tool call and its result, and for a refusal. A turn can have many calls."""
 _CONCLUSION_BYTES = 4_500
 """The room that a model's own conclusion needs, with three causes, when it is recalled without its data."""
 _FIX_CHOICE = CallSize(input_tokens=20_000, output_tokens=4_500)
@@ -217,6 +219,7 @@ class _Conversation(Generic[A, T]):
         can_go_on = has_turns and not self.is_over and self._sizing.free_bytes(self._message_bytes) >= 0
         turn = await self._whole_turn(messages) if can_go_on else ChatTurn()
         self.is_over = turn == ChatTurn()
+        self._message_bytes += _CALL_BYTES * len(turn.uses)
         self._has_talked = not turn.uses
         if self._has_talked:
             self._attempts += 1  # The model must answer through a tool, so plain text uses up an attempt.

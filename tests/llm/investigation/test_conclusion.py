@@ -196,6 +196,17 @@ async def test_no_model_exceeds_its_context_or_the_tokens_of_an_investigation(sc
     assert (done.suggestions, done.conclusion) == ((), None)
 
 
+@pytest.mark.parametrize("calls", [4, 8, 12])
+async def test_a_model_that_fills_a_small_context_with_parallel_calls_can_still_answer(calls):
+    def script(sent):
+        if sent.must_use:
+            return undecided()
+        return tuple(ToolUse(name="search_logs", input={"containing": f"{len(sent.text)}-{n}"}) for n in range(calls))
+
+    done, _ = await investigated(script, CROWDED, FLOODING, 8192)
+    assert done.conclusion is not None
+
+
 async def test_a_model_that_only_calls_tools_is_reported_as_not_answering():
     done, _ = await investigated(looping)
     said = f"The model had not answered after {MAX_TURNS + MAX_ANSWER_ATTEMPTS} turns, and was not asked again."
