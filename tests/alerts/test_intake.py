@@ -120,6 +120,15 @@ async def test_a_firing_alert_opens_an_incident_and_starts_a_response(bench: Ben
     assert await bench.kinds() == ["incident.opened", "alert.grouped"]
 
 
+@pytest.mark.parametrize("severity", ["low", "critical"])
+async def test_a_resolution_without_a_severity_changes_no_severity(bench: Bench, severity: str) -> None:
+    firing = alert(source="generic", severity=severity)
+    await bench.accept(firing)
+    await bench.accept(firing.updated({"status": "resolved", "severity": "medium", "assumes_severity": True}))
+    assert (await bench.only_incident()).severity == severity
+    assert (await bench.events())[-1].payload["severity"] == severity
+
+
 async def test_a_repeated_alert_records_no_event(bench: Bench) -> None:
     await bench.accept(alert(summary="5.1 % fail for 3 min"))
     assert await bench.accept(alert(summary="7 % fail for 4 min")) == ["resent"]

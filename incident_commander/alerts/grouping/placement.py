@@ -19,6 +19,7 @@ from ..heartbeats import classify_control_alert, is_trial, take_heartbeat
 from ..naming.known_names import keep_stored_service_name, remove_replaced_service_label, select_sent_labels
 from ..parsing.labels import compute_family_fingerprint, compute_fingerprint, compute_legacy_fingerprint
 from ..senders import identify_alert_sender, identify_resolving_sender
+from ..words.severity import has_assumed_severity
 from .correlation import COMES_AND_GOES, COMES_AND_GOES_WITHIN, format_time_gap
 from .events import AlertEvents, GroupingContext
 from .matching import Grouping, RuleMatches, identify_alert_subject
@@ -295,6 +296,9 @@ class AlertPlacement:
             reason = "This alert was never received as firing."
             await self._unit.alerts.save(alert, None)
             return AlertOutcome(fingerprint=alert.fingerprint, incident_id=None, became="recorded", reason=reason)
+        if alert.severity != stored.alert.severity and has_assumed_severity(alert):
+            # A resolution does not have to repeat the severity.
+            alert = alert.updated({"severity": stored.alert.severity, "assumes_severity": False})
         merged = merge_with_stored_alert(stored, keep_stored_service_name(alert, stored.alert))
         if firing is None:
             # Already over: the delivery is counted, and the first end is kept.
