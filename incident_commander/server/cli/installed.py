@@ -12,7 +12,7 @@ from typing import TypeVar
 
 from incident_commander.core.access import BadReason, validate_reason
 from incident_commander.core.configuration.secret_key import build_database
-from incident_commander.core.settings import Settings, read_settings
+from incident_commander.core.settings import BadSettings, Settings, read_valid_settings
 from incident_commander.core.store import Database, DatabaseUnusable, LedgerKeyUnusable, SchemaMissing
 from incident_commander.core.terminal.exits import exit_on_error, exit_with_message
 
@@ -31,7 +31,7 @@ def run_on_database(what: str, work: Callable[[Database], Awaitable[T]], *, acce
         what: The start of the error message, such as `the ledger cannot be checked`.
         accept_newer_data: Whether to open the data of a newer release.
     """
-    settings = read_settings()
+    settings = _read_database_settings()
     if not has_database(settings):
         exit_with_message(
             f"{what}: there is no database in {settings.data_dir.resolve()}; set IC_DATA_DIR, or run `up`"
@@ -43,6 +43,19 @@ def run_on_database(what: str, work: Callable[[Database], Awaitable[T]], *, acce
 
     with exit_on_error(SchemaMissing, DatabaseUnusable, LedgerKeyUnusable, what=what):
         return asyncio.run(opened())
+
+
+def _read_database_settings() -> Settings:
+    """Return the settings. A mistake that does not stop the server is only reported, so the kill switch still works."""
+    settings, invalid = read_valid_settings()
+    if invalid:
+        from ..operating.parts import ESSENTIAL
+
+        mistakes = "; ".join(invalid.values())
+        if not invalid.keys().isdisjoint(ESSENTIAL):
+            raise BadSettings(mistakes)
+        sys.stderr.write(f"warning: {mistakes}\n")
+    return settings
 
 
 def has_database(settings: Settings) -> bool:

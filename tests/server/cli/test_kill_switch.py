@@ -37,6 +37,18 @@ def test_a_worker_that_runs_already_does_nothing_more_from_then_on(tmp_path: Pat
         assert told(worker, "inc-1 scale_out undo") == "done"
 
 
+def test_only_a_mistake_that_stops_the_server_stops_the_kill_switch(tmp_path: Path) -> None:
+    assert run(tmp_path, "migrate").returncode == 0
+    (tmp_path / ".env").write_text("IC_RETENTION_DAYS=7d\n")
+    thrown = run(tmp_path, "kill-switch", "on", "--reason", "a migration runs")
+    assert thrown.stdout.startswith("the kill switch is on since ")
+    assert "IC_RETENTION_DAYS is '7d'" in thrown.stderr
+
+    (tmp_path / ".env").write_text("IC_PORT=http\n")
+    refused = run(tmp_path, "kill-switch")
+    assert (refused.returncode, "IC_PORT" in refused.stderr) == (2, True)
+
+
 def test_a_reason_is_asked_for(tmp_path: Path) -> None:
     assert run(tmp_path, "migrate").returncode == 0
     refused = run(tmp_path, "kill-switch", "on")
