@@ -112,6 +112,7 @@ def test_a_run_without_an_alert_has_no_nodes_and_used_no_service():
 def test_a_stand_in_is_emulated_and_the_recorded_model_is_not_credited_to_claude():
     parts = parts_in(shipped(LEAKING_DEPLOYMENT))
     assert parts.pop("Strands") == ("Local", "Ran the model's investigation.")
+    assert parts.pop("Guardrails") == ("Local", "Masked a secret.")  # when the alert arrived, before any request
     assert parts["Claude"] == ("Emulated", "Changed nothing.")
     assert {origin for origin, _ in parts.values()} == {"Emulated"}
     assert "went to a mock server" in build_contributions_view(shipped(LEAKING_DEPLOYMENT)).note

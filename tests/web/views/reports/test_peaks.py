@@ -43,7 +43,7 @@ def test_every_peak_in_the_postmortem_of_a_recording_is_the_highest_plotted_valu
         data = IncidentData.of_recording(file.stem, recording)
         figure = build_postmortem_figure(data.record, data.snapshot)
         markdown = load_postmortem(data.record, "internal", None, figure=figure).markdown
-        for peak in re.findall(r"a peak of (.+?)[.,](?:\s|$)", markdown):
+        for peak in re.findall(r"a peak of (.+?)[.,;](?:\s|$)", markdown):
             assert f"highest {peak}," in figure.chart.summary
             assert f"peak of {peak}" in figure.title
             compared += 1
