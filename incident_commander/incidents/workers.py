@@ -110,7 +110,7 @@ class Workers:
         self._require_open()
         if not self._needs_bridge:
             return None
-        if self._thread_turn.locked():  # There is more work than the thread should do beside the event loop.
+        if self._thread_turn.locked():  # Calls are queuing for the thread, so start the workers.
             self.wake(module)
         async with self._thread_turn:
             if not self._needs_bridge:  # A worker has become ready meanwhile.
