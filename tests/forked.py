@@ -11,7 +11,7 @@ from tempfile import TemporaryDirectory
 
 from incident_commander.incidents import workers
 
-from .running import REPOSITORY, ProcessGroup, wait_until
+from .running import REPOSITORY, ProcessGroup, free_port, wait_until
 
 
 def use_fork_server() -> None:
@@ -31,6 +31,8 @@ class ForkedGroup(ProcessGroup):
 
 def run_command(arguments, env, cwd) -> "CompletedProcess[str]":
     """Like `subprocess.run` of `incident-commander`, with captured text."""
+    if "up" in arguments:  # It binds its port briefly even if it then refuses to start.
+        env = {"IC_PORT": str(free_port()), **env}
     with TemporaryDirectory() as folder:
         streams = Path(folder, "stdout"), Path(folder, "stderr")
         process = _Forked(["incident_commander", *map(str, arguments)], env, cwd, *streams).process

@@ -32,12 +32,11 @@ from pydantic_settings import (
     SettingsError,
 )
 
-from .diagnosis.memory import MemoryMode
 from .extensions.choice import PluginChoice
 from .files.env_file import read_env_file
 from .files.file_copy import FileCopy, FileSource
 from .files.sections import SECTIONS, SectionName
-from .fixes.plan import ActionName
+from .fixes.action_names import ActionName
 from .switched_off import SwitchedOff
 from .texts.urls import Network, Origin, PublicUrl, format_url_origin
 
@@ -55,6 +54,13 @@ RECORDINGS = PROJECT / "assets" / "scenarios"
 """The folder of the recorded incidents that ship with Incident Commander."""
 _CORRECT_IT = "correct or unset it, in the environment or in .env"
 
+MemoryMode = Literal["own", "shared", "off"]
+"""The setting that determines which past incidents are recalled for a new incident.
+
+With `own`, a real incident recalls real incidents, and a demo incident recalls incidents from the same demo
+run. With `shared`, a demo incident also recalls incidents from other demo runs. With `off`, nothing is
+recalled. Real and demo incidents are never mixed.
+"""
 AppliedSettings = Mapping[str, JsonValue]
 """The values that `config apply` has saved, by the name of their setting."""
 

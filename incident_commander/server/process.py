@@ -1,10 +1,11 @@
-"""Manages process-wide resources: the limit on open files, the process lock and the installation's id."""
+"""Manages process-wide resources: the limit on open files, the port, the process lock and the installation's id."""
 
 import contextlib
 import fcntl
 import os
 import resource
 import secrets
+import socket
 import sys
 from collections.abc import Iterator
 from pathlib import Path
@@ -35,6 +36,16 @@ def allow_many_connections() -> None:
     wanted = _OPEN_FILES if hard == resource.RLIM_INFINITY else min(hard, _OPEN_FILES)
     if 0 < soft < wanted:
         resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
+
+
+def find_port_problem(host: str, port: int) -> str:
+    """Return why a port cannot be bound, or an empty string if it can."""
+    try:
+        socket.create_server((host, port), family=socket.AF_INET6 if ":" in host else socket.AF_INET).close()
+    except OSError as error:
+        remedy = "If another server is still running on this port, stop it. Otherwise, choose another port with --port."
+        return f"cannot serve on port {port} of {host}: {error.strerror}. {remedy}"
+    return ""
 
 
 def switch_threads_often() -> None:

@@ -16,6 +16,9 @@ from importlib import import_module
 from incident_commander.server.cli import main, server
 
 print(*sys.modules, file=open(f"{sys.argv[1]}/parent", "w"), flush=True)
+from incident_commander.server.cli import up
+
+print(*sys.modules, file=open(f"{sys.argv[1]}/up", "w"), flush=True)
 server.import_without_unused_extras()
 import incident_commander.incident_commander
 
@@ -56,4 +59,5 @@ def test_the_server_loads_only_what_it_needs(tmp_path: Path) -> None:
     assert {"server.cli.up", "server.cli.worker", "web.ui.app", "incidents.lifecycle"} <= loaded
     assert not {"bench", "server.deploy"} & loaded
     assert not NOT_IN_THE_PARENT.intersection((tmp_path / "parent").read_text().split())
+    assert NOT_IN_THE_PARENT.intersection((tmp_path / "up").read_text().split()) == {"pydantic"}
     assert not ONLY_WHEN_USED.intersection((tmp_path / "worker").read_text().split())

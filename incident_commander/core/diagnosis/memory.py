@@ -16,13 +16,6 @@ from ..telemetry import TESTIMONY
 from ..traits import World
 from .findings import Evidence, FaultKind, Probability, Verdict
 
-MemoryMode = Literal["own", "shared", "off"]
-"""The setting that determines which past incidents are recalled for a new incident.
-
-With `own`, a real incident recalls real incidents, and a demo incident recalls incidents from the same demo
-run. With `shared`, a demo incident also recalls incidents from other demo runs. With `off`, nothing is
-recalled. Real and demo incidents are never mixed.
-"""
 Proof = Literal["proven", "refuted", "open"]
 """Whether an action worked.
 

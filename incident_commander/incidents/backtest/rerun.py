@@ -17,10 +17,10 @@ from dbos import error as dbos_error
 from incident_commander.alerts import Intake, merge_into_incident
 from incident_commander.core.alert import Alert
 from incident_commander.core.base import IncidentId, ServiceName, Value
-from incident_commander.core.diagnosis.memory import MemoryMode
 from incident_commander.core.fixes.plan import ActionName
 from incident_commander.core.incident import Incident
 from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.settings import MemoryMode
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.keys import KeyFamily, StoredMoment, ValueKey
 from incident_commander.core.telemetry import Snapshot

@@ -8,10 +8,10 @@ from functools import partial
 
 from incident_commander.core.alert import Alert
 from incident_commander.core.base import ServiceName, get_utc_now
-from incident_commander.core.diagnosis.memory import MemoryMode
 from incident_commander.core.incident import ClockKind
 from incident_commander.core.ports import ChangesPort, Environment, read_or
 from incident_commander.core.record import IncidentRecord
+from incident_commander.core.settings import MemoryMode
 from incident_commander.core.store import Database, upgrade_schema
 from incident_commander.core.telemetry import Window
 from incident_commander.core.texts.wording import format_count

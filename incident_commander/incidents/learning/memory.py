@@ -20,7 +20,6 @@ from incident_commander.core.diagnosis.memory import (
     Correction,
     Forgetting,
     Memory,
-    MemoryMode,
     Proof,
     Recalled,
     Remembered,
@@ -37,6 +36,7 @@ from incident_commander.core.ports import MemoryPort
 from incident_commander.core.privacy.concealment import conceal_memory
 from incident_commander.core.privacy.log_access import limit_logs_to
 from incident_commander.core.record import IncidentRecord
+from incident_commander.core.settings import MemoryMode
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.keys import ValueKey
 from incident_commander.core.store.manual_changes import record_manual_change

@@ -1,10 +1,11 @@
 """Implements the `incident-commander` command line."""
 
 import atexit
+import contextlib
 import gc
 import os
 import sys
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from importlib import import_module
 from typing import Annotated
 
@@ -36,14 +37,14 @@ _COMMANDS = {
     "knowledge": (".operations.knowledge:app", "Export ended incidents as articles for a knowledge base."),
     "setup": (".setup:app", "Create AI resources, a dashboard and alarms in AWS."),
     "deploy": (".deploy:deploy", "Apply the AWS stacks of a stage, upload the pages and run smoke tests."),
-    "migrate": (".up:migrate_command", "Migrate the database to the current schema."),
+    "migrate": (".prepare:migrate_command", "Migrate the database to the current schema."),
     "backup": (".backup:backup", "Write the database, the key files and the archive to one file."),
     "restore": (
         ".backup:restore",
         "Restore a backup to an empty SQLite or PostgreSQL database, and verify its ledger.",
     ),
     "build-pages": (
-        ".up:build_pages",
+        ".prepare:build_pages",
         "Build the pages and the manual before the first start, for example in a container image.",
     ),
     "settings": (".settings:settings", "List every setting with its current value and its meaning."),
@@ -89,8 +90,15 @@ def main() -> None:
     asked = sys.argv[1] if len(sys.argv) > 1 else ""
     completing = any(name.endswith("_COMPLETE") for name in os.environ)  # the shell asks for completions
     summaries_only = not completing and _COMMANDS.keys().isdisjoint(sys.argv[1:])
-    try:
+    with exit_on_mistake():
         build_command_line([asked] if asked in COMMANDS else COMMANDS, summaries_only=summaries_only)()
+
+
+@contextlib.contextmanager
+def exit_on_mistake() -> Iterator[None]:
+    """Exit with a message instead of a traceback if the block raises a user error."""
+    try:
+        yield
     except SystemExit:
         raise
     except KeyboardInterrupt:  # while the command is imported; afterwards Typer does the same

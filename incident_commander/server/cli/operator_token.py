@@ -4,10 +4,9 @@ import typer
 
 from incident_commander.core.access import SetToken, find_token_source
 from incident_commander.core.access.token import KeptToken
+from incident_commander.core.configuration.origins import find_program_command
 from incident_commander.core.settings import read_settings
 from incident_commander.core.terminal.exits import exit_with_message
-
-from .up import format_new_token_message
 
 
 def operator_token(
@@ -30,3 +29,13 @@ def operator_token(
         typer.echo(
             f"an operator token was created at {made_at:%Y-%m-%d %H:%M:%S} UTC; only its hash is stored, in {kept.path}"
         )
+
+
+def format_new_token_message(token: str) -> str:
+    """Return the message that shows a new operator token."""
+    return (
+        f"\nOperator token:  {token}\n"
+        "Keep it: it is shown only once, and only its hash is stored. You need it for setup, approvals, the kill\n"
+        "switch, trust levels, faults and resets. If it is lost or leaked, create a new one with\n"
+        f"`{find_program_command()} operator-token --new`.\n"
+    )

@@ -11,6 +11,7 @@ import os
 import signal
 import sys
 import threading
+from collections.abc import Callable
 from functools import partial
 from importlib import import_module
 from multiprocessing.connection import Connection
@@ -24,11 +25,18 @@ if TYPE_CHECKING:
 
 ANNOUNCE = "--announce"
 """The argument with which the server prints its address when it is ready, and then builds the manual."""
+CHECK = "--check"
+"""The argument with which the only worker runs the checks of `up` before it loads the application."""
 _UNUSED_EXTRAS = {"mako.exceptions": ("pygments",), "redis": ("opentelemetry",), "socketio": ("aiohttp", "websocket")}
 """Modules that import optional packages if those are installed, for features that the server does not use."""
 
 
-def serve(host: str, port: int, *, announces: bool = False) -> None:
+def count_workers() -> int:
+    """Return the number of worker processes that the server starts."""
+    return int(os.environ.get("GRANIAN_WORKERS", "1"))
+
+
+def serve(host: str, port: int, *, announces: bool = False, checks: bool = False) -> None:
     """Run the server with the current folder's settings until a signal stops it. Missing pages are built meanwhile."""
     from granian.constants import Interfaces, RuntimeModes
     from granian.http import HTTP1Settings
@@ -46,7 +54,7 @@ def serve(host: str, port: int, *, announces: bool = False) -> None:
         port=port,
         interface=Interfaces.ASGI,
         log_level=LogLevels(os.environ.get("GRANIAN_LOG_LEVEL", "warning")),
-        workers=int(os.environ.get("GRANIAN_WORKERS", "1")),
+        workers=count_workers(),
         # Granian has no limit for idle time of its own: it waits this long for the next request's headers.
         http1_settings=HTTP1Settings(header_read_timeout=KEEP_ALIVE_SECONDS * 1000),
         backpressure=MAX_CONNECTIONS,
@@ -57,34 +65,53 @@ def serve(host: str, port: int, *, announces: bool = False) -> None:
     )
     # Granian would restart its workers at SIGHUP, so the server would outlive its terminal.
     server.on_startup(partial(signal.signal, signal.SIGHUP, signal.getsignal(signal.SIGHUP)))
-    reader, writer = multiprocessing.Pipe(duplex=False)
-    with reader, writer:
+    worker_end, parent_end = multiprocessing.Pipe()
+    with worker_end, parent_end:
         if announces:
-            os.write(writer.fileno(), b"!")
-        server.serve(target_loader=partial(_start_worker, reader, writer), wrap_loader=False)
+            os.write(parent_end.fileno(), b"!")
+        check = partial(_check_or_stop_parent, host, port, worker_end, os.getpid()) if checks else None
+        server.serve(target_loader=partial(_start_worker, worker_end, parent_end, check), wrap_loader=False)
+        if parent_end.poll():
+            sys.exit(parent_end.recv())
 
 
-def _start_worker(reader: Connection, writer: Connection) -> "ASGIApp":
-    """Return a worker's application. The arguments are the ends of a pipe from the parent to all workers."""
+def _start_worker(worker_end: Connection, parent_end: Connection, check: Callable[[], None] | None) -> "ASGIApp":
+    """Return a worker's application. The first arguments are the ends of a pipe between the parent and all workers."""
     _handle_worker_signals()
-    writer.close()
+    parent_end.close()
     is_loaded = threading.Event()
-    threading.Thread(target=_follow_parent, args=(reader, is_loaded), name="parent", daemon=True).start()
+    threading.Thread(target=_follow_parent, args=(worker_end, is_loaded), name="parent", daemon=True).start()
     import_without_unused_extras()
+    if check is not None:
+        check()
 
     from incident_commander.core.settings import read_valid_settings
-    from incident_commander.web.ui.hosting.build import BASE_PLACEHOLDER, ensure_pages_built, locate_pages_folder
+    from incident_commander.web.ui.hosting.build import BASE_PLACEHOLDER, find_built_pages
     from incident_commander.web.ui.hosting.cache import get_cache_folder
     from incident_commander.web.ui.hosting.pending import open_empty_build
 
     cache = get_cache_folder(read_valid_settings()[0])
-    is_built = os.path.exists(locate_pages_folder(cache, os.environ))
+    built = find_built_pages(cache, os.environ)
     with contextlib.ExitStack() as stack:
-        pages = ensure_pages_built(cache) if is_built else stack.enter_context(open_empty_build())
+        pages = built or stack.enter_context(open_empty_build())
         os.environ.update(REFLEX_FRONTEND_PATH=BASE_PLACEHOLDER, REFLEX_WEB_WORKDIR=str(pages))
-        application = _load_application(None if is_built else cache)
+        application = _load_application(None if built else cache)
     is_loaded.set()
     return application
+
+
+def _check_or_stop_parent(host: str, port: int, pipe: Connection, parent_pid: int) -> None:
+    """Run the checks of `up`. If one fails, make the parent stop this worker and exit with the check's status."""
+    from . import exit_on_mistake
+    from .start_checks import check_start
+
+    try:
+        with exit_on_mistake():
+            check_start(host, port)
+    except SystemExit as refusal:
+        pipe.send(refusal.code)
+        os.kill(parent_pid, signal.SIGTERM)
+        threading.Event().wait()  # If the worker ended by itself, Granian would report a crash.
 
 
 def _handle_worker_signals() -> None:
@@ -158,6 +185,8 @@ if __name__ == "__main__":
     gc.set_threshold(100_000)  # for the imports; the app sets its own when it has started
     try:
         signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGINT])  # `up` has blocked it
-        serve(os.environ["IC_HOST"], int(os.environ["IC_PORT"]), announces=ANNOUNCE in sys.argv)
+        serve(
+            os.environ["IC_HOST"], int(os.environ["IC_PORT"]), announces=ANNOUNCE in sys.argv, checks=CHECK in sys.argv
+        )
     except KeyboardInterrupt:
         sys.exit(130)

@@ -6,8 +6,7 @@ from functools import partial
 from incident_commander.alerts import Sns
 from incident_commander.core.access import Attempts, Authenticator, find_token_source
 from incident_commander.core.access.identity import Identity
-from incident_commander.core.diagnosis.memory import MemoryMode
-from incident_commander.core.settings import MAX_RETENTION_DAYS, Settings
+from incident_commander.core.settings import MAX_RETENTION_DAYS, MemoryMode, Settings
 from incident_commander.core.telemetry import Signal
 from incident_commander.demo.simulator import Assumptions
 from incident_commander.demo.simulator.topology import Company

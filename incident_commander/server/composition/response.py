@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 from incident_commander.alerts import Intake, merge_into_incident
 from incident_commander.core.access.senders import is_sender_authenticated
 from incident_commander.core.base import IncidentId
-from incident_commander.core.diagnosis.memory import MemoryMode
 from incident_commander.core.health import HealthRow
+from incident_commander.core.settings import MemoryMode
 from incident_commander.core.store import build_workflow_database_url
 from incident_commander.demo.runs.driver import DemoDriver
 from incident_commander.demo.runs.pacing import apply_pacing

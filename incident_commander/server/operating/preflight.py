@@ -1,7 +1,6 @@
 """Checks the configuration before `up` or `worker` starts, and for `doctor`. The checks do not create anything."""
 
 import os
-import socket
 from collections.abc import Callable, Iterator
 from difflib import get_close_matches
 from pathlib import Path
@@ -22,16 +21,6 @@ def require_startable(settings: Settings, host: str) -> None:
     """Check the database, the key and the access settings of a server on `host`. Raises the first error."""
     for check in _ESSENTIAL_CHECKS.values():
         check(settings.model_copy(update={"host": host}))
-
-
-def find_port_problem(host: str, port: int) -> str:
-    """Return why a port cannot be bound, or an empty string if it can."""
-    try:
-        socket.create_server((host, port), family=socket.AF_INET6 if ":" in host else socket.AF_INET).close()
-    except OSError as error:
-        remedy = "If another server is still running on this port, stop it. Otherwise, choose another port with --port."
-        return f"cannot serve on port {port} of {host}: {error.strerror}. {remedy}"
-    return ""
 
 
 def describe_ignored_settings() -> Iterator[str]:

@@ -19,11 +19,11 @@ from incident_commander.core.switched_off import SwitchedOff
 from incident_commander.oncall.routes.documents import build_routes_document
 from incident_commander.oncall.routes.stored import SAVED_ROUTES
 
-from ..process import has_installation_id
+from ..process import find_port_problem, has_installation_id
 from .last_good import NothingStored, read_snapshot
 from .leadership import STATUS
 from .parts import ESSENTIAL, PARTS, ROUTES, URLS, OptionalPart
-from .preflight import find_port_problem, require_startable
+from .preflight import require_startable
 from .saved_settings import read_saved_settings
 
 T = TypeVar("T")

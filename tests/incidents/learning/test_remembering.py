@@ -5,8 +5,9 @@ from pathlib import Path
 import pytest
 
 from incident_commander.core.base import IncidentId, RunId
-from incident_commander.core.diagnosis.memory import MemoryMode, Remembered
+from incident_commander.core.diagnosis.memory import Remembered
 from incident_commander.core.event import INSTALLATION
+from incident_commander.core.settings import MemoryMode
 from incident_commander.core.store import Database
 from incident_commander.diagnosis.learning.similar_incidents import MAX_SIMILAR_INCIDENTS
 from incident_commander.incidents.learning.memory import LocalMemory, NotRemembered

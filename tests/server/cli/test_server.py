@@ -14,7 +14,7 @@ import pytest
 from incident_commander.bench.process_group import list_running_processes
 from incident_commander.server.cli import main
 from incident_commander.server.cli.server import serve
-from incident_commander.server.operating.preflight import find_port_problem
+from incident_commander.server.process import find_port_problem
 from incident_commander.web.ui.hosting.build import hash_build_inputs
 from incident_commander.web.ui.hosting.cache import hold_file_lock
 from tests import http_client

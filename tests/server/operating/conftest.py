@@ -19,6 +19,7 @@ from .commands import Command, run
 def command(tmp_path: Path, port: int, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> Command:
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("IC_PORT", str(port))
+    monkeypatch.setenv("GRANIAN_WORKERS", "2")  # With one worker, `up` would replace this process before its checks.
     return partial(run, capsys)
 
 

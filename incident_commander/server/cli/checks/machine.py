@@ -32,7 +32,8 @@ from incident_commander.core.store.upkeep.workflow_database import check_workflo
 from incident_commander.core.store.url import find_sqlite_file
 from incident_commander.fixes.consensus.keys import FileKeys
 from incident_commander.fixes.consensus.known_keys import UnusableKey, read_public_keys
-from incident_commander.server.operating.preflight import describe_ignored_settings, find_port_problem
+from incident_commander.server.operating.preflight import describe_ignored_settings
+from incident_commander.server.process import find_port_problem
 
 from ..installed import open_database
 

@@ -13,10 +13,9 @@ from pydantic import ValidationError
 
 from incident_commander.core.access.identity import NAME_HEADER
 from incident_commander.core.configuration.installed import read_installed_settings
-from incident_commander.core.diagnosis.memory import MemoryMode
 from incident_commander.core.fixes.ballot import Voter
 from incident_commander.core.fixes.voter_faults import VoterFault
-from incident_commander.core.settings import Settings, read_settings
+from incident_commander.core.settings import MemoryMode, Settings, read_settings
 from incident_commander.core.terminal.exits import exit_on_error, exit_with_message
 from incident_commander.demo.replay.case_export import simulate_demo_case
 from incident_commander.demo.replay.recording import Recording, write_recording

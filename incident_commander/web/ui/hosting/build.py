@@ -39,12 +39,22 @@ def ensure_pages_built(cache: Path, api_url: str = "") -> Path:
         BuildFailed: The pages are not in `cache` and could not be built.
     """
     variables = os.environ | ({"REFLEX_API_URL": api_url} if api_url else {})
+    if built := find_built_pages(cache, variables):
+        return built
     pages = locate_pages_folder(cache, variables)
-    if not pages.exists():
-        print(f"Building the pages into {pages}, once for this version.", file=sys.stderr)
-        with hold_file_lock(cache / "tools/build.lock") as lock:
-            if not pages.exists():
-                _publish(_build(cache, lock, variables), pages)
+    print(f"Building the pages into {pages}, once for this version.", file=sys.stderr)
+    with hold_file_lock(cache / "tools/build.lock") as lock:
+        if not pages.exists():
+            _publish(_build(cache, lock, variables), pages)
+    os.utime(pages)
+    return pages
+
+
+def find_built_pages(cache: Path, variables: Mapping[str, str]) -> Path | None:
+    """Return the folder of this version's pages and mark it as used, or return None if they have not been built."""
+    pages = locate_pages_folder(cache, variables)
+    if not os.path.exists(pages):
+        return None
     if pages != RELEASED_PAGES and os.access(pages, os.W_OK):
         os.utime(pages)
     return pages

@@ -1,0 +1,39 @@
+"""Runs the checks of `up`, and prepares the data folder and the first operator token."""
+
+import typer
+
+from incident_commander.core.access import KeptToken, find_token_source
+from incident_commander.core.settings import Settings
+from incident_commander.core.store import DatabaseUnusable, check_database
+
+from ..operating.data_folder import prepare_data_folder
+from ..operating.preflight import describe_ignored_settings
+from ..operating.startup import prepare_start, read_server_settings
+from .operator_token import format_new_token_message
+
+
+def check_start(host: str, port: int) -> Settings:
+    """Return the settings of a server at this address, or raise an error that says why it cannot start."""
+    settings, invalid = read_server_settings()
+    for ignored in describe_ignored_settings():
+        typer.echo(ignored, err=True)
+    # The server checks the parts again, and reports those that it switches off.
+    checked = prepare_start(settings.model_copy(update={"host": host, "port": port}), invalid)
+    token = find_token_source(settings.operator_token, settings.keys_dir)
+    prepare_data_folder(settings)
+    if isinstance(token, KeptToken) and (made := token.make_first()) is not None:
+        typer.echo(format_new_token_message(made))
+    _warn_of_databases(settings)
+    return checked
+
+
+def _warn_of_databases(settings: Settings) -> None:
+    """Warn about unusable databases. The pages are still served, but the incident response cannot start."""
+    for url in dict.fromkeys((settings.resolved_database_url(), settings.resolved_workflow_database_url())):
+        try:
+            check_database(url)
+        except DatabaseUnusable as error:
+            typer.echo(
+                f"{error}\nThe pages are served now; the incident response starts when the database can be used.",
+                err=True,
+            )
