@@ -8,12 +8,12 @@ from incident_commander.core.store import DatabaseUnusable, check_database
 
 from ..operating.data_folder import prepare_data_folder
 from ..operating.preflight import describe_ignored_settings
-from ..operating.startup import prepare_start, read_server_settings
+from ..operating.startup import prepare_start, read_server_settings, wait_for_port
 from .operator_token import format_new_token_message
 
 
-def check_start(host: str, port: int) -> Settings:
-    """Return the settings of a server at this address, or raise an error that says why it cannot start."""
+def check_start(host: str, port: int) -> None:
+    """Raise an error or exit with a message if a server cannot start at this address."""
     settings, invalid = read_server_settings()
     for ignored in describe_ignored_settings():
         typer.echo(ignored, err=True)
@@ -24,7 +24,9 @@ def check_start(host: str, port: int) -> Settings:
     if isinstance(token, KeptToken) and (made := token.make_first()) is not None:
         typer.echo(format_new_token_message(made))
     _warn_of_databases(settings)
-    return checked
+    if problem := wait_for_port(checked):  # or another server on that port would be mistaken for the new one
+        typer.echo(problem, err=True)
+        raise SystemExit(1)
 
 
 def _warn_of_databases(settings: Settings) -> None:

@@ -14,7 +14,6 @@ from typing import NoReturn
 import typer
 
 from incident_commander.core.settings import PROJECT, read_valid_settings
-from incident_commander.core.terminal.exits import exit_with_message
 
 from ..process import find_port_problem
 from .server import ANNOUNCE, CHECK, count_workers
@@ -39,17 +38,11 @@ def up(
     # The checks are quickest in the worker, which needs the same modules. That requires one worker that can start.
     if not invalid and count_workers() == 1 and not find_port_problem(host, port):
         _become_server([ANNOUNCE, CHECK], environment)
-    _check_and_wait_for_port(host, port)
-    _become_server([ANNOUNCE], environment)
 
-
-def _check_and_wait_for_port(host: str, port: int) -> None:
-    from ..operating.startup import wait_for_port
     from .start_checks import check_start
 
-    # Without the wait, another server on that port would be mistaken for the new one.
-    if problem := wait_for_port(check_start(host, port)):
-        exit_with_message(problem, 1)
+    check_start(host, port)
+    _become_server([ANNOUNCE], environment)
 
 
 def _become_server(arguments: Sequence[str], environment: Mapping[str, str]) -> NoReturn:
