@@ -3,12 +3,12 @@
 import os
 import threading
 from collections.abc import AsyncIterator, Callable, Iterator
-from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import httpx
 import pytest
+from botocore.awsrequest import AWSRequest
 from pydantic import SecretStr
 
 from incident_commander.core.aws.sdk import Aws, AwsCallLimits
@@ -28,8 +28,7 @@ from .minds import Minds
 from .thinking import ONCE
 
 LIMITS = AwsCallLimits(connect_seconds=10, read_seconds=20, reads=3, writes=3, pause_seconds=0.01)
-HASTY = replace(LIMITS, read_seconds=0.3)
-"""For what never gets an answer."""
+STALLED_CALL_SECONDS = 0.3
 TASKS_THAT_RUN = "4"
 
 
@@ -128,9 +127,14 @@ async def database(tmp_path: Path) -> AsyncIterator[Database]:
 
 @pytest.fixture(scope="package")
 def hasty(served: Front, clients: dict[Drained, AwsCallLimits]) -> Iterator[Aws]:
-    """Clients that do not wait long."""
-    aws = Drained(REGION, HASTY)
-    clients[aws] = HASTY
+    """Clients that give up early on a call that will get no answer. Other calls have time, even on a busy machine."""
+
+    def shorten_timeout(request: AWSRequest, operation_name: str, **_: object) -> None:
+        if served.will_stall(operation_name):
+            request.context["read_timeout"] = STALLED_CALL_SECONDS
+
+    aws = Drained(REGION, LIMITS, handlers={"request-created": shorten_timeout})
+    clients[aws] = LIMITS
     yield aws
     del clients[aws]
     aws.close()

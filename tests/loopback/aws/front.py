@@ -93,6 +93,14 @@ class Front:
         """Let the next calls of an operation go wrong."""
         self._planned.setdefault(call, []).append(_Planned(trouble, times))
 
+    def will_stall(self, operation: str) -> bool:
+        """Whether the next call of an operation, of any service, will get no answer."""
+        return any(
+            call.endswith(f":{operation}") and each.trouble in ("stall_before", "stall_after")
+            for call, planned in self._planned.copy().items()
+            for each in planned[:1]
+        )
+
     def send(self, call: str, body: bytes) -> None:
         """Answer an operation with these very bytes from here on, as AWS never would."""
         self._bodies[call] = body

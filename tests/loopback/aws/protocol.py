@@ -183,6 +183,7 @@ _MODELS = {
     "monitoring": "cloudwatch",
     "elasticloadbalancing": "elbv2",
     "elasticfilesystem": "efs",
+    "es": "opensearch",
     "tagging": "resourcegroupstaggingapi",
 }
 """Services that are signed for under another name than the official client's."""
@@ -192,7 +193,14 @@ _SEVERAL = {
     "bedrock-agentcore": ("bedrock-agentcore", "bedrock-agentcore-control"),
 }
 """Services that are signed for under one name."""
-_REST = ("efs", "lambda", "xray", "qbusiness", *(each for services in _SEVERAL.values() for each in services))
+_REST = (
+    "efs",
+    "lambda",
+    "opensearch",
+    "xray",
+    "qbusiness",
+    *(each for services in _SEVERAL.values() for each in services),
+)
 _JSON = {"Content-Type": "application/x-amz-json-1.1"}
 _XML = {"Content-Type": "text/xml"}
 _CBOR = {"Content-Type": "application/cbor", "smithy-protocol": "rpc-v2-cbor"}

@@ -21,7 +21,7 @@ from incident_commander.core.aws.sdk import (
 
 from .cases import ACCOUNT, World
 from .client import REGION
-from .conftest import HASTY, LIMITS
+from .conftest import LIMITS
 from .front import Front, Trouble
 
 pytestmark = pytest.mark.loopback
@@ -99,13 +99,13 @@ async def test_what_changes_something_is_sent_again_only_where_aws_throttled_it(
 
 async def test_what_gets_no_answer_ends_with_the_time_it_has(world: World, hasty: Aws) -> None:
     world.client("ssm").put_parameter(**put(world))
-    world.front.trouble(READ, "stall_before", times=HASTY.reads)
+    world.front.trouble(READ, "stall_before", times=LIMITS.reads)
     world.front.trouble(WRITE, "stall_after")
     with pytest.raises(NoAnswer, match="Read timeout"):
         await read(hasty, world)
     with pytest.raises(NoAnswer, match="Read timeout"):
         await hasty.write("ssm", "PutParameter", put(world, "11"))
-    assert (world.front.calls.count(READ), world.front.calls.count(WRITE)) == (HASTY.reads, 1)
+    assert (world.front.calls.count(READ), world.front.calls.count(WRITE)) == (LIMITS.reads, 1)
 
 
 async def test_a_denial_names_the_permission(world: World, aws: Aws) -> None:

@@ -110,7 +110,7 @@ async def test_importing_again_changes_nothing_and_the_report_is_kept(move):
 
 async def test_an_undo_restores_the_earlier_import_and_keeps_what_people_added(move):
     empty = await move.state()
-    move.set_overrides(3, 5)
+    move.set_overrides(0, 5)  # removing today's override needs a confirmation on any day of the week
     await move.save()
     first_routes, first_overrides, first_import = await move.state()
     move.set_overrides(5, 7)

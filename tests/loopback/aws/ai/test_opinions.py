@@ -14,7 +14,7 @@ from incident_commander.llm.converse import Guardrail
 from incident_commander.llm.model_tasks import ModelTasks
 
 from .. import minds as said
-from ..conftest import HASTY
+from ..conftest import LIMITS
 from ..front import Trouble
 from ..minds import DENIED, END_OF_LIFE, FAILED, NOT_READY, THROTTLED, TOKENS_IN, TOKENS_OUT, TOO_LONG, Minds, Saying
 from ..protocol import Refusal
@@ -252,7 +252,7 @@ async def test_a_model_that_never_answers_costs_its_time_out_once(minds: Minds, 
         assert_local(await opinions.classify(ASKED, SITUATION))
     silent = [usage for usage in await at.used() if usage.error]
     assert [usage.model for usage in silent] == ["eu.amazon.nova-micro-v1:0", "eu.amazon.nova-lite-v1:0"]
-    assert len(minds.front.calls) == 2 * HASTY.reads
+    assert len(minds.front.calls) == 2 * LIMITS.reads
     assert len(at.reasoner.list_failing_services()) == 2
 
 

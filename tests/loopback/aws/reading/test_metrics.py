@@ -292,13 +292,14 @@ async def test_one_throttle_costs_nothing(cloud: Cloud, aws: Aws) -> None:
 
 
 async def test_a_service_that_says_nothing_costs_its_time_once(cloud: Cloud, hasty: Aws) -> None:
-    cloud.front.trouble("cloudwatch:ListMetrics", "stall_before", times=100)
+    # These are called at the same time, and a late answer to any of them would show that the service is back.
+    for operation in ("ListMetrics", "DescribeAlarms", "DescribeAnomalyDetectors"):
+        cloud.front.trouble(f"cloudwatch:{operation}", "stall_before", times=100)
     made = reader(hasty)
     source = CloudWatchMetrics(made.place, made.stock, made.lister, load_readings(), lambda: LATER)
     for _ in range(4):
         with pytest.raises(SourceUnavailable):
             await source.metrics(HOUR)
-    # Alarms and detectors were asked for beside it, before anybody knew.
     assert cloud.requests("cloudwatch:ListMetrics") <= 3
     with pytest.raises(SourceUnavailable) as caught:
         await source.metrics(HOUR)
