@@ -78,6 +78,7 @@ def test_an_earlier_path_gives_todays_module_and_names_its_place(statement: str,
     assert "<string>:1" in ran.stderr
 
 
+@pytest.mark.filterwarnings("ignore:.*analysis is now .*:DeprecationWarning")  # only on the package's first import
 def test_the_module_is_the_same_by_both_paths() -> None:
     sys.modules.pop("incident_commander.analysis.log_patterns", None)
     with pytest.warns(DeprecationWarning, match=r"diagnosis\.logs\.patterns"):
