@@ -5,6 +5,8 @@ Importing this module applies the shortcuts. The test workers and their fork ser
 
 import os
 from functools import cache, cached_property, lru_cache
+from types import CodeType
+from unittest import mock
 
 import botocore.session
 import httpx
@@ -60,7 +62,19 @@ def _read_aws_models_once() -> None:
     botocore.session.create_loader = cache(botocore.session.create_loader)
 
 
+def _inspect_mocked_code_once() -> None:
+    """Each AsyncMock would parse the signature of the built-in class of code objects."""
+    inspect_spec = mock._get_signature_object
+    inspect_code = cache(inspect_spec)
+
+    def signature(spec, *options):
+        return (inspect_code if spec is CodeType else inspect_spec)(spec, *options)
+
+    mock._get_signature_object = signature
+
+
 _read_certificates_once()
 _compile_routes_on_demand()
 _compile_statements_once()
 _read_aws_models_once()
+_inspect_mocked_code_once()

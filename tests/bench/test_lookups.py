@@ -5,6 +5,7 @@ from contextlib import contextmanager
 from datetime import timedelta
 from pathlib import Path
 
+import pytest
 from sqlalchemy import Engine, event
 
 from incident_commander.alerts.grouping.closing import find_resolving_senders
@@ -21,6 +22,8 @@ from incident_commander.web.views.pages.address import PageAddress
 from incident_commander.web.views.pages.ended_matches import EndedMatchesCache
 from incident_commander.web.views.pages.incident_list import build_incident_list
 from tests.core.store.databases import NOON, alert, incident, new_event, opened
+
+pytestmark = pytest.mark.usefixtures("long_computation")
 
 FEW, MANY = 110, 440
 """Both are more than a batch of events."""

@@ -19,6 +19,8 @@ from incident_commander.core.telemetry import FloatArray
 
 from ..running import PUBLIC_DATA
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 GIVEN = PUBLIC_DATA / "nab"
 COSTS = CostMatrix(tpWeight=1.0, fnWeight=1.0, fpWeight=0.11)
 PROFILES = {
@@ -136,7 +138,6 @@ def test_json_has_the_keys_and_says_that_thresholds_were_fitted_here(folder: Pat
     assert found["thresholds_fitted_on_this_data"] is True
 
 
-@pytest.mark.usefixtures("long_computation")
 def test_fitted_thresholds_are_written_and_give_the_same_scores_when_used(folder: Path, tmp_path: Path) -> None:
     fitted = bench("--data", folder, "--fit", tmp_path / "thresholds.json", "--json")
     frozen = bench("--data", folder, "--threshold", tmp_path / "thresholds.json", "--json")
@@ -153,7 +154,6 @@ def test_a_group_is_scored_with_the_threshold_of_the_others() -> None:
     assert found.profiles == {"standard": pytest.approx(50.0)}
 
 
-@pytest.mark.usefixtures("long_computation")
 def test_cross_validation_is_printed_once_two_folders_have_labels(folder: Path) -> None:
     assert json.loads(bench("--data", folder, "--json").stdout)["cross_validated"] == {}
     (folder / "data/other").mkdir()

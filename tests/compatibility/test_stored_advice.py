@@ -23,6 +23,8 @@ from tests.server.model_trial.conftest import without_recordings  # noqa: F401
 from ..diagnosis.advice import NOVA
 from ..incidents.scripted import scripted_incident
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 FOLDER = Path(__file__).with_name("with_advice")
 STORED = json.loads(gzip.decompress((FOLDER / "incident.json.gz").read_bytes()))
 

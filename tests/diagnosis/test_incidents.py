@@ -8,6 +8,8 @@ from incident_commander.fixes.agents.diagnosis import diagnose_from_telemetry
 
 from .incidents import NAMES, incident
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 
 @lru_cache(maxsize=1)
 def outcomes() -> dict[str, tuple[str, bool, bool, bool, bool]]:
@@ -31,7 +33,6 @@ def outcomes() -> dict[str, tuple[str, bool, bool, bool, bool]]:
     return found
 
 
-@pytest.mark.usefixtures("long_computation")
 @pytest.mark.parametrize("name", NAMES)
 def test_no_decoy_is_named(name: str) -> None:
     commit, *_, clear = outcomes()[name]

@@ -9,6 +9,8 @@ from incident_commander.fixes.agents.diagnosis import diagnose_from_telemetry
 from incident_commander.telemetry.case_folder import write_case
 from incident_commander.web.views.terminal.case_report import diagnose_folder
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 
 @pytest.mark.parametrize(("scenario", "seed"), [("storage_failure", 1), ("security_breach", 1)])
 def test_a_practice_incident_is_diagnosed_from_its_folder_as_in_the_company(

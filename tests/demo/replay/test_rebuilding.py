@@ -18,6 +18,8 @@ from incident_commander.demo.simulator.alarm_signals import DemoAlertRules
 from incident_commander.incidents.collecting.alert_signals import list_alerts_firing_at, read_alert_signals
 from tests.real_run import SCENARIO, SEED, RealRun
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 
 @pytest.fixture(scope="module")
 def sight() -> VisibleState:

@@ -21,6 +21,8 @@ from tests.real_run import RealRun
 from tests.running import REPOSITORY
 from tests.web.ui.recorded import FILES, kept
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 for_each_file = pytest.mark.parametrize("file", FILES, ids=lambda file: file.stem)
 
 

@@ -19,6 +19,8 @@ from incident_commander.demo.simulator.hindsight.rehearsal import read_simulated
 from incident_commander.demo.simulator.scenarios import ScenarioEpisode, generate_episode, get_scenario
 from incident_commander.demo.simulator.topology import load_company
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 COMPANY = load_company()
 LATER_SECONDS = 900.0
 
@@ -88,7 +90,6 @@ def test_a_larger_volume_keeps_its_data_and_fills_more_slowly() -> None:
     assert now(grown, full, "disk_utilization") == pytest.approx(before / 2, abs=5)
 
 
-@pytest.mark.usefixtures("long_computation")
 def test_a_breach_without_failed_requests_has_a_cost_until_the_credentials_are_revoked() -> None:
     episode, course = decided("security_breach", "exfiltration")
     assert episode.service is not None
@@ -112,7 +113,6 @@ def test_more_instances_give_thieves_more_to_steal() -> None:
     assert acted(course, "revoke_credentials", service).world.state.stolen == 0
 
 
-@pytest.mark.usefixtures("long_computation")
 @pytest.mark.parametrize("scenario", ["ddos_attack", "storage_failure", "security_breach"])
 def test_logs_and_changes_do_not_reveal_the_kind_of_fault(scenario: str) -> None:
     words = {name.replace("_", " ") for name in get_args(FaultKind)} | set(get_args(FaultKind))

@@ -26,6 +26,8 @@ from tests.diagnosis.memories import LOOKS, NOON, remembered, told
 
 from .shop import CALM, CHECKOUT, DATABASE, LEAKING, OVERLOADED, SEARCH, Shop, causes
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 CATALOGUE = load_catalogue()
 CAUSES = [
     None,

@@ -13,6 +13,8 @@ from incident_commander.incidents.updates import draft_update
 
 from ..scripted import CATALOGUE, ORDERS, SCALED, ScriptedIncident, plan, scripted_incident
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 NEVER = OutcomeUnknown("the answer was lost; look at orders")
 
 

@@ -20,6 +20,8 @@ from tests.core.access.team import team_in
 from .installation import START
 from .test_notices import routes
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 MANY = 25
 
 

@@ -17,6 +17,8 @@ from .mock_api import KEY, NOW, imported, serving
 from .mock_opsgenie import opsgenie
 from .mock_pagerduty import pagerduty
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 
 def alert_group(name, route, **labels):
     alert = {"status": "firing", "labels": {"alertname": name, "severity": "critical", **labels}}

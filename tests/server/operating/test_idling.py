@@ -21,6 +21,8 @@ from tests.incidents.serving import commander, handed_over, post
 
 from .test_broken_parts import CRITICAL, until, without_investigations
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 __all__ = ["without_investigations"]
 
 

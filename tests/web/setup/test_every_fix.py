@@ -29,6 +29,8 @@ from tests.platforms.kubernetes.client.test_redaction import state_of
 
 from .allowing import allowing, script_hosts, write_hosts
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 NOW = datetime(2020, 1, 1, tzinfo=UTC)
 ROLES = "arn:aws:iam::111122223333:role"
 ACCOUNT = (

@@ -14,6 +14,8 @@ from tests.web.ui import story
 
 from .test_cards import RESPONSE, record
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 TIMEOUT = Gap(signal="metrics", reason="Prometheus timed out", remedy="check it")
 NOT_CONNECTED = Gap(signal="metrics", reason="no source of metrics", remedy="connect one", has_no_source=True)
 

@@ -25,6 +25,8 @@ from tests.core.store import databases
 from tests.fixes.agents.shop import causes
 from tests.web.api.served import webhook
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 FILE = """title = "Acme <Status> é"
 environments = "Production"
 
