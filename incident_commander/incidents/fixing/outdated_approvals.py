@@ -15,8 +15,9 @@ async def explain_outdated_approval(
 ) -> str:
     """Return why a recorded approval does not count for a plan, or an empty string if it does or there is none."""
     answers = zip(record.of_kind("approval.answered"), record.approvals, strict=True)
-    given = approval and (approval.by, approval.answered_at)
-    events = [event for event, answer in answers if (answer.by, answer.answered_at) == given]
+    # Approving one option makes the other one expire, with the same name and time.
+    given = approval and (approval.by, approval.answered_at, approval.answer)
+    events = [event for event, each in answers if (each.by, each.answered_at, each.answer) == given]
     option = find_answered_option(record, events[-1]) if events else None
     return await _explain_greater_harm(option, plan, environment) if option else ""
 

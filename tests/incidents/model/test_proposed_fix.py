@@ -98,8 +98,7 @@ async def test_a_fix_that_was_off_reaches_the_approver_once_it_is_turned_on(tmp_
     assert (asked.proposed_by, asked.action, mill.restarts) == ("model", "restart", [])
 
 
-@pytest.mark.full
-@pytest.mark.parametrize("denies_first", [False, True])
+@pytest.mark.parametrize("denies_first", [False, pytest.param(True, marks=pytest.mark.full)])
 async def test_an_approver_can_choose_the_models_fix_while_the_agents_wait(tmp_path, monkeypatch, denies_first):
     async def both():
         return next((each for each in await serving.operations.approvals.pending() if each.alternatives), None)
