@@ -100,7 +100,7 @@ def test_a_release_runs_without_node_or_a_network(user, release, tmp_path, insta
 
 @pytest.mark.parametrize("installer", ["pip", "uvx", "pipx"])
 def test_a_git_url_builds_its_own_pages(user, checkout, installer):
-    package = f"git+{checkout.as_uri()}"
+    package = f"incident-commander @ git+file://localhost{checkout}"  # older versions of pipx require a host
     if installer == "pip":
         command = [user.install_with_pip(package)]
         user.check_size()
