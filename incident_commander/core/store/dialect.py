@@ -176,6 +176,8 @@ def build_unusable_database_error(url: str, error: DatabaseError) -> DatabaseUnu
     reason = " ".join(str(error.orig).split())
     if "file is not a database" in reason:
         reason = "the file is not a SQLite database; move it away, or change IC_DATA_DIR or IC_DATABASE_URL"
+    elif "disk image is malformed" in reason:
+        reason += "; the runbook explains how to replace a damaged file"
     return DatabaseUnusable(f"{describe_database_url(url)} cannot be used: {reason}")
 
 

@@ -4,12 +4,19 @@ import typer
 
 from incident_commander.core.access import KeptToken, find_token_source
 from incident_commander.core.settings import Settings
-from incident_commander.core.store import DatabaseUnusable, check_database
+from incident_commander.core.store import DatabaseUnusable, check_database, describe_database_url
+from incident_commander.core.store.upkeep.dump import is_unused
 
 from ..operating.data_folder import prepare_data_folder
 from ..operating.preflight import describe_ignored_settings
 from ..operating.startup import prepare_start, read_server_settings, wait_for_port
+from ..process import has_installation_id
 from .operator_token import format_new_token_message
+
+_LOST_DATA = (
+    "A server has run with this data folder before, so its incidents and saved routes may be missing. "
+    "If you did not intend this, stop the server, and check IC_DATABASE_URL or restore a backup."
+)
 
 
 def check_start(host: str, port: int) -> None:
@@ -30,10 +37,12 @@ def check_start(host: str, port: int) -> None:
 
 
 def _warn_of_databases(settings: Settings) -> None:
-    """Warn about unusable databases. The pages are still served, but the incident response cannot start."""
+    """Warn about a database that cannot be used, or that has lost its data. Neither keeps the server from starting."""
     for url in dict.fromkeys((settings.resolved_database_url(), settings.resolved_workflow_database_url())):
         try:
             check_database(url)
+            if url == settings.resolved_database_url() and has_installation_id(settings.data_dir) and is_unused(url):
+                typer.echo(f"{describe_database_url(url)} is empty. {_LOST_DATA}", err=True)
         except DatabaseUnusable as error:
             typer.echo(
                 f"{error}\nThe pages are served now; the incident response starts when the database can be used.",

@@ -76,10 +76,12 @@ async def _supervise(
     stop: asyncio.Event,
     tried: asyncio.Event,
 ) -> None:
+    last_reason = ""
     while not stop.is_set():
         try:
             async with response() as operations, run_broadcaster(sockets, pages(operations)) as live:
                 provide_services(Services(operations, live))
+                last_reason = ""
                 tried.set()
                 try:
                     await stop.wait()
@@ -90,7 +92,9 @@ async def _supervise(
         except Exception as error:  # the other pages keep working, and /ops shows the error
             reason = str(error).replace("`", '"') or type(error).__name__
             trouble = f"The incident response is not running. It is restarted every {retry_seconds:g} s. {reason[:500]}"
-            log.exception("the incident response is not running, trying again in %g s", retry_seconds)
+            message = "error=<%s> | the incident response is not running, trying again in %g s"
+            log.error(message, reason, retry_seconds, exc_info=reason != last_reason)
+            last_reason = reason
             provide_services(None, trouble)
             tried.set()
             with contextlib.suppress(TimeoutError):

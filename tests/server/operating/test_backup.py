@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import os
 import re
 from pathlib import Path
 from zipfile import ZipFile
@@ -11,7 +12,7 @@ import pytest
 from incident_commander.core.release import RELEASE
 from incident_commander.core.store import describe_database_url
 from incident_commander.core.store.dialect import create_migration_engine
-from tests.core.store.databases import Home
+from tests.core.store.databases import Home, sqlite_home
 from tests.incidents.serving import commander, ended, post
 from tests.running import REPOSITORY
 
@@ -92,6 +93,15 @@ def test_nothing_is_overwritten_and_a_wrong_file_or_key_changes_nothing(command:
         status, output = command(*arguments, **settings)
         assert (status, says in output) == (2, True), output
     assert not Path("other").exists()
+
+
+def test_restoring_over_a_damaged_database_names_that_file(command: Command, restored: str) -> None:
+    Path("other").mkdir()
+    damaged = sqlite_home(Path("other").resolve())
+    os.truncate("other/app.db", Path("other/app.db").stat().st_size // 2)
+    status, output = command("restore", "first.zip", IC_DATABASE_URL=damaged.url)
+    assert status == 2
+    assert "other/app.db cannot be used: database disk image is malformed; the runbook explains" in output
 
 
 def test_an_unknown_table_is_backed_up_and_a_newer_schema_is_refused(command: Command, restored: str, monkeypatch):

@@ -363,6 +363,17 @@ def test_a_restart_waits_for_its_port(port, monkeypatch):
         assert wait_for_port(start(port=str(port))) == ""
 
 
+def test_up_warns_of_an_empty_database_only_if_a_server_has_run_before(command, port, monkeypatch):
+    monkeypatch.setattr(startup, "PORT_WAIT_SECONDS", 0)
+    with socket.create_server(("127.0.0.1", port)):
+        assert "is empty" not in command("up")[1]
+        write("data/installation-id", "earlier")
+        write("data/incident-commander.db", "")
+        assert "incident-commander.db is empty. A server has run with this data folder before" in command("up")[1]
+        command("migrate")
+        assert "is empty" not in command("up")[1]
+
+
 @pytest.mark.usefixtures("has_run")
 def test_up_gets_past_broken_parts_and_a_taken_port_lets_systemd_try_again(command, port, monkeypatch):
     monkeypatch.setattr(startup, "PORT_WAIT_SECONDS", 0)

@@ -75,7 +75,7 @@ async def test_the_exhibits_are_shown_while_the_response_cannot_start_and_why_is
             get_running_services()
 
 
-async def test_the_response_is_tried_again_until_it_starts(shown: Recordings) -> None:
+async def test_the_response_is_tried_again_until_it_starts(shown: Recordings, caplog) -> None:
     response = ResponseThatFails(OSError("connection refused"), failures=3)
     async with open_page_services(RecordedSockets(), response, shown, authenticator(), final=(), retry_seconds=0.001):
         await asyncio.wait_for(response.up.wait(), 120)
@@ -83,6 +83,7 @@ async def test_the_response_is_tried_again_until_it_starts(shown: Recordings) ->
         assert is_running()
         assert response.starts == 4
     assert response.stops == 1
+    assert (caplog.text.count("error=<connection refused>"), caplog.text.count("Traceback")) == (3, 1)
 
 
 async def test_what_trying_again_cannot_mend_ends_the_server(shown: Recordings) -> None:

@@ -7,10 +7,11 @@ from operator import itemgetter
 from typing import IO, Any
 
 from sqlalchemy import Connection, MetaData, Select, Table, func, inspect, select, text
+from sqlalchemy.exc import DatabaseError
 
 from incident_commander.core.base import Value
 
-from ..dialect import create_migration_engine, open_database_snapshot
+from ..dialect import build_unusable_database_error, create_migration_engine, open_database_snapshot
 from ..migrations import create_schema_in_transaction
 from ..tables import ValueRow
 from ..url import find_sqlite_file, make_folder
@@ -60,12 +61,15 @@ def load_database_dump(url: str, revision: str, lines: Iterable[bytes]) -> Dumpe
 
 
 def is_unused(url: str) -> bool:
-    """Return whether a database contains no tables that belong to Incident Commander or its workflow engine."""
+    """Return whether a database has no tables of Incident Commander or its workflow engine. Raises DatabaseUnusable."""
     if (file := find_sqlite_file(url)) and not file.exists():
         return True
-    with open_database_snapshot(url) as connection:
-        found = inspect(connection)
-        return not (found.has_table("ledger_events") or found.has_table("workflow_status") or found.has_schema("dbos"))
+    try:
+        with open_database_snapshot(url) as connection:
+            found = inspect(connection)
+            return not (any(map(found.has_table, ("ledger_events", "workflow_status"))) or found.has_schema("dbos"))
+    except DatabaseError as error:
+        raise build_unusable_database_error(url, error) from error
 
 
 def _select_rows(table: Table) -> Select[Any]:
