@@ -32,7 +32,7 @@ Request = tuple[str, Callable[[], Awaitable[object]]]
 """A name, and a function that sends a request and waits for its answer."""
 
 _ON_CALL_SHOWN = '"ready_rx_state_":true'
-_ACTION_ENDED = '"done_rx_state_"'
+_ACTION_ENDED = '"busy_rx_state_":""'
 _NO_PROBLEM = '"problem_rx_state_":""'
 
 
