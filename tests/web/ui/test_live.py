@@ -95,7 +95,7 @@ async def test_viewers_get_a_whole_page_whenever_they_come_and_then_only_what_ch
         await live.push()
         ((_, values),) = sockets.sent
         assert sum(name.startswith("timeline.") for name in values) == 1
-        assert len(json.dumps(values)) < 5000
+        assert len(json.dumps(values)) < len(json.dumps(expected(until))) / 2
         assert all(shown(browser) == expected(until) for browser in sockets.browsers.values())
 
 
