@@ -124,6 +124,8 @@ async def connected(team: Team, **ports: object) -> AsyncIterator[tuple[Commande
             "incident_commander.telemetry.sources.build_live_environment",
             lambda *given, **named: replace(build_live_environment(*given, **named), **ports),
         )
+        if clock := ports.get("clock"):  # The deadlines of checks start at the time on the executor's receipt.
+            patch.setattr("incident_commander.server.connections.WallClock", lambda read: clock)
         patch.setattr(KubernetesSource.__init__, "__defaults__", (0.0,))
         async with commander(sqlite_home(team.folder), analysis_processes=1, **settings) as serving:
             transport = httpx.ASGITransport(serving.api)
