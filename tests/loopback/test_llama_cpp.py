@@ -40,12 +40,12 @@ def llama_server(folder: Path, *flags: str):
         yield ModelServer(script=None, url=f"http://127.0.0.1:{port}")
 
 
-async def investigate(services):
+async def investigate(services, max_tokens=5_000):
     """Investigate, and check what must hold whatever the model says. Returns the steps."""
     done = await services.investigator.investigate(ASKED, OVERVIEW, TELEMETRY_TOOLS)
     calls = [usage for step in done.steps for usage in step.usage if usage.service]
     assert all(each.provenance.available and each.input_tokens and each.output_tokens for each in calls), done.ended
-    assert 0 < sum(each.input_tokens + each.output_tokens for each in calls) <= 5_000
+    assert 0 < sum(each.input_tokens + each.output_tokens for each in calls) <= max_tokens
     shown = "\n".join(step.text for step in done.steps if step.kind in ("question", "tool"))
     assert all(each.line in shown for cause in done.suggestions for each in cause.citations)
     assert "anna@example.com" not in done.model_dump_json()
@@ -54,11 +54,12 @@ async def investigate(services):
 
 async def test_a_model_without_tool_calling_is_detected_and_investigates_in_json(tmp_path, database):  # noqa: F811
     with llama_server(tmp_path) as server:
-        services = services_of(server, database, **PATIENT, ai_investigation_tokens=5_000)
+        max_tokens = 8_000  # enough to ask again, for JSON, after the model has ignored its tools
+        services = services_of(server, database, **PATIENT, ai_investigation_tokens=max_tokens)
         row = await check_endpoint(services.endpoint)
         assert row.result == "ok", row.detail
         assert "with JSON output. Its context is 4,096 tokens (reported by the server)." in row.detail
-        assert {"answer", "rejected"} & {step.kind for step in await investigate(services)}
+        assert {"answer", "rejected"} & {step.kind for step in await investigate(services, max_tokens)}
 
 
 async def test_tool_calls_are_read_and_an_investigation_with_tools_ends_within_its_limits(tmp_path, database):  # noqa: F811
