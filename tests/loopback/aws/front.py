@@ -38,7 +38,7 @@ _REFUSALS: dict[str, Callable[[str], Refusal]] = {
 }
 
 
-_IAM = {"elbv2": "elasticloadbalancing", "resourcegroupstaggingapi": "tag"}
+_IAM = {"elbv2": "elasticloadbalancing", "opensearch": "es", "resourcegroupstaggingapi": "tag"}
 
 
 def _permission(call: str) -> str:
