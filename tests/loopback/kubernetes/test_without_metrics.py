@@ -12,11 +12,13 @@ import pytest
 from typer.testing import CliRunner
 
 from incident_commander.core.record import IncidentRecord
+from incident_commander.core.story.building import build_story
 from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.incidents.backtest.past import Past, PastClock, Patience
 from incident_commander.incidents.export.incident_case import NotExportable, collect_incident_case
 from incident_commander.incidents.postmortem import write_postmortem
 from incident_commander.incidents.stage_context import load_record
+from incident_commander.oncall.incident_text.manual_fix import find_defect_to_fix
 from incident_commander.platforms.kubernetes.sources import add_kubernetes_sources
 from incident_commander.server.cli import build_command_line
 from incident_commander.server.composition import Commander
@@ -163,7 +165,7 @@ async def test_a_full_quota_goes_to_a_person_with_the_fix_and_without_a_vote(tea
         record = await handed_over(incident.serving, incident.id)
         defect = record.diagnosis.cause.defect
         assert defect.object == f"ResourceQuota {team.namespace}/small"
-        assert defect.fix in record.status_reason
+        assert find_defect_to_fix(record, build_story(record)) == defect
         assert [plan.action for plan in record.plans] == [None]
         assert record.latest("ballot.cast", "action.requested") is None
         assert team.get()["spec"] == incident.broken
