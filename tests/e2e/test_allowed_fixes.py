@@ -124,6 +124,25 @@ def test_a_change_that_needs_a_fresh_sign_in_goes_through_after_it(server: Serve
 
 
 @pytest.mark.full
+def test_a_change_goes_through_if_the_server_notices_the_new_sign_in_first(server: Server, viewer: Viewer) -> None:
+    page, sockets, held = viewer.open(ONE_SERVICE), [], []
+    page.on("websocket", lambda socket: sockets.append(socket))
+    sign_in(page)
+    open_with_old_sign_in(server, page, ONE_SERVICE)
+    page.get_by_role("button", name="Ask me for all").click()
+    page.route(
+        "**/api/session", lambda route: held.append(route) if route.request.method == "GET" else route.fallback()
+    )
+    page.get_by_role("dialog", name="Sign in again to confirm").get_by_label("Operator token").fill(TOKEN)
+
+    with sockets[-1].expect_event("close"):
+        page.keyboard.press("Enter")
+    held[0].fallback()
+
+    expect(page.locator("[data-fix=restart]")).to_have_attribute("data-level", "ask")
+
+
+@pytest.mark.full
 def test_a_change_that_cannot_be_repeated_after_the_sign_in_says_so(server: Server, viewer: Viewer) -> None:
     page, other = (viewer.open(ONE_SERVICE) for _ in range(2))
     sign_in(page)

@@ -52,7 +52,9 @@ class EventGate(rx.Middleware):
                 raise Forbidden("there is no such control")
             request = internals.get_socket_handshake(state.router.session.session_id)
             who = await get_access_service().identity.or_nobody(request)
-            request.scope.setdefault(_SEEN, who)
+            if request.scope.setdefault(_SEEN, who) != who and name.endswith(".look"):
+                # A new sign-in ends the socket's session. Until the reconnect, a timer must not empty the page.
+                return internals.build_state_update(None)
             CALLER.set(who)
             set_reader_zone(get_viewer_zone(state))
             set_log_access(who.log_access if rule.needs in _READING else None)

@@ -19,7 +19,7 @@ from incident_commander.core.access import Operator, TooManyAttempts, Unauthenti
 from incident_commander.core.access.overview import ACCOUNT_PATH
 from incident_commander.core.access.rights import RIGHTS, Forbidden
 from incident_commander.core.base import get_utc_now
-from incident_commander.core.configuration.permission import SignInNotFresh
+from incident_commander.core.configuration.permission import SignInNotFresh, has_fresh_sign_in
 from incident_commander.core.health import SETUP_PATH
 from incident_commander.core.release import RELEASE
 from incident_commander.core.store import DatabaseClosed, UnknownIncident
@@ -122,6 +122,15 @@ class OperatorState(rx.State):
     async def reconnect(self) -> None:
         """Reconnect the websocket so that it uses the browser's new session cookie or time zone."""
         await reflex_internals.force_socket_reconnect(self.router.session.session_id)
+
+    @rx.event()
+    async def use_fresh_sign_in(self) -> None:
+        """Reconnect after a repeated sign-in, unless the gate has already forced that because the old session ended.
+
+        A second reconnect could drop the change that the page repeats after the first.
+        """
+        if not has_fresh_sign_in(CALLER.get()):
+            await reflex_internals.force_socket_reconnect(self.router.session.session_id)
 
     @rx.event()
     def dismiss(self) -> None:

@@ -87,6 +87,18 @@ def passes(monkeypatch):
     return passes
 
 
+async def test_a_timer_does_not_run_for_nobody_on_a_socket_whose_session_has_ended(team, monkeypatch):
+    client = await team.member("admin")
+    headers = [(key.lower(), value) for key, value in client.build_request("GET", "/").headers.raw]
+    socket = HTTPConnection({"type": "websocket", "headers": headers})
+    monkeypatch.setattr(reflex_internals, "get_socket_handshake", lambda _: socket)
+    tick = Event(name=handlers()["AskState.look"][0], payload={})  # This timer needs no right.
+
+    assert await EventGate().preprocess(None, rx.State(_reflex_internal_init=True), tick) is None
+    (await client.delete("/api/session")).raise_for_status()
+    assert await EventGate().preprocess(None, rx.State(_reflex_internal_init=True), tick) is not None
+
+
 async def test_the_table_has_a_row_for_every_route_and_handler_and_no_other(team):
     served = routes(team.commander.api)
     assert [route for route in served if rule_of(*route) is None] == []

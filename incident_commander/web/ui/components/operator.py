@@ -37,7 +37,7 @@ def render_sign_in_dialog() -> rx.Component:
         operator=OperatorState.operator,
         signed_in_at=OperatorState.signed_in_at,
         ways=OperatorState.ways,
-        on_signed_in=OperatorState.reconnect,
+        on_signed_in=OperatorState.use_fresh_sign_in,
     )
     access = render_dialog(
         "operator",
