@@ -106,6 +106,7 @@ def test_a_container_does_not_get_the_name_of_a_unit_unless_that_unit_only_runs_
 
 
 @pytest.mark.parametrize(("cgroup_manager", "log_driver"), [("systemd", "journald"), ("cgroupfs", "k8s-file")])
+@pytest.mark.usefixtures("no_other_memory_kills")
 def test_a_container_of_podman_has_its_ports_logs_and_exit_and_is_restarted(cgroup_manager, log_driver):
     with systemd_host(needs_cgroup_v2=True) as host:
         host.install_probe(POLICY)
@@ -145,6 +146,7 @@ def test_a_private_key_and_the_environment_in_a_log_of_docker_stay_on_the_host()
         assert SECRET not in "".join(lines)
 
 
+@pytest.mark.usefixtures("no_other_memory_kills")
 def test_a_container_that_is_killed_for_memory_says_so():
     with systemd_host(controllers=("devices", "freezer")) as host:
         if "memory" not in host.run("ls /sys/fs/cgroup; cat /sys/fs/cgroup/cgroup.controllers", check=False).split():

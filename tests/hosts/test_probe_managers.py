@@ -66,6 +66,7 @@ def log_of(host, report, service):
 
 
 @pytest.mark.full
+@pytest.mark.usefixtures("no_other_memory_kills")
 def test_the_programs_of_supervisord_are_services_and_its_unit_still_is_one():
     require_programs("supervisord")
     with systemd_host() as host:
@@ -102,6 +103,7 @@ def test_the_programs_of_supervisord_are_services_and_its_unit_still_is_one():
     ("scanner", "logger", "reason"),
     [("runsvdir", "svlogd", ""), ("s6-svscan", "s6-log", "signal SIGKILL")],
 )
+@pytest.mark.usefixtures("no_other_memory_kills")
 def test_a_service_folder_is_a_service_with_its_log(scanner, logger, reason):
     require_programs(scanner)
     with private_host() as host:
@@ -123,6 +125,7 @@ def test_a_service_folder_is_a_service_with_its_log(scanner, logger, reason):
 
 
 @pytest.mark.full
+@pytest.mark.usefixtures("no_other_memory_kills")
 def test_the_apps_of_a_users_pm2_are_services_and_their_programs_name_still_works():
     if not (pm2 := shutil.which("pm2")):
         pytest.skip("pm2 is not installed.")
@@ -149,6 +152,7 @@ def test_the_apps_of_a_users_pm2_are_services_and_their_programs_name_still_work
 
 
 @pytest.mark.full
+@pytest.mark.usefixtures("no_other_memory_kills")
 def test_a_users_unit_is_a_service_under_that_users_name():
     with systemd_host(needs_cgroup_v2=True) as host:
         host.install_probe("[service cart]\n[service cart@dev]\nallow = restart\n")

@@ -55,6 +55,7 @@ def test_it_reports_units_with_their_limits_restarts_and_exit_reasons(host):
     assert not report.problems
 
 
+@pytest.mark.usefixtures("no_other_memory_kills")
 def test_it_reports_a_kill_for_lack_of_memory(host):
     if "memory" not in host.run("ls /sys/fs/cgroup; cat /sys/fs/cgroup/cgroup.controllers", check=False).split():
         pytest.skip("The private host has no memory controller.")

@@ -1,0 +1,18 @@
+"""Fixtures for the tests of private hosts."""
+
+import fcntl
+import os
+
+import pytest
+
+
+@pytest.fixture
+def no_other_memory_kills(tmp_path_factory):
+    """Keep apart the tests that run out of memory and those that expect a plain SIGKILL.
+
+    All private hosts share the kernel's count of memory kills, from which the probe explains a SIGKILL.
+    """
+    own = tmp_path_factory.getbasetemp()
+    with ((own.parent if "PYTEST_XDIST_WORKER" in os.environ else own) / "memory-kills.lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
