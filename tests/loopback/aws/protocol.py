@@ -24,6 +24,8 @@ from pydantic import TypeAdapter
 from . import rest
 
 Answer = Mapping[str, object]
+_LOADER = Loader()
+"""Shared, because each new loader lists the folders of all services again."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -176,7 +178,7 @@ def refused(request: Request, service: str, refusal: Refusal) -> Response:
 @cache
 def service_model(service: str) -> ServiceModel:
     """The official description of a service."""
-    return ServiceModel(Loader().load_service_model(service, "service-2"), service)
+    return ServiceModel(_LOADER.load_service_model(service, "service-2"), service)
 
 
 _MODELS = {

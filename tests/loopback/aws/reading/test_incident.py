@@ -62,7 +62,7 @@ class Company:
         return float(series.values[inside].mean()) if inside.any() else None
 
     def sample(self, of: Row, statistic: str, at: datetime) -> float | None:
-        """What CloudWatch says of a metric."""
+        """What CloudWatch says of a metric. One that the world lacks has no values."""
         dimensions = of["Dimensions"]
         assert isinstance(dimensions, list)
         named = {each["Name"]: each["Value"] for each in dimensions}
@@ -70,10 +70,10 @@ class Company:
         if "TargetGroup" in named:
             return self._balanced(named["TargetGroup"].split("/")[1], name, statistic, at)
         if "DBInstanceIdentifier" in named:
-            return self.mean(named["DBInstanceIdentifier"], DATABASE[name], at)
+            return self.mean(named["DBInstanceIdentifier"], DATABASE.get(name, name), at)
         if "Service" in named:
             return self.mean(named["Service"], "connection_pool_utilization", at)
-        return self.mean(named["ServiceName"], ECS[name], at)
+        return self.mean(named["ServiceName"], ECS.get(name, name), at)
 
     def _balanced(self, service: str, name: str, statistic: str, at: datetime) -> float | None:
         rate, share = self.mean(service, "request_rate", at), self.mean(service, "error_ratio", at)
