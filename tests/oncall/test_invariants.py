@@ -84,6 +84,24 @@ def test_the_invariants_hold_when_an_acknowledgement_is_forgotten():
 
 
 @pytest.mark.usefixtures("long_computation")
+def test_the_invariants_hold_when_the_page_about_a_brief_alert_is_refused_after_an_acknowledgement():
+    reached = follow_history(
+        Paging,
+        ("fire", "A", "critical"),
+        ("acknowledge", "A"),
+        ("time_passes", 600),
+        ("fire", "B", "critical"),
+        ("resolve", "B"),
+        ("time_passes", 600),
+        ("fire", "F", "low"),
+        ("acknowledge", "A"),
+        ("refuse_last_page_to_a_holder",),
+        ("time_passes", 300),
+    )
+    assert "a page to a holder is refused late" in reached
+
+
+@pytest.mark.usefixtures("long_computation")
 def test_the_invariants_hold_in_every_case_of_the_steps_that_wait_or_take_turns():
     with_one_away = follow_history(
         StepOptions,

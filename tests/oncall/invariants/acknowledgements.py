@@ -85,6 +85,7 @@ class Acknowledgements(Alerts):
         if not others:
             self.note_acknowledgement(key)
         self._note_acknowledgement_of(own, key)
+        self.note_resolved_alerts_as_seen(incident, self.route(key))
 
     def _note_acknowledgement_of(self, own, key):
         """Note that one team's alerts in an alert's incident were acknowledged."""

@@ -18,9 +18,12 @@ class LateRefusals(Phones):
             self.acknowledge(first)
         self.fire(later, "critical")
         for _ in range(refusals):
-            if pages := self._pages_to_holders():
-                self._refuse(pages[-1])
+            self.refuse_last_page_to_a_holder()
         self.time_passes(LONGEST_WAIT.seconds)
+
+    def refuse_last_page_to_a_holder(self):
+        if pages := self._pages_to_holders():
+            self._refuse(pages[-1])
 
     @precondition(lambda self: self._pages_to_holders())
     @rule(data=st.data())

@@ -270,6 +270,17 @@ class Model(RuleBasedStateMachine):
             self.firing[name].acknowledged = self.firing[name].seen or self.is_covered(name, heard)
             self.firing[name].acknowledged_at = self.team.now
         self.handovers.pop(self.firing[key].incident, None)
+        self.note_resolved_alerts_as_seen(self.firing[key].incident)
+
+    def note_resolved_alerts_as_seen(self, incident, route=None):
+        """Note that an acknowledgement also counts for the resolved alerts that a message has named before it."""
+        self.resolved = [
+            (key, alert)
+            for key, alert in self.resolved
+            if alert.incident != incident
+            or route not in (None, self.route(key, alert.severity))
+            or not self.list_naming_messages(key, alert)
+        ]
 
     def note_interruption(self, key):
         """Note that no earlier acknowledgement or page of an alert's incident counts any more."""
