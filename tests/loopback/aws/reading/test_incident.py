@@ -62,7 +62,7 @@ class Company:
         return float(series.values[inside].mean()) if inside.any() else None
 
     def sample(self, of: Row, statistic: str, at: datetime) -> float | None:
-        """What CloudWatch says of a metric. One that the world lacks has no values."""
+        """Return the value that CloudWatch reports, or None if the simulation does not have the metric."""
         dimensions = of["Dimensions"]
         assert isinstance(dimensions, list)
         named = {each["Name"]: each["Value"] for each in dimensions}
