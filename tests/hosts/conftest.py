@@ -1,9 +1,10 @@
 """Fixtures for the tests of private hosts."""
 
 import fcntl
-import os
 
 import pytest
+
+from tests.shared_results import get_shared_folder
 
 
 @pytest.fixture
@@ -12,7 +13,6 @@ def no_other_memory_kills(tmp_path_factory):
 
     All private hosts share the kernel's count of memory kills, from which the probe explains a SIGKILL.
     """
-    own = tmp_path_factory.getbasetemp()
-    with ((own.parent if "PYTEST_XDIST_WORKER" in os.environ else own) / "memory-kills.lock").open("w") as lock:
+    with (get_shared_folder(tmp_path_factory) / "memory-kills.lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         yield
