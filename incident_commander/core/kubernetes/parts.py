@@ -10,7 +10,7 @@ from pydantic.alias_generators import to_camel
 from ..base import JsonObject, UtcDatetime
 
 _MAX_SHARED_VALUES = 4096
-"""The maximum number of distinct values that `shared` caches for one field.
+"""The maximum number of distinct values that `build_sharing_validator` caches for one field.
 
 The limit is higher than the number of workloads in a large cluster.
 """

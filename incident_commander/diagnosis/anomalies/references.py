@@ -37,7 +37,7 @@ _MIN_STEP_FACTOR = 4.0
 def choose_reference_lengths(
     timestamps: FloatArray, values: FloatArray, smooth: FloatArray, *, gauges: BoolArray, alerted: float | None
 ) -> LengthArray:
-    """Return the number of points in each series' reference period. See `screening.screen` for the arguments."""
+    """Return the number of points in each series' reference period. See `screen_series` for the arguments."""
     lengths = _lengths_by_time(timestamps, alerted)
     lengths[gauges] = _lengths_without_drift(values[gauges], smooth[gauges], lengths[gauges])
     lengths[~gauges] = _lengths_before_step(smooth[~gauges], lengths[~gauges])

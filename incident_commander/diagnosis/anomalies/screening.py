@@ -141,7 +141,7 @@ def compare_with_references(
     floors: FloatArray | float = 0.0,
     width: int = SMOOTHING_POINTS,
 ) -> Screening:
-    """Compare k series with their reference periods. See `screen` for the shared arguments.
+    """Compare k series with their reference periods. See `screen_series` for the shared arguments.
 
     The distance is normally that of the smoothed value. With a long reference, the sustained level and the difference
     from the same time on earlier days are also tested, and the largest distance is used.

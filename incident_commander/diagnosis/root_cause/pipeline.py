@@ -1,4 +1,4 @@
-"""The diagnosis from start to end. Live incidents, recorded incidents, backtests and benchmarks all run `analyse`."""
+"""The whole diagnosis. Live and recorded incidents, backtests and benchmarks all run `analyse_incident`."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -71,7 +71,7 @@ def rank_causes(
     alerting: Mapping[ServiceName, datetime] | None = None,
     testimony: Sequence[Witness] = (),
 ) -> Ranking:
-    """Return only the ranked causes of a diagnosis. It remains for released programs; new code calls `analyse`."""
+    """Return only the ranked causes. It remains for released programs; new code calls `analyse_incident`."""
     analysis = analyse_incident(
         observations, alerting or {}, impact, adjustments=Adjustments(testimony=tuple(testimony))
     )

@@ -105,7 +105,7 @@ def diagnose_from_telemetry(
     testimony: Sequence[Witness] = (),
     weights: Weights | None = None,
 ) -> DiagnosisFindings:
-    """Diagnose an incident from its telemetry. See `analyse` and `Adjustments` for the arguments."""
+    """Diagnose an incident from its telemetry. See `analyse_incident` and `Adjustments` for the arguments."""
     adjustments = Adjustments(weights or {}, tuple(testimony))
     return _findings(analyse_incident(observations, alerting, impact, None, adjustments))
 

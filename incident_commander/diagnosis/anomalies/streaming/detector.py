@@ -1,4 +1,4 @@
-"""Runs the incident anomaly detector (`screening.compare`) over a series, one sample at a time.
+"""Runs the incident anomaly detector (`compare_with_references`) over a series, one sample at a time.
 
 Each sample is scored like the newest sample of an incident, with the earlier samples as the reference. This module only
 chooses that reference and groups abnormal samples into alarms. `bench nab` evaluates the result.
