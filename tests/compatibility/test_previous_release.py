@@ -26,7 +26,7 @@ from ..running import REPOSITORY, ProcessGroup, wait_until
 
 pytestmark = pytest.mark.usefixtures("processes")
 
-PREVIOUS_COMMIT, PREVIOUS_VERSION, PREVIOUS_DATA_VERSION = "aad24951", "0.5.0", "0019"
+PREVIOUS_COMMIT, PREVIOUS_VERSION, PREVIOUS_DATA_VERSION = "53e15812c", "0.6.0", "0024"
 ROUTES = """
 [people.ana]
 notify = "json://127.0.0.1:{ana}"
