@@ -3,7 +3,7 @@ ledger.
 """
 
 import time
-from collections.abc import Collection
+from collections.abc import Awaitable, Callable, Collection
 from datetime import datetime, timedelta
 from typing import Literal
 
@@ -126,7 +126,7 @@ class StageContext:
         self._counts[kind] = self._counts.get(kind, 0) + 1
         self._drafted.append(
             NewEvent(
-                key=self._key(kind, name or str(self._counts[kind])),
+                key=self.build_key(kind, name or str(self._counts[kind])),
                 incident_id=of or self.incident.id,
                 kind=kind,
                 actor=actor,
@@ -138,7 +138,7 @@ class StageContext:
 
     def has_noted(self, kind: EventKind, name: str) -> bool:
         """Return whether this stage wrote the given event before it was interrupted."""
-        return self._key(kind, name) in self.record.keys
+        return self.build_key(kind, name) in self.record.keys
 
     async def set_status(
         self, status: IncidentStatus, reason: str, code: ReasonCode = "", *, when_clear: bool = False
@@ -158,7 +158,8 @@ class StageContext:
             change |= CodedReason(code).fields()
             await self.note("incident.status_changed", "response", change, name=status)
 
-    def _key(self, kind: EventKind, name: str) -> str:
+    def build_key(self, kind: EventKind, name: str) -> str:
+        """Return the key of one of this stage's events."""
         return f"{self._prefix}/{kind}/{name}"
 
     def keep(self, certificate: Certificate, plan: Plan) -> None:
@@ -202,9 +203,12 @@ class StageContext:
         async with self._database.read() as unit:
             return await unit.alerts.any_firing(self.incident.id)
 
-    async def flush(self) -> None:
-        """Write the drafted events in one transaction and reload the record."""
-        await self._flush(self.stage)
+    async def flush(self, then: Callable[[Unit], Awaitable[None]] | None = None) -> None:
+        """Write the drafted events and call `then` in one transaction, and reload the record."""
+        async with self._database.write() as unit:
+            await self._write(unit, self.stage)
+            if then is not None:
+                await then(unit)
         self.record = await load_record(self._database, self.incident.id)
 
     async def begin(self) -> None:

@@ -250,7 +250,7 @@ class Team:
         changes = [
             (each, "escalated" if firing[each.id].firing else "closed")
             for each in incidents
-            if not firing[each.id].firing or (each.status == "open" and self.investigates)
+            if not (firing[each.id].firing or each.held_open) or (each.status == "open" and self.investigates)
         ]
         for incident, status in changes:
             async with self.database.write() as unit:

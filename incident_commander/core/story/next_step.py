@@ -53,7 +53,7 @@ def _advise_person(record: IncidentRecord, cause: StoryCause, fix: StoryFix) -> 
     if fix.state == "unproven":
         return "Check whether the service has recovered, and resolve the incident if it has."
     if fix.state == "failed" and not any(check.state == "failed" for check in fix.checks):
-        return "Find out why the fix failed before you try it again."
+        return "Correct what made the fix fail, and then run it again."
     if fix.state in ("failed", "undone") or _was_denied(record, fix):
         return _FIND_ANOTHER_FIX
     if fix.plan is not None and fix.remedy_place in ("fixes", "trust"):

@@ -6,6 +6,7 @@ from typing import NamedTuple
 from incident_commander.core.base import JsonObject
 from incident_commander.core.event import PAGER, Event, EventKind, Update
 from incident_commander.core.fixes.manual import Hint, Order
+from incident_commander.core.fixes.setbacks import get_setback_title
 from incident_commander.core.incident import FIX_PREFIX
 from incident_commander.core.oncall.responders import RESPONDER_EVENTS, ResponderRequest
 from incident_commander.core.oncall.trial_mode import WithheldPage
@@ -83,6 +84,8 @@ def describe_incident_event(event: Event) -> EventText | None:
             return EventText(f"Acknowledged by {by} for their own team", reason, "mark")
         case "incident.taken":
             return EventText(f"Acknowledged by {by}", reason, "mark")
+        case "incident.released" if "setback" in payload:
+            return EventText(capitalise_prose(get_setback_title(event)), reason, "warn")
         case "incident.released" if event.actor == PAGER:
             return EventText(f"The acknowledgement by {by} no longer applies", reason, "warn")
         case "incident.released":
@@ -115,7 +118,7 @@ def describe_incident_event(event: Event) -> EventText | None:
 def _status_changed(event: Event, reason: str) -> EventText:
     payload = event.payload
     title, tone = _STATUSES[get_payload_text(payload, "to")]
-    detail = capitalise_prose(reason)
+    detail = "" if "setback" in payload else capitalise_prose(reason)  # The setback's own entry follows.
     if closing := parse_closing_event(event):
         detail = closing.comment
         if closing.closure == "fixed_by_hand":

@@ -1,5 +1,6 @@
 """Runs an action or its rollback once through the gate and records the outcome."""
 
+import re
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass
 from datetime import timedelta
@@ -28,6 +29,8 @@ If the last attempt also fails, the outcome remains unknown.
 
 Step = Literal["action", "rollback"]
 
+_JOURNAL_NOTES = re.compile(r" \(request [^()]*\)|^half done, not undone: |(?<=: )it failed: ")
+"""What the timeline needs in a receipt, but a reason does not: the request's ID, and the outcome once more."""
 _RECEIVED: dict[Step, EventKind] = {"action": "action.received", "rollback": "rollback.received"}
 _REFUSED: dict[Step, EventKind] = {"action": "action.refused", "rollback": "rollback.refused"}
 _UNKNOWN: dict[Step, EventKind] = {"action": "action.unknown", "rollback": "rollback.unknown"}
@@ -62,6 +65,12 @@ class Acted:
     done: bool
     said: str
     disputed: bool = False
+    was_dry_run: bool = False
+
+
+def shorten_failure_detail(detail: str) -> str:
+    """Return what an executor says about a failure as a sentence, without request IDs and without its outcome."""
+    return add_full_stop(_JOURNAL_NOTES.sub("", detail))
 
 
 async def run_plan_action(
@@ -87,7 +96,7 @@ async def run_plan_action(
         if not acted.done and plan.steps:
             failure = f"The fix stopped at step {position + 1} of {len(plan.steps)}. {acted.said}"
             undone = await _roll_back_steps(context, gate, plan, certificate, idempotency_key, failure, position)
-            return Acted(done=False, said=join_sentences(failure, undone))
+            return Acted(done=False, said=join_sentences(failure, undone), was_dry_run=acted.was_dry_run)
         if not acted.done:
             return acted
     return Acted(done=True, said=_SAID["action"]["applied"])
@@ -178,7 +187,7 @@ def _recall_failure(context: StageContext, step: Step, plan: Plan, position: int
 
 def _describe_failure(step: Step, kind: EventKind, reason: str) -> str:
     outcome = f"The {step} was refused:" if kind == _REFUSED[step] else f"{_SAID[step]['unknown']} Details:"
-    return f"{outcome} {add_full_stop(reason)}"
+    return f"{outcome} {shorten_failure_detail(reason)}"
 
 
 async def _once(
@@ -208,6 +217,6 @@ async def _once(
     if clock.kind != "wall":  # a real action is complete when it has a receipt
         await clock.advance_to(receipt.completed_at)
     said = _SAID[step][receipt.ended]
-    return Acted(
-        done=receipt.applied, said=said if receipt.applied else f"{said} Details: {add_full_stop(receipt.detail)}"
-    )
+    if not receipt.applied:
+        said = f"{said} Details: {shorten_failure_detail(receipt.detail)}"
+    return Acted(done=receipt.applied, said=said, was_dry_run=receipt.ended == "dry_run")

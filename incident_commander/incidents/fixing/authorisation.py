@@ -22,6 +22,8 @@ from incident_commander.core.texts.host_texts import FILE_CHANGED_AGAIN
 from incident_commander.fixes.actions.kind import get_action_kind
 from incident_commander.fixes.agents import diagnosis
 
+from .actions import shorten_failure_detail
+
 
 def find_plan_refusal(plan: Plan, found: Diagnosis | None, record: IncidentRecord) -> str:
     """Return why a certified plan is blocked regardless of the policy, or an empty string to defer to the policy.
@@ -84,7 +86,7 @@ def _explain_failed_run(action: Action, record: IncidentRecord) -> str:
         if has_failed and not record.has_changed_since(event):
             return (
                 f"This action was already tried and failed: {text.describe_action(action)}. "
-                f"Details: {text.add_full_stop(receipt.detail)}"
+                f"Details: {shorten_failure_detail(receipt.detail)}"
             )
     return ""
 

@@ -3,11 +3,13 @@
 from incident_commander.core.fixes.ballot import Certificate
 from incident_commander.core.fixes.manual import Order
 from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.story.approval import find_unused_approval
 
 from ..fixing.actions import roll_back_action, run_plan_action
 from ..fixing.approvals import find_earlier_approval
 from ..fixing.new_alerts import NewAlertWatch
 from ..fixing.outdated_approvals import explain_outdated_approval
+from ..fixing.setbacks import has_reported_setback, report_fix_setback
 from ..fixing.verification import (
     explain_failed_checks,
     explain_still_open,
@@ -25,6 +27,8 @@ class ActionStages(BaseStages):
 
     async def execute(self, context: StageContext) -> Next:
         """Register the checks, then run the action once, through the gate."""
+        if has_reported_setback(context, "failed"):
+            return "stop"
         plan, certificate = get_decided_plan(context)
         key = f"{context.incident.id}/{certificate.round}/{plan.digest[:16]}"
         # The configuration may have changed since the decision. A fix that has started is completed.
@@ -33,15 +37,15 @@ class ActionStages(BaseStages):
         )
         if has_started and context.environment.executor is None:
             reason = "It is unknown whether the action was applied, because nothing is set up to run fixes any more."
-            return await escalate_incident(context, reason)
+            return await _report_failure(context, reason)
         if not has_started and (refusal := refuse_without_executor(plan, context.environment)):
             await context.note("authorisation.decided", "policy", {"plan": plan.digest, "authorisation": refusal})
-            return await escalate_incident(context, refusal.reason)
+            return await _refuse_to_start(context, refusal.reason)
         if not has_started and (reason := await _explain_invalid_approval(context, plan, certificate)):
-            return await escalate_incident(context, f"No action was taken. {reason}")
+            return await _refuse_to_start(context, f"No action was taken. {reason}")
         unprovable = await register_checks(context, plan)
         if unprovable:
-            return await escalate_incident(context, f"No action was taken. {unprovable}")
+            return await _refuse_to_start(context, f"No action was taken. {unprovable}")
         if context.incident.status == "awaiting_approval":
             await context.set_status("open", "The agents are running their own fix, so the model's is withdrawn.")
         await context.note(
@@ -56,7 +60,8 @@ class ActionStages(BaseStages):
         if acted.disputed and context.environment.traits.followed_up:  # the next investigation asks for approval
             await context.note("investigation.requested", "response", {"reason": "The action now needs approval."})
             return "stop"
-        return await escalate_incident(context, acted.said)
+        report = escalate_incident if acted.was_dry_run else _report_failure
+        return await report(context, acted.said)
 
     async def verify(self, context: StageContext) -> Next:
         """Watch the registered checks. If one fails, roll back; if all pass, wait for the alerts to clear."""
@@ -88,6 +93,17 @@ class ActionStages(BaseStages):
         else:
             await context.set_status("escalated", explain_still_open(await context.alerts()))
         return "go_on"
+
+
+async def _report_failure(context: StageContext, reason: str) -> Next:
+    await report_fix_setback(context, "failed", reason)
+    return "stop"
+
+
+async def _refuse_to_start(context: StageContext, reason: str) -> Next:
+    """Escalate the incident. If a person has approved or ordered the fix, they rely on it, so this is a failure."""
+    report = _report_failure if find_unused_approval(context.findings) else escalate_incident
+    return await report(context, reason)
 
 
 async def _explain_invalid_approval(context: StageContext, plan: Plan, proof: Certificate | Order) -> str:

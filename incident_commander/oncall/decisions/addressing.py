@@ -25,6 +25,7 @@ from ..incident_text import (
     build_incident_url,
     build_page_story,
     determine_incident_phase,
+    find_reported_setback,
     format_incident_body,
     format_incident_line,
     format_incident_subject,
@@ -122,7 +123,8 @@ def build_envelopes(
             of_channel |= dict.fromkeys(names, envelopes[-1])
     if update.change is None or update.known is None:
         return envelopes
-    others = [name for name in _select_update_channels(paging, update.known, before, routing) if name not in of_channel]
+    told = None if update.change == "setback" else before  # A setback pages whoever is on call now.
+    others = [name for name in _select_update_channels(paging, update.known, told, routing) if name not in of_channel]
     if others or not pages:
         escalations = paging.paged.only_routes().escalations.values()
         just_paged = any(now - escalation.started_at < JUST_PAGED for escalation in escalations)
@@ -151,6 +153,7 @@ def _envelope_of(due: DuePage, paging: PagingPlan, update: UpdateDecision) -> En
         "untaken",
         "forgotten",
         "handed_over",
+        "setback",
     )
     return Envelope(change, severity, urgent, condition=due.condition, round=due.round)
 
@@ -276,6 +279,7 @@ async def write_notifications(
             reports_model=envelope.change == "model",
             for_responder=envelope.request is not None,
             other_alerts=others,
+            setback=find_reported_setback(envelope.change, record),
         )
         return (
             f"{format_request_line(envelope.request)}\n{facts}"
@@ -293,11 +297,11 @@ async def write_notifications(
         notification = Notification(
             incident_id=incident.id,
             audience="on_call"
-            if phase in ASKS or (envelope.condition is not None and envelope.urgent)
+            if phase in ASKS or envelope.change == "setback" or (envelope.condition is not None and envelope.urgent)
             else "stakeholders",
             severity=envelope.severity,
             urgent=envelope.urgent,
-            ending=phase in ENDED,
+            ending=phase in ENDED and envelope.change != "setback",
             subject=format_incident_subject(
                 envelope.change,
                 record,

@@ -39,6 +39,7 @@ from .later_alerts import LaterAlerts
 from .paging_plan import PagingPlan
 from .readers import split_by_log_access
 from .responsibility import Assignment
+from .setbacks import announce_setback
 from .updates import ENDED, UpdateDecision, build_notified_state, decide_on_update
 
 
@@ -114,6 +115,7 @@ async def prepare_dispatch(
         # The new holder is notified even if nobody else is, for example because the severity is low.
         state = update.known or build_notified_state(None, incident, history, paging.active)
         update = replace(update, known=state.updated({"assigned": assignment.sequence}))
+    update = announce_setback(update, paging, incident, history, before, routing, now)
     update = _with_page_state(update, incident, history, paging)
     addressed = build_envelopes(paging, update, before, history, routing, now, assignment)
     conclusion = select_reportable_opinion(history.model_opinion(), may_quote=may_quote_model)

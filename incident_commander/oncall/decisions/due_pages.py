@@ -190,7 +190,7 @@ def _wait_for_expiries(plan: PagingPlan, history: PagingHistory, now: datetime) 
 def _sort_by_route(
     plan: PagingPlan, history: PagingHistory, routing: Routing, silences: Sequence[Silence], now: datetime
 ) -> None:
-    for episode in sorted((*history.firing.values(), *history.ended), key=compute_episode_sort_key):
+    for episode in sorted((*history.firing.values(), *history.ended, *history.revived), key=compute_episode_sort_key):
         is_active = episode.ended is None and not is_silenced(episode.condition, silences, now)
         for route in routing.routes_for(episode.condition.criteria, now):
             routed = plan.all_routes.setdefault(route.key, RouteAlerts(route))

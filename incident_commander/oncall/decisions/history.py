@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import cast
 
-from incident_commander.core.alert import URGENT, Severity, is_worse
+from incident_commander.core.alert import SEVERITIES, URGENT, Severity, is_worse
 from incident_commander.core.base import Digest, Fingerprint, JsonObject
 from incident_commander.core.diagnosis.findings import Diagnosis, Hypothesis
 from incident_commander.core.event import PAGER, EventKind
@@ -86,6 +86,8 @@ class PagingHistory:
         receipts: When each alert was received.
         expiries: The route's key and the time of each expiry of an acknowledgement that is on the timeline.
         was_announced: Whether any message about the incident is on the timeline.
+        setback: The event of the last setback of a fix. Only an acknowledgement by somebody who saw it counts.
+        revived: If no alert was firing at that setback, an episode without alerts that escalates in their place.
     """
 
     conditions: ConditionFactory = field(default_factory=ConditionFactory)
@@ -114,6 +116,8 @@ class PagingHistory:
     receipts: dict[Fingerprint, AlertReceipts] = field(default_factory=dict)
     expiries: set[tuple[str, datetime]] = field(default_factory=set)
     was_announced: bool = False
+    setback: PagingEvent | None = None
+    revived: list[FiringEpisode] = field(default_factory=list)
     _diagnosed_cause: Hypothesis | None = None
     _investigation: ModelInvestigation | None = None
     _recurred_at: datetime | None = None
@@ -176,6 +180,8 @@ class PagingHistory:
             case "incident.released" if fact.actor != PAGER:
                 self.responsibility.release(fact.actor)
                 self.restarted = fact.sequence
+            case "incident.released" if "setback" in payload:
+                self._note_setback(fact)
             case "incident.released" if "expired" in payload:
                 self._note_expiry(cast("dict[str, str]", payload["expired"]), fact)
             case "incident.handed_over":
@@ -235,6 +241,7 @@ class PagingHistory:
         if condition not in self.firing:
             if not self.firing:
                 self.last_firing.clear()
+            self.revived = [other for other in self.revived if is_worse(other.condition.severity, condition.severity)]
             self.firing[condition] = FiringEpisode(
                 condition, fact.sequence, fact.at, *newest, was_escalating="was_escalating" in fact.payload
             )
@@ -272,7 +279,22 @@ class PagingHistory:
 
     def _acknowledge(self, by: str, fact: PagingEvent, scope: Scope | None = None) -> None:
         seen = cast("int", fact.payload.get("seen", fact.sequence))
+        if self.setback is not None and seen < self.setback.sequence:
+            return
+        self.revived = []
         self._add_acknowledgement(Acknowledgement(by, seen, fact.at, read_recorded_silences(fact), scope))
+
+    def _note_setback(self, fact: PagingEvent) -> None:
+        """End all acknowledgements, and have each route start again at its first step."""
+        self.setback = fact
+        self.restarted = fact.sequence
+        self.diagnosed_at = fact.at  # This is a result, so the page does not wait for another diagnosis.
+        self.responsibility.acknowledgements = []
+        self.responsibility.attended[None] = fact.sequence - 1
+        if not self.firing and self.last_firing:
+            worst = min(self.last_firing, key=lambda last: (SEVERITIES.index(last.severity), last.name, last.service))
+            worst = worst._replace(silenced_until=None)
+            self.revived = [FiringEpisode(worst, fact.sequence, fact.at, fact.sequence, fact.at)]
 
     def _note_expiry(self, expired: dict[str, str], fact: PagingEvent) -> None:
         self.expiries.add((expired["route"], datetime.fromisoformat(expired["at"])))
@@ -319,6 +341,8 @@ class PagingHistory:
             read_coded_reason(fact.kind, fact.payload).code,
         )
         self.is_acting, self.closed_by_person = False, code == "closed_by_person"
+        if not {before, status}.isdisjoint(("resolved", "closed")):
+            self.revived = []
         if "began_at" in fact.payload:
             self._recurred_at = fact.at
             self._is_labelled, self._confirmed_number = False, None

@@ -4,6 +4,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import replace
 
+from incident_commander.core.fixes.setbacks import find_last_setback
 from incident_commander.core.privacy.concealment import conceal_events
 from incident_commander.core.privacy.log_access import LogAccess, limit_logs_to
 from incident_commander.core.record import IncidentRecord
@@ -32,7 +33,7 @@ def split_by_log_access(
 
 
 def _conceal_record(record: IncidentRecord, access: LogAccess) -> IncidentRecord:
-    """Return the record itself, unless a diagnosis or its story quotes something that is hidden."""
+    """Return the record itself, unless a diagnosis, a setback or its story quotes something that is hidden."""
     if access is None:
         return record
     with limit_logs_to(access):
@@ -40,4 +41,5 @@ def _conceal_record(record: IncidentRecord, access: LogAccess) -> IncidentRecord
     # After a fix, a message quotes the diagnosis that led to it, which need not be the newest.
     diagnoses = zip(shown.of_kind("diagnosis.made"), record.of_kind("diagnosis.made"), strict=True)
     is_same = all(concealed.payload == whole.payload for concealed, whole in diagnoses)
+    is_same &= find_last_setback(shown) == find_last_setback(record)
     return record if is_same and build_page_story(shown) == build_page_story(record) else shown

@@ -14,7 +14,7 @@ from .history import FiringEpisode, PagingHistory
 Change = Literal[
     "new", "back", "needs_person", "needs_approval", "acting", "fixed", "over", "worse", "cause", "service", "untaken",
     "handed_over", "assigned", "model", "unreachable", "responder", "more_alerts", "new_alert", "holder_unreachable",
-    "already_resolved", "forgotten",
+    "already_resolved", "forgotten", "setback",
 ]  # fmt: skip
 """The kinds of changes that cause a notification."""
 
@@ -94,6 +94,8 @@ def compute_message_due_time(began_at: datetime, severity: Severity, phase: Phas
 
 def is_urgent(change: Change, current: NotifiedState) -> bool:
     """Return whether an update is sent immediately instead of being batched with others."""
+    if change == "setback":
+        return True
     if current.severity not in URGENT or current.phase in ENDED:
         return False
     return change in ("new", "back", "needs_person", "needs_approval", "worse")

@@ -7,7 +7,7 @@ from .loading import build_page_story, load_recent_record
 from .manual_fix import MAX_SENTENCE_LENGTH, describe_manual_fix, find_defect_to_fix, fits_a_message
 from .other_alerts import OtherAlerts, name_other_alerts, summarise_other_alerts
 from .responders import format_request_line, format_request_note, format_request_subject
-from .subject import determine_incident_phase, format_incident_subject
+from .subject import determine_incident_phase, find_reported_setback, format_incident_subject
 
 __all__ = [
     "MAX_SENTENCE_LENGTH",
@@ -21,6 +21,7 @@ __all__ = [
     "find_alert_text",
     "find_defect_to_fix",
     "find_pending_assignee",
+    "find_reported_setback",
     "fits_a_message",
     "format_incident_body",
     "format_incident_line",

@@ -1,6 +1,7 @@
 """Says who has acknowledged an incident, or to whom it was handed over."""
 
 from incident_commander.core.event import PAGER, Event
+from incident_commander.core.fixes.setbacks import find_unanswered_setback
 from incident_commander.core.record import IncidentRecord, reopens_incident
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.wording import format_as_one_line
@@ -44,4 +45,6 @@ def find_last_assignment(record: IncidentRecord) -> Event | None:
     since = max((event.sequence for event in record.events if reopens_incident(event)), default=0)
     events = record.of_kind("incident.taken", "incident.released", "incident.handed_over")
     own = [event for event in events if event.actor != PAGER and event.sequence > since]
+    if own and own[-1].kind == "incident.taken" and find_unanswered_setback(record):
+        return None
     return own[-1] if own and record.incident.ended_at is None else None

@@ -4,10 +4,12 @@ from collections.abc import Iterator, Sequence
 from datetime import datetime
 
 from incident_commander.core.alert import Alert
+from incident_commander.core.event import Event
 from incident_commander.core.fixes.approval_options import list_shown_options
 from incident_commander.core.llm.opinion import ModelOpinion
 from incident_commander.core.record import IncidentRecord, find_latest_impact
 from incident_commander.core.story import Story
+from incident_commander.core.story.obstacles import read_status_reason
 from incident_commander.core.story.sentences import (
     describe_cause,
     describe_fix,
@@ -61,6 +63,7 @@ def format_incident_body(
     reports_model: bool = False,
     for_responder: bool = False,
     other_alerts: OtherAlerts | None = None,
+    setback: Event | None = None,
 ) -> str:
     """Return the whole message, one fact per line.
 
@@ -73,6 +76,7 @@ def format_incident_body(
         reports_model: Whether the model's conclusion is the news. It then comes first, where a phone shows it.
         for_responder: Whether the recipient was added as a responder, and is asked to answer.
         other_alerts: The names of the urgent alerts that the subject does not mention.
+        setback: The setback of a fix that the subject reports. Its reason comes first.
     """
     cause = _list_cause_lines(record, story, opinion, reports_model=reports_model)
     situation = (
@@ -83,12 +87,14 @@ def format_incident_body(
         _silence(record),
         _describe_impact(record),
     )
+    news = read_status_reason(setback) if setback else ""
     lines = (
+        news,
         *(cause + situation if reports_model else situation + cause),
         *story.fix.earlier,
-        describe_fix(story),
+        story.fix.summary if story.fix.reason == news else describe_fix(story),
         *(() if for_responder else _warn_approver(record, story)),
-        _answer_line(record) if for_responder else _format_step_line(record, story),
+        _answer_line(record) if for_responder else _format_step_line(record, story, setback),
         _approvers_line(approvers),
         *_fix_lines(record, story),
         _withheld_detail(record),
@@ -128,8 +134,10 @@ def _warn_approver(record: IncidentRecord, story: Story) -> Iterator[str]:
     yield from describe_possible_harm(options)
 
 
-def _format_step_line(record: IncidentRecord, story: Story) -> str:
+def _format_step_line(record: IncidentRecord, story: Story, setback: Event | None) -> str:
     """Return the line that says who has acknowledged the incident and what the recipient has to do."""
+    if setback and story.is_over:
+        return "The incident has ended. Check the service, and reopen the incident if the problem is back."
     holder = "" if story.is_over else format_as_one_line(record.incident.taken_by, 60)
     options = list_shown_options(record)
     source = "The model proposed this fix." if len(options) == 1 and options[0].proposal else ""

@@ -4,7 +4,9 @@ from collections.abc import Sequence
 
 from incident_commander.alerts.grouping.titles import is_about
 from incident_commander.core.alert import Severity
+from incident_commander.core.event import Event
 from incident_commander.core.fixes.attempts import list_attempts
+from incident_commander.core.fixes.setbacks import find_last_setback, find_unanswered_setback, get_setback_title
 from incident_commander.core.oncall.notification import Phase
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.story import IN_PROGRESS, Story
@@ -64,8 +66,19 @@ def format_incident_subject(
     if record.incident.taken_by and phase == "needs_person":
         state = "acknowledged"
     state = "now part of another incident" if is_merged else _state_after(change, record, state)
+    if setback := find_reported_setback(change, record):
+        title = get_setback_title(setback)
+        state = f"{title}, {state}" if state and phase not in ENDED else title
     told = f"{severity.upper()}, {state}" if state else severity.upper()
     return f"{told}: {format_as_one_line(describe_other_subject(record, paged_for) or record.incident.title, 160)}"
+
+
+def find_reported_setback(change: Change, record: IncidentRecord) -> Event | None:
+    """Return the setback of a fix that a message reports first, or None if there is none.
+
+    Later messages repeat it until somebody has answered, because they replace the first one on a phone.
+    """
+    return find_last_setback(record) if change == "setback" else find_unanswered_setback(record)
 
 
 def determine_incident_phase(record: IncidentRecord) -> Phase:
@@ -88,7 +101,7 @@ def _state_after(change: Change, record: IncidentRecord, state: str) -> str:
         return ", ".join(filter(None, (_CHANGES[change], asks)))
     if change in ("back", "worse"):
         return ", ".join(filter(None, (_CHANGES[change], state)))
-    if change == "needs_person" and _has_just_failed(record):
+    if change == "needs_person" and _has_just_failed(record) and not find_last_setback(record):
         return "the fix failed, needs you"
     if change in ("handed_over", "assigned") and (event := find_last_assignment(record)) is not None:
         return (

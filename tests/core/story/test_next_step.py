@@ -13,7 +13,7 @@ def test_a_fix_that_did_not_help_is_not_advised_again():
 def test_a_fix_that_could_not_be_applied_is_not_advised_again():
     ledger = Ledger().diagnose(RELEASE).vote(RESTART)
     story = ledger.run(ledger.answer("approved"), "refused").story
-    assert story.next_step.text == "Find out why the fix failed before you try it again."
+    assert story.next_step.text == "Correct what made the fix fail, and then run it again."
 
 
 def test_a_fix_for_an_earlier_cause_is_not_advised():

@@ -1,0 +1,65 @@
+"""Reads the error with which a service itself explains why its fix failed."""
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Sequence
+from datetime import timedelta
+
+from incident_commander.core.base import ServiceName
+from incident_commander.core.ports import read_or
+from incident_commander.core.story.fix_run import find_newest_run
+from incident_commander.core.telemetry import LogRecord, Topology, Window
+from incident_commander.diagnosis.words import quote_log_message
+
+from ..stage_context import StageContext
+
+MAX_READING_SECONDS = 10.0
+"""How long the page about a failed fix may wait for the logs."""
+MAX_QUOTED_CHARACTERS = 240
+READ_AHEAD = timedelta(seconds=6)
+"""How far the window reaches into the future, because a source reuses its lines for a window that ends just as late."""
+
+log = logging.getLogger(__name__)
+
+
+async def quote_logged_reason(context: StageContext, known: str) -> str:
+    """Return a sentence with the last of the most severe errors that the fix's services have logged since it began.
+
+    It is empty if there is no such error, or if the text `known` already has it. The sentence names the service in the
+    form by which `concealment.py` decides who may read the quotation.
+    """
+    run = find_newest_run(context.record)
+    if run is None or (context.stage == "execute" and not context.has_noted("action.requested", "1")):
+        return ""
+    environment, services = context.environment, [action.target for action in run.plan.actions]
+    start = run.request.occurred_at.replace(microsecond=0)  # Many logs have only whole seconds.
+    window = Window(start=start, end=max(start, await environment.clock.now()) + READ_AHEAD)
+    collected, on_hosts = await asyncio.gather(
+        _read_in_time(environment.logs.logs(window)), _read_in_time(_read_host_logs(context, services, window))
+    )
+    own = (line for line in (*collected, *on_hosts) if line.service in services and line.at >= start)
+    errors = [line for line in own if line.level in ("ERROR", "FATAL")]
+    error = max(errors, key=lambda line: (line.level == "FATAL", line.at), default=None)
+    if error is None or error.message in known:
+        return ""
+    quotation = quote_log_message(error.message.replace('"', "'"), MAX_QUOTED_CHARACTERS)
+    return f"After the fix began, {error.service} logged {quotation}."
+
+
+async def _read_host_logs(
+    context: StageContext, services: Sequence[ServiceName], window: Window
+) -> Sequence[LogRecord]:
+    if (hosts := context.environment.hosts) is None:
+        return ()
+    topology = await read_or([], context.environment.topology.topology, Topology())
+    reading = await hosts.read(topology, await context.list_watched_alerts(), window)
+    return await hosts.logs(reading.hosts, services, window)
+
+
+async def _read_in_time(reading: Awaitable[Sequence[LogRecord]]) -> Sequence[LogRecord]:
+    try:
+        async with asyncio.timeout(MAX_READING_SECONDS):
+            return await reading
+    except Exception as error:  # noqa: BLE001 - the page must go out whatever a source does
+        log.info("error=<%r> | a source's logs could not be read for the page about a failed fix", error)
+        return ()
