@@ -5,6 +5,7 @@ import re
 from contextlib import asynccontextmanager
 from dataclasses import replace
 from types import SimpleNamespace
+from unittest.mock import AsyncMock
 from zoneinfo import ZoneInfo
 
 import pytest
@@ -12,7 +13,9 @@ import uvicorn
 from anyio.from_thread import start_blocking_portal
 from playwright.sync_api import expect
 
+from incident_commander.core.ports import ActionFailed
 from incident_commander.incidents.stage_context import load_record
+from incident_commander.incidents.stages.action import ActionStages
 from incident_commander.oncall.channels.channel import Channel
 from incident_commander.oncall.channels.message import fit_message_to_service
 from incident_commander.telemetry.unconfigured import build_live_environment
@@ -36,10 +39,11 @@ notify = "ana"
 then = "ben"
 """
 ZONE = "Asia/Tokyo"
+BUTTONS = ".primary:visible, .secondary:visible"
 
 
 @asynccontextmanager
-async def outage(folder, patch):
+async def outage(folder, patch, hands=None):
     """Serve the API with a real incident whose fix needs approval. Messages are collected, and not sent."""
     watched, port, bodies = Watched(patch, OVERLOADED), free_port(), []
 
@@ -53,7 +57,7 @@ async def outage(folder, patch):
     patch.setattr(Channel, "send", send)
     patch.setattr(
         "incident_commander.telemetry.sources.build_live_environment",
-        lambda *given, **named: replace(build_live_environment(*given, **named), executor=Hands()),
+        lambda *given, **named: replace(build_live_environment(*given, **named), executor=hands or Hands()),
     )
     (policy := folder / "policy.toml").write_text(POLICY.format("allow"))
     (routes := folder / "notify.toml").write_text(ROUTES)
@@ -78,6 +82,7 @@ async def outage(folder, patch):
 
 @pytest.mark.parametrize("width", [390, pytest.param(1440, marks=pytest.mark.full)])
 def test_one_tap_acknowledges_and_three_approve_without_typing(browser, axe, tmp_path, monkeypatch, width):
+    monkeypatch.setattr(ActionStages, "execute", lambda *_: asyncio.Event().wait())  # The fix stays approved.
     with (
         start_blocking_portal() as portal,
         portal.wrap_async_context_manager(outage(tmp_path, monkeypatch)) as night,
@@ -127,7 +132,8 @@ def test_one_tap_acknowledges_and_three_approve_without_typing(browser, axe, tmp
         page.reload()
         assert "The model disagrees with the built-in checks" in look()
         page.get_by_role("button", name="Approve as ana").click()
-        expect(page.locator("#approved")).to_contain_text("ana approved this fix: Scale out search")
+        expect(page.locator("#approved")).to_contain_text("ana approved")
+        expect(page.locator("#approved")).to_contain_text("Scale out search")
         assert "Approve as" not in look()
         onward = page.get_by_role("link", name="Follow the fix")
         expect(onward).to_have_attribute("href", f"{night.url}/ops/incidents/{night.incident}")
@@ -135,3 +141,49 @@ def test_one_tap_acknowledges_and_three_approve_without_typing(browser, axe, tmp
         assert (record().approval.by, record().incident.taken_by) == ("ana", "ana")
         page.reload()
         expect(page.locator(".step")).to_contain_text("ana approved it")
+
+
+def test_open_cards_show_a_failed_fix_and_no_button_moves(browser, axe, tmp_path, monkeypatch):
+    hands = Hands()
+    hands.execute = AsyncMock(side_effect=ActionFailed("the quota is used up"))
+    with (
+        start_blocking_portal() as portal,
+        portal.wrap_async_context_manager(outage(tmp_path, monkeypatch, hands)) as night,
+        browser.new_context(viewport={"width": 390, "height": 664}) as context,
+    ):
+
+        def find_buttons(page):
+            return {button.inner_text(): button.bounding_box() for button in page.locator(BUTTONS).all()}
+
+        link = re.search(r"http\S+", wait_until(lambda: night.bodies, 60, "a page")[0]).group()
+        wait_until(lambda: http_client.get(link).text, 60, "the card")
+        accepted = {"invitation": night.invitation, "password": PASSWORD}
+        assert context.request.post(f"{night.url}/api/session/invitation", data=accepted).ok
+        pages = card, review, approving = [context.new_page() for _ in range(3)]
+        for page in pages:
+            page.goto(link if page is card else f"{link}?review=true")
+        places = [find_buttons(card), find_buttons(review)]
+        approving.get_by_role("button", name="Approve as ana").click()
+        expect(approving.locator("#approved")).to_be_visible()
+        places.append(find_buttons(approving))
+
+        for page in (card, approving):
+            failure = page.locator("#news [data-tone=bad]")
+            expect(failure).to_contain_text("The fix failed. ")
+            expect(failure).to_be_in_viewport(ratio=1)
+            expect(page.locator("[data-tone=good]")).to_have_count(0)
+            expect(page.locator(".primary")).to_have_text("Acknowledge as ana")
+            expect(page.locator(".primary")).to_be_enabled()
+            assert axe(page) == []
+        expect(card.get_by_role("link", name="Review fix")).to_be_disabled()
+        expect(review.get_by_role("button", name="Approve as ana")).to_be_disabled()
+        for page, before in zip(pages, places, strict=True):
+            assert {label: find_buttons(page)[label] for label in before} == before
+
+        card.route(link, lambda route: route.abort())
+        expect(card.get_by_role("alert")).to_contain_text("may be out of date")
+        approving.get_by_role("button", name="Acknowledge as ana").click()
+        card.unroute(link)
+        expect(card.get_by_role("status")).to_have_text("You have acknowledged this incident.")
+        expect(card.get_by_role("alert")).to_have_count(0)
+        assert find_buttons(card) == places[0]

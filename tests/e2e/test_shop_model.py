@@ -118,7 +118,7 @@ def test_a_models_proposal_is_approved_on_the_phone_and_verified(night, axe):
     expect(page.locator(".option")).to_contain_text("The diagnosis agent objects")
     assert (axe(page), events("action.requested")) == ([], [])
     approve.click()
-    expect(page.locator("#approved")).to_contain_text("ana approved this fix")
+    expect(page.locator("#approved")).to_contain_text("ana approved")
     page.get_by_role("link", name="Follow the fix").click()
     expect(page).to_have_url(f"{night.server.url}/ops/incidents/{incident}")
     expect(page.locator("#cause")).to_contain_text(TITLE)

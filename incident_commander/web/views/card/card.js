@@ -1,4 +1,4 @@
-// Applies the reader's theme and time zone to the card, and sends an approval to the API.
+// Applies the reader's theme and time zone to the card, keeps the card current, and sends an approval to the API.
 const theme = localStorage.getItem("theme");
 if (theme === "dark" || theme === "light") document.documentElement.classList.add(theme);
 
@@ -18,12 +18,116 @@ function showLocally(time) {
   time.textContent = moment.toLocaleString("en-GB", { ...day, ...zone, ...clock }).replace(/ GMT(?=[+-])/, " UTC");
 }
 
+// The next request waits for the last answer, so that open cards cannot overload a busy server.
+const REFRESH_MS = 4000;
+const TIMEOUT_MS = 15000;
+// How long a button ignores taps after it has appeared, and how long new text is shown before a tap acknowledges it.
+const NOTICE_MS = 1000;
+const shownMarkup = new Map();
+let timer;
+let isRefreshing = false;
+
+function refreshAfter(delay) {
+  clearTimeout(timer);
+  if (document.getElementById("news")) timer = setTimeout(refresh, delay);
+}
+
+async function refresh() {
+  if (document.hidden || isRefreshing) return;
+  isRefreshing = true;
+  const request = document.getElementById("request");
+  try {
+    const options = { cache: "no-store", signal: AbortSignal.timeout?.(TIMEOUT_MS) };
+    const response = await fetch(location.pathname + (request ? "?review=true" : ""), options);
+    if ([403, 404].includes(response.status)) return warn("This link no longer works, so the card is not updated.");
+    const fresh = new DOMParser().parseFromString(await response.text(), "text/html");
+    if (!fresh.getElementById("news")) throw new Error(`The answer (${response.status}) is not a card.`);
+    warn("");
+    if (!request) showCard(fresh);
+    else if (request.isConnected) checkRequest(request, fresh);
+  } catch (error) {
+    console.warn(error);
+    warn("The server is not answering, so this card may be out of date.");
+  } finally {
+    isRefreshing = false;
+  }
+  refreshAfter(REFRESH_MS);
+}
+
+function warn(sentence) {
+  const warning = document.getElementById("stale");
+  warning.hidden = !sentence;
+  warning.textContent = sentence;
+}
+
+// The text of a request never changes while a person reads it.
+function checkRequest(request, fresh) {
+  for (const button of request.querySelectorAll("button[data-plan]")) {
+    if (fresh.querySelector(`button[data-plan="${button.dataset.plan}"]`)) continue;
+    button.disabled = true;
+    warn("This request is no longer open. Reload the page to see what happened.");
+  }
+}
+
+function showCard(fresh) {
+  document.querySelector("main").dataset.severity = fresh.querySelector("main").dataset.severity;
+  const changed = [...fresh.querySelectorAll(".live")].filter((part) => shownMarkup.get(part.id) !== part.innerHTML);
+  for (const part of changed) {
+    const shown = document.getElementById(part.id);
+    shownMarkup.set(part.id, part.innerHTML);
+    if (shown.querySelector("details[open]")) part.querySelector("details")?.setAttribute("open", "");
+    part.querySelectorAll("time").forEach(showLocally);
+    shown.replaceChildren(...part.childNodes);
+  }
+  showChoices([...fresh.querySelectorAll("[data-choice]")], changed.length > 0);
+}
+
+// A button keeps its place, its size and its meaning. One that no longer applies is disabled, and a new one gets a new row.
+function showChoices(offered, hasNews) {
+  const unused = new Map([...document.querySelectorAll("[data-choice]")].map((shown) => [shown.dataset.choice, shown]));
+  for (const shown of unused.values()) shown.style.height = shown.style.minHeight = `${shown.getBoundingClientRect().height}px`;
+  for (const choice of offered.reverse()) {
+    const shown = unused.get(choice.dataset.choice) ?? addChoice(choice);
+    const action = choice.form?.getAttribute("action");
+    unused.delete(choice.dataset.choice);
+    shown.className = choice.className;
+    setTimeout(() => {
+      if (action && (hasNews || shown.disabled)) shown.form.action = action;
+      setEnabled(shown, true);
+    }, NOTICE_MS);
+  }
+  for (const shown of unused.values()) {
+    shown.className = "secondary";
+    setEnabled(shown, false);
+  }
+}
+
+function addChoice(choice) {
+  setEnabled(choice, false);
+  document.getElementById("state").after(choice.form ?? choice);
+  return choice;
+}
+
+function setEnabled(choice, isEnabled) {
+  choice.disabled = !isEnabled;
+  choice.setAttribute("aria-disabled", !isEnabled);
+}
+
+function keepCurrent(bar) {
+  document.querySelectorAll(".live").forEach((part) => shownMarkup.set(part.id, part.innerHTML));
+  new ResizeObserver(() => document.body.style.setProperty("--bar", `${bar.offsetHeight}px`)).observe(bar);
+  document.addEventListener("visibilitychange", () => refreshAfter(0));
+  refreshAfter(REFRESH_MS);
+}
+
 function showApproval(sentence) {
   const done = document.getElementById("approved");
   document.getElementById("request").remove();
   done.hidden = false;
-  done.firstChild.textContent = sentence;
-  done.firstChild.focus();
+  done.querySelector(".callout").textContent = sentence;
+  done.querySelector(".callout").focus();
+  warn("");
+  refreshAfter(REFRESH_MS);
   history.replaceState(null, "", location.pathname); // A reload shows how far the fix is.
 }
 
@@ -45,6 +149,7 @@ async function approve({ currentTarget: button, detail }) {
 }
 
 addEventListener("DOMContentLoaded", () => {
+  document.querySelectorAll(".bar").forEach(keepCurrent);
   document.querySelectorAll("time").forEach(showLocally);
   document.querySelectorAll("button[data-plan]").forEach((button) => button.addEventListener("click", approve));
 });

@@ -12,11 +12,16 @@ from .content import MAX_NAMES, CardSummary
 
 @dataclass(frozen=True, slots=True)
 class CardChoice:
-    """A button that posts to the link, or a link to another page."""
+    """A button that posts to the link, or a link to another page.
+
+    Attributes:
+        key: Identifies a choice whose label varies, so that an open card does not offer it twice.
+    """
 
     label: str
     url: str
     method: Literal["get", "post"] = "get"
+    key: str = ""
 
 
 REVIEW_FIX = CardChoice("Review fix", "?review=true")
@@ -39,8 +44,8 @@ class AcknowledgementOffer:
 def build_incident_link(summary: CardSummary, incident_url: str) -> CardChoice:
     """Return the link to the incident's page. It opens the Investigate tab while the cause is unknown."""
     if summary.needs_investigation:
-        return CardChoice("Investigate", f"{incident_url}?tab=investigate")
-    return CardChoice("Open incident", incident_url)
+        return CardChoice("Investigate", f"{incident_url}?tab=investigate", key="incident")
+    return CardChoice("Open incident", incident_url, key="incident")
 
 
 def build_card_offer(
@@ -83,5 +88,5 @@ def build_card_offer(
         return AcknowledgementOffer(
             f"{share.holder} has acknowledged {what}.", (rest[0], take_over, *rest[1:]), is_done=True
         )
-    state = "The incident has changed because a new alert arrived. Acknowledge it again." if confirmed else others
+    state = "The incident has changed since you opened this card. Acknowledge it again." if confirmed else others
     return AcknowledgementOffer(state, (CardChoice(f"Acknowledge as {person}", own, "post"), *rest))

@@ -7,9 +7,11 @@ from datetime import datetime
 from incident_commander.alerts.grouping.titles import MAX_TITLE_LENGTH
 from incident_commander.core.alert import SEVERITIES, Alert
 from incident_commander.core.fixes.approval_options import list_shown_options
+from incident_commander.core.fixes.setbacks import find_unanswered_setback, get_setback_title
 from incident_commander.core.incident import Incident
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
+from incident_commander.core.story.obstacles import read_status_reason
 from incident_commander.core.story.sentences import describe_fix, find_cause_diagnosis
 from incident_commander.core.telemetry import Snapshot
 from incident_commander.core.texts import wording as text
@@ -43,6 +45,7 @@ class CardSummary:
         cause: The headline of the story's cause.
         basis: Who found the cause, and any disagreement.
         fix: How far the fix is, and what blocks it.
+        setback: How the fix has gone wrong and why, until somebody has acknowledged that.
         evidence: The log lines and measurements that the built-in checks quote.
         missing: What could not be read, if the cause is not known.
         needs_investigation: Whether the incident is open and neither the checks nor a model have found its cause.
@@ -65,6 +68,7 @@ class CardSummary:
     approval_refusal: str = ""
     basis: str = ""
     fix: str = ""
+    setback: str = ""
     evidence: tuple[str, ...] = ()
     missing: str = ""
     needs_investigation: bool = False
@@ -108,6 +112,9 @@ def summary_of_record(
         (title, remove_raw_labels(find_alert_text(record, worst_first)), step)
     )
     has_own_evidence = cause.found_by not in ("model", "person")
+    setback = find_unanswered_setback(record)
+    reason = read_status_reason(setback) if setback else ""
+    fix = story.fix.summary if story.fix.reason == reason else describe_fix(story)
     return CardSummary(
         severity=incident.severity,
         title=title,
@@ -118,7 +125,8 @@ def summary_of_record(
         evidence=list_quotations_beyond_alert(diagnosis) if has_own_evidence else (),
         missing="" if cause.is_known else describe_missing_data(diagnosis),
         handover=describe_assignment(record) if find_pending_assignee(record) else "",
-        fix=text.join_sentences(describe_fix(story), describe_hidden_details(options)),
+        setback=f"{get_setback_title(setback).capitalize()}. {reason}" if setback else "",
+        fix=text.join_sentences(fix, describe_hidden_details(options)),
         next_step=new_step or step,
         needs_approval=bool(options),
         needs_investigation=not story.is_over and not cause.is_known,

@@ -24,11 +24,19 @@ _BRAND = "Incident Commander"
 def render_card_page(summary: CardSummary, offer: AcknowledgementOffer) -> str:
     """Return the card. What a person needs in order to respond comes before the buttons, and the details follow."""
     symptom = f"<p>{escape(summary.symptom)}</p>" if summary.symptom else ""
-    content = render_card_heading(summary) + symptom + _cause(summary) + _step(summary)
+    setback = render_with_times(summary.setback, summary.began_at)
+    content = setback and f'<p class="callout" data-tone="bad">{setback}</p>'
+    content += symptom + _cause(summary) + _step(summary)
     content += render_card_warnings(summary.approval_refusal, summary.handover)
     if summary.escalates_at is not None:
         content += f'<p class="soft">{escape(summary.escalation)} at {_time(summary.escalates_at)}.</p>'
-    return render_card_document(summary.title, content + _footer(offer), summary.severity, _details(summary))
+    content = render_card_heading(summary) + render_live_content(content, offer)
+    return render_card_document(summary.title, content, summary.severity, _details(summary))
+
+
+def render_live_content(content: str, offer: AcknowledgementOffer) -> str:
+    """Return an incident's text and buttons in the form that the card's script keeps current."""
+    return f'<div class="live" id="news" aria-live="polite">{content}</div>{_footer(offer, "bar")}'
 
 
 def add_trial_mode_notice(page: str, trial: TrialMode | None) -> str:
@@ -61,8 +69,9 @@ def build_card_security_policy() -> str:
 
 def render_card_heading(summary: CardSummary) -> str:
     return (
+        '<div class="live" id="heading">'
         f'<p class="soft"><span class="severity">{summary.severity.capitalize()}</span> since '
-        f"{_time(summary.began_at)}</p><h1>{escape(summary.title)}</h1>"
+        f"{_time(summary.began_at)}</p><h1>{escape(summary.title)}</h1></div>"
     )
 
 
@@ -95,11 +104,11 @@ def _details(summary: CardSummary) -> str:
     return f'<aside aria-label="Details">{content}</aside>' if content else ""
 
 
-def _footer(offer: AcknowledgementOffer) -> str:
+def _footer(offer: AcknowledgementOffer, style: str = "") -> str:
     tone = "good" if offer.is_done else "warn"
     state = f'<p role="status" class="callout" data-tone="{tone}">{escape(offer.state)}</p>' if offer.state else ""
     choices = (render_card_choice(each, is_primary=place == 0) for place, each in enumerate(offer.choices))
-    return f"<footer>{state}{render_card_buttons(*choices)}</footer>"
+    return f'<footer class="{style}"><div class="live" id="state">{state}</div>{render_card_buttons(*choices)}</footer>'
 
 
 def _plot(chart: ChartView) -> str:
@@ -119,9 +128,10 @@ def _plot(chart: ChartView) -> str:
 
 def render_card_choice(choice: CardChoice, *, is_primary: bool) -> str:
     style, url, label = "primary" if is_primary else "secondary", escape(choice.url), escape(choice.label)
+    identity = f'data-choice="{escape(choice.key) or label}"'
     if choice.method == "post":
-        return f'<form method="post" action="{url}"><button class="{style}">{label}</button></form>'
-    return f'<a class="{style}" href="{url}">{label}</a>'
+        return f'<form method="post" action="{url}"><button {identity} class="{style}">{label}</button></form>'
+    return f'<a {identity} class="{style}" href="{url}">{label}</a>'
 
 
 def render_card_buttons(*buttons: str) -> str:
@@ -153,8 +163,10 @@ def render_card_document(title: str, content: str, severity: str = "", details: 
     density = "dense" if characters > _MAX_ROOMY_CHARACTERS else "roomy"
     return (
         f'<!doctype html><html lang="en"><head>{_head()}<title>{escape(title)} · {_BRAND}</title></head><body>'
-        f'<header><img src="{_logo()}" alt="">{_BRAND}</header>'
-        f'<main class="{density}" data-severity="{severity}">{content}</main>{details}</body></html>'
+        f'<header><img src="{_logo()}" alt="">{_BRAND}'
+        '<p id="stale" role="alert" class="callout" data-tone="warn" hidden></p></header>'
+        f'<main class="{density}" data-severity="{severity}">{content}</main>'
+        f'<div class="live" id="details">{details}</div></body></html>'
     )
 
 

@@ -9,7 +9,7 @@ from incident_commander.core.texts.wording import format_count, join_sentences
 
 from ..incident.file_diffs import DiffRow, DiffView
 from ..operator import ApprovalRow, split_approval_warnings
-from .choices import CardChoice
+from .choices import AcknowledgementOffer, CardChoice
 from .content import CardSummary
 from .html import (
     render_card_buttons,
@@ -17,6 +17,7 @@ from .html import (
     render_card_document,
     render_card_heading,
     render_card_warnings,
+    render_live_content,
     render_with_times,
 )
 
@@ -46,17 +47,26 @@ def render_approval_page(
         CardChoice("Deny or change the fix" if may_change else "Deny the fix", incident_url), is_primary=False
     )
     above = render_card_heading(summary) + render_card_warnings(summary.approval_refusal)
-    request = render_request(content, (*buttons, other), CardChoice("Follow the fix", incident_url))
+    onward = CardChoice("Follow the fix", incident_url, key="incident")
+    request = render_request(content, (*buttons, other), onward, is_live=True)
     return render_card_document(summary.title, above + request, summary.severity)
 
 
-def render_request(content: str, buttons: Sequence[str], onward: CardChoice) -> str:
-    """Return a request with its buttons, and the confirmation that the card's script shows in its place."""
+def render_request(content: str, buttons: Sequence[str], onward: CardChoice, *, is_live: bool = False) -> str:
+    """Return a request with its buttons, and the confirmation that the card's script shows in its place.
+
+    Args:
+        is_live: Whether the confirmation then turns into the incident's card, which follows the fix.
+    """
     refusal = '<p id="refusal" role="alert" class="callout" data-tone="bad" hidden></p>'
-    link = render_card_buttons(render_card_choice(onward, is_primary=True))
+    confirmation = '<p class="callout" data-tone="good" tabindex="-1"></p>'
+    if is_live:
+        confirmation = render_live_content(confirmation, AcknowledgementOffer("", (onward,)))
+    else:
+        confirmation += render_card_buttons(render_card_choice(onward, is_primary=True))
     return (
         f'<div id="request">{content}{refusal}{render_card_buttons(*buttons)}</div>'
-        f'<div id="approved" hidden><p class="callout" data-tone="good" tabindex="-1"></p>{link}</div>'
+        f'<div id="approved" hidden>{confirmation}</div>'
     )
 
 
