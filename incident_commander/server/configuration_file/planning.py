@@ -14,6 +14,7 @@ from .merging import ContentComparison, ContentMerger, explain_single_brackets
 from .parts.part import ConfigurationDraft, TableChange, TableInEffect, TablePart
 from .parts.settings import describe_precedence
 from .references import SecretMasker, is_secret_value, replace_references
+from .stale_values import StaleValueFilter
 from .written_file import WrittenFile
 
 MAX_LISTED_KEPT = 10
@@ -37,6 +38,7 @@ class FilePlanner:
     folder: Path | None
     masker: SecretMasker
     draft: ConfigurationDraft
+    stale_values: StaleValueFilter
     changes: dict[str, TableChange] = field(default_factory=dict)
     lines: list[str] = field(default_factory=list)
     references: dict[str, dict[str, str]] = field(default_factory=dict)
@@ -56,6 +58,7 @@ class FilePlanner:
         if self._kept:
             kept = format_shortened_list(self._kept, MAX_LISTED_KEPT)
             yield f"These are kept although the file omits them: {kept}. To delete them, use --prune."
+        yield from self.stale_values.notes
         for change in self.changes.values():
             yield from change.notes
 
@@ -87,12 +90,13 @@ class FilePlanner:
 
     def _validate(self, part: TablePart, before: TableInEffect, written: Content, merged: Content) -> Content:
         """Add the table's change to the plan if there is one, and return the table's new content."""
+        keys = merged if self.request.prune else written
         if merged == before.content and not before.is_unconfirmed:
-            return merged
+            return self.stale_values.filter(part, before.content, merged, keys)
         if self.folder is None:
             sent = {(list_keys(path), text) for path, text in walk_table_texts(part.name, written)} - self._unsent
             require_safe_from_api(part.name, before.content, merged, sent)
-        after = part.normalise(before, merged, self.draft)
+        after = self.stale_values.filter(part, before.content, part.normalise(before, merged, self.draft), keys)
         if after != before.content or before.is_unconfirmed:
             if before.setting:
                 raise BadContent((part.name,), describe_precedence(before.setting))

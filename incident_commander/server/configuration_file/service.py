@@ -32,6 +32,7 @@ from .parts.settings import SettingsPart
 from .planning import FilePlanner
 from .references import WRITTEN_REFERENCES, SecretMasker
 from .schema import build_configuration_schema
+from .stale_values import StaleValueFilter
 from .tables import TABLES
 from .written_file import WrittenFile
 
@@ -101,7 +102,7 @@ class ConfigurationFile:
             if not request.dry_run:
                 raise ConfigurationForbidden(refusal)
             result = result.updated({"notes": (*result.notes, refusal)})
-        return await self._store(who.name, tables, planner, result)
+        return result if refusal else await self._store(who.name, tables, planner, result)
 
     async def _read(self, unit: Unit, names: Iterable[str]) -> tuple[dict[TablePart, TableInEffect], SecretMasker]:
         database = self.installation.database
@@ -122,6 +123,7 @@ class ConfigurationFile:
         await self.refresh()
         async with database.read() as unit:
             tables, masker = await self._read(unit, [name for name in TABLES if name in file.tables])
+            stale_values = await StaleValueFilter.load(unit, request.file_name, tables)
             sections = await read_sections(database, unit)
             templates = (await TemplatesPart(self.installation).read(unit)).content if "accounts" in file.tables else {}
         draft = ConfigurationDraft(
@@ -130,7 +132,7 @@ class ConfigurationFile:
         revision = await asyncio.to_thread(_compute_revision, tables, database.seal if folder is None else None)
         if request.revision not in ("", revision):
             raise ConfigurationOutdated
-        planner = FilePlanner(file, request, folder, masker, draft)
+        planner = FilePlanner(file, request, folder, masker, draft, stale_values)
         await asyncio.to_thread(planner.plan, tables)
         warnings: list[str] = []
         for change in planner.changes.values():
@@ -147,7 +149,7 @@ class ConfigurationFile:
     async def _store(
         self, by: str, tables: dict[TablePart, TableInEffect], planner: FilePlanner, result: ConfigurationResult
     ) -> ConfigurationResult:
-        if planner.request.dry_run or not result.changes:
+        if planner.request.dry_run or not (result.changes or planner.stale_values.written):
             return result
         if result.warnings and not planner.request.revision:
             raise NotSaved(f"{' '.join(result.warnings)} To confirm this, send the revision that a dry run returns.")
@@ -160,6 +162,9 @@ class ConfigurationFile:
                     raise ConfigurationOutdated
             for change in planner.changes.values():
                 await change.write(unit)
+            await planner.stale_values.remember(unit)
+            if not result.changes:
+                return result
             values = EncryptedValues(database, unit)
             await values.put(WRITTEN_REFERENCES, (await values.get(WRITTEN_REFERENCES) or {}) | planner.references)
             await self.editor.record(unit, by, summary, widens=result.widens)

@@ -44,6 +44,18 @@ def test_an_export_with_its_secrets_rebuilds_an_installation_in_an_empty_folder(
     assert run(new, "config", "apply", "ic.toml").stdout == "No changes.\n"
 
 
+def test_a_file_raises_lowered_trust_only_after_it_has_been_edited(tmp_path: Path):
+    def apply(level):
+        (tmp_path / "ic.toml").write_text(f'[trust]\nscale_out = "{level}"')
+        return run(tmp_path, "config", "apply", "ic.toml", "--yes").stdout
+
+    assert "Applied 1 change" in apply("auto")
+    assert run(tmp_path, "trust", "set", "scale_out", "advise", "--reason", "it did harm").returncode == 0
+    assert 'trust.scale_out = "auto" is not applied' in apply("auto")
+    assert apply("advise") == "No changes.\n"
+    assert "Applied 1 change" in apply("auto")
+
+
 def test_a_kill_before_the_commit_changes_nothing(tmp_path: Path, home):
     variables = {"IC_DATABASE_URL": home.url, "IC_SECRET_KEY": "a-made-up-key-of-at-least-32-characters"}
     (tmp_path / "first.toml").write_text(PEOPLE)

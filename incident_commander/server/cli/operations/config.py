@@ -8,6 +8,7 @@ from typing import Annotated
 import typer
 
 from incident_commander.core.configuration.applying import ConfigurationRequest, ConfigurationResult
+from incident_commander.core.configuration.installed import read_installed_settings
 from incident_commander.core.configuration.secret_key import read_secrets_manager
 from incident_commander.core.entries import NotSaved
 from incident_commander.core.files.env_file import read_env_file
@@ -23,7 +24,7 @@ from incident_commander.server.configuration_file.written_file import WrittenFil
 
 from ..installed import is_interactive, resolve_person_name
 from ..options import By
-from .config_targets import LocalTarget, ServerTarget
+from .config_targets import LocalTarget, ServerTarget, has_installation
 
 _NOT_CHANGED = "Nothing was changed"
 
@@ -86,11 +87,14 @@ def apply_configuration(
         target = ServerTarget(server, name) if server else LocalTarget(name, folder)
         plan = target.apply(request.updated({"dry_run": True}))
         _print_plan(plan)
+        confirmed = request.updated({"revision": plan.revision})
+        if not (plan.changes or dry_run) and (server or has_installation(read_installed_settings())):
+            target.apply(confirmed)  # The installation remembers the file's values, so that it recognises a later edit.
         if not plan.changes or dry_run:
             typer.echo("This was a dry run, so nothing was changed." if plan.changes else "No changes.")
             return
         _confirm(plan, yes=yes)
-        result = target.apply(request.updated({"revision": plan.revision}))
+        result = target.apply(confirmed)
     typer.echo(f"Applied {format_count(len(result.changes), 'change')}.")
 
 

@@ -107,11 +107,16 @@ class ServerTarget:
         return f"Check that {self.url} is the address of Incident Commander 0.6 or later."
 
 
+def has_installation(settings: Settings) -> bool:
+    """Return whether the database of these settings has been created."""
+    return has_database(settings) and has_schema(settings.resolved_database_url())
+
+
 def _use_installation(work: Callable[["ConfigurationFile"], Awaitable[T]], *, creates: bool) -> T:
     """Call `work` with the installation. If there is none and none is to be created, an empty one stands in."""
     settings = read_installed_settings()
     try:
-        if has_database(settings) and has_schema(settings.resolved_database_url()):
+        if has_installation(settings):
             return asyncio.run(_open(settings, settings, work))
         if not creates:
             place = "the database" if settings.database_url else settings.data_dir.resolve()

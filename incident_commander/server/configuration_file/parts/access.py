@@ -5,6 +5,7 @@ from typing import get_args
 from incident_commander.core.access.accounts import Accounts, BadAccount, validate_account_name
 from incident_commander.core.access.rights import BadRole, parse_roles
 from incident_commander.core.entries import NotSaved
+from incident_commander.core.fixes.operator import TrustChange
 from incident_commander.core.fixes.plan import TRUST_LEVELS, ActionName
 from incident_commander.core.store import Unit
 from incident_commander.core.texts.messages import format_shortened_list
@@ -15,7 +16,15 @@ from incident_commander.oncall.personal.templates import ChannelTemplate
 
 from ..documents import BadContent, Content
 from ..tables import AccountEntry
-from .part import ConfigurationDraft, TableChange, TableInEffect, TablePart
+from .part import (
+    MAX_FORMER_VALUES,
+    ConfigurationDraft,
+    FormerValue,
+    OverridablePart,
+    TableChange,
+    TableInEffect,
+    TablePart,
+)
 
 _REVOKED = {"revoked": True}
 
@@ -81,10 +90,11 @@ class AccountsPart(TablePart):
         return TableChange(write, widens=bool(active), notes=notes, warnings=warnings)
 
 
-class TrustPart(TablePart):
+class TrustPart(OverridablePart):
     """The trust levels in real incidents. A level that is pruned returns to its default."""
 
     name = "trust"
+    remedy = "To use the file's level, set it with `incident-commander trust set`."
 
     async def read(self, unit: Unit) -> TableInEffect:
         ladder = self.installation.ladder
@@ -95,9 +105,23 @@ class TrustPart(TablePart):
         ladder = self.installation.ladder
         return {action: ladder.get_default_level(action, "live") for action in before.content} | written
 
+    def normalise(self, before: TableInEffect, content: Content, draft: ConfigurationDraft) -> Content:
+        return self.validate(content)
+
+    def rank(self, content: Content) -> dict[str, float]:
+        return {action: TRUST_LEVELS.index(level) for action, level in content.items()}
+
+    async def list_former_values(self, unit: Unit) -> list[FormerValue]:
+        values = []
+        for event in await unit.ledger.recent("trust.changed", MAX_FORMER_VALUES, containing='"live"'):
+            change = TrustChange.model_validate(event.payload)
+            if change.world == "live":
+                values.append(FormerValue(change.action, TRUST_LEVELS.index(change.before), event.sequence))
+        return values
+
     def prepare(self, before: TableInEffect, content: Content, draft: ConfigurationDraft) -> TableChange:
         ladder, old = self.installation.ladder, before.content
-        changed = {action: level for action, level in self.validate(content).items() if level != old[action]}
+        changed = {action: level for action, level in content.items() if level != old[action]}
         for action, level in changed.items():
             try:
                 ladder.require_possible_level(action, level)

@@ -37,7 +37,15 @@ from incident_commander.web.setup.saved import SavedChannel, SavedValues
 
 from ..documents import BadContent, Content
 from ..tables import load_table_adapter
-from .part import ConfigurationDraft, TableChange, TableInEffect, TablePart
+from .part import (
+    MAX_FORMER_VALUES,
+    ConfigurationDraft,
+    FormerValue,
+    OverridablePart,
+    TableChange,
+    TableInEffect,
+    TablePart,
+)
 from .settings import read_setup_values
 
 
@@ -178,10 +186,11 @@ def _warn_of_shared_names(before: Content, after: Content) -> list[str]:
     ]
 
 
-class TrialModePart(TablePart):
+class TrialModePart(OverridablePart):
     """The end of trial mode. The table is empty while trial mode is off."""
 
     name = "trial_mode"
+    remedy = "Remove it from the file, or write another time to start or change trial mode."
 
     async def read(self, unit: Unit) -> TableInEffect:
         trial = await load_active_trial_mode(unit, self.database.now())
@@ -190,6 +199,18 @@ class TrialModePart(TablePart):
     def normalise(self, before: TableInEffect, content: Content, draft: ConfigurationDraft) -> Content:
         ends_at = self.validate(content).ends_at if content else None
         return {"ends_at": ends_at} if ends_at and ends_at > self.database.now() else {}
+
+    def rank(self, content: Content) -> dict[str, float]:
+        # A program that formats the file may drop the fractions of a second.
+        return {key: int(ends_at.timestamp()) for key, ends_at in content.items()}
+
+    async def list_former_values(self, unit: Unit) -> list[FormerValue]:
+        starts = await unit.ledger.recent("trial_mode.started", MAX_FORMER_VALUES)
+        changes = await unit.ledger.recent("trial_mode.changed", MAX_FORMER_VALUES)
+        return [
+            FormerValue("ends_at", int(TrialMode.model_validate(event.payload).ends_at.timestamp()), event.sequence)
+            for event in (*starts, *changes)
+        ]
 
     def prepare(self, before: TableInEffect, content: Content, draft: ConfigurationDraft) -> TableChange:
         switch = TrialModeSwitch(self.database, self.installation.notifications)

@@ -3,7 +3,7 @@
 from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, NamedTuple
 
 from pydantic import ValidationError
 
@@ -21,6 +21,8 @@ from ..tables import load_table_adapter
 
 MAX_HINT_CHARACTERS = 400
 """A longer list of allowed keys would hide the mistake."""
+MAX_FORMER_VALUES = 10_000
+"""How many events of one kind are searched for a table's former values. That covers years of fixes."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,3 +116,29 @@ class TablePart(ABC):
                 hint = suggest_similar_word(str(path[-1]), known)
                 problem += hint if len(hint) < MAX_HINT_CHARACTERS else ""
             raise BadContent(path, problem) from None
+
+
+class FormerValue(NamedTuple):
+    """The rank that a key has had, with the sequence number of the event that says so."""
+
+    key: str
+    rank: float
+    sequence: int
+
+
+class OverridablePart(TablePart):
+    """A table whose values people and failures also change for safety, which an unchanged file must not reverse.
+
+    Attributes:
+        remedy: A sentence that says how to get a value that was not applied.
+    """
+
+    remedy: str
+
+    @abstractmethod
+    def rank(self, content: Content) -> dict[str, float]:
+        """Return a number for each value of normalised content. The safest is 0, as is that of a missing value."""
+
+    @abstractmethod
+    async def list_former_values(self, unit: Unit) -> list[FormerValue]:
+        """Return the values that the table has had, according to the ledger."""
