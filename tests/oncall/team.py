@@ -16,6 +16,7 @@ from incident_commander.core.oncall.message_text import MessageText
 from incident_commander.core.store import Database
 from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.core.store.responders import load_responder_requests
+from incident_commander.incidents.fixing.approvals import acknowledge_for_approver
 from incident_commander.incidents.people.assignment import (
     acknowledge_own_share,
     record_acknowledgement,
@@ -156,6 +157,13 @@ class Team:
 
     async def acknowledge_within_role(self, key, responder):
         await acknowledge_own_share(self.database, self.notifications.routing, (await self.incident(key)).id, responder)
+        return await self.settle()
+
+    async def approve_with_token(self, key, by):
+        """Do what the approval of a fix does to paging."""
+        routing = self.notifications.routing
+        approver = Responder(by, routing.channels_of(by), uses_token=True)
+        await acknowledge_for_approver(self.database, routing, await self.incident(key), approver)
         return await self.settle()
 
     async def give_roles(self, **roles):

@@ -16,6 +16,7 @@ from .invariants.checks import Checks
 from .invariants.declarations import Declarations
 from .invariants.expiries import Expiries
 from .invariants.late_refusals import LateRefusals
+from .invariants.next_page import NEXT_PAGE_CASES, NextPage
 from .invariants.responders import Responders
 from .invariants.step_options import CREW, STEP_CASES, StepOptions
 from .invariants.trial_mode import TrialMode
@@ -131,3 +132,14 @@ def test_steps_that_wait_or_take_turns_page_exactly_when_they_should():
 @pytest.mark.timeout(3600)
 def test_steps_that_wait_or_take_turns_do_so_over_many_histories():
     assert STEP_CASES - check_histories(150, StepOptions).keys() == set()
+
+
+@pytest.mark.usefixtures("long_computation")
+def test_a_critical_alert_always_has_a_next_page():
+    check_histories(5, NextPage)
+
+
+@pytest.mark.usefixtures("fuzz_run")
+@pytest.mark.timeout(3600)
+def test_a_critical_alert_has_a_next_page_over_many_histories():
+    assert NEXT_PAGE_CASES - check_histories(200, NextPage).keys() == set()

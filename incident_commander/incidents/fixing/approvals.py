@@ -168,7 +168,7 @@ class Approvals:
         """Deliver a person's answer durably. A duplicate answer has no effect, even if another person sends it.
 
         `shown` is the `disagreement_key` of the request that the person saw. None stands for the current request.
-        An approval also acknowledges the part of the incident that belongs to `responder`, unless somebody has done so.
+        A person's approval also acknowledges the part that belongs to `responder`, unless somebody has done so.
         An approval of a model's proposal never covers a class. `may_answer_proposal` is False if the answer comes
         from a Slack channel in which everybody can press the buttons. `steps` is the number of steps that a program
         knows the plan to have. It is None if the person answers on a page or message that shows them all.
@@ -210,7 +210,7 @@ class Approvals:
         else:
             await self._answer_proposal(record, option.proposal, given)
         if answer == "approved" and responder is not None:
-            await self._acknowledge(record.incident, responder)
+            await acknowledge_for_approver(self._database, self._routing, record.incident, responder)
 
     async def _record_approval(self, incident_id: IncidentId, option: ApprovalOption, given: ApprovalAnswer) -> None:
         """Show a delivered approval at once, even if its workflow is not running. That stores the same event."""
@@ -252,16 +252,6 @@ class Approvals:
     def _explain_block(self, incident: Incident) -> str:
         return text.add_full_stop(self._why_blocked()) if incident.traits.world == "live" else ""
 
-    async def _acknowledge(self, incident: Incident, responder: Responder) -> None:
-        services = responder.services
-        may_respond = services is None or any(name.lower() in services for name in incident.established_services)
-        if not incident.traits.staffed or not may_respond:
-            return
-        share, name = await load_responder_share(self._database, self._routing, incident.id, responder), responder.name
-        if not share.holder:
-            with suppress(NotPossible):  # the incident has ended in the meantime
-                await record_acknowledgement(self._database, incident.id, name, name, "approved the fix", share=share)
-
     async def _pending(self, unit: Unit, incident: Incident) -> PendingApproval | None:
         if await unit.practice.is_quiet(incident.practice_run):
             return None  # the simulated operator answers it
@@ -279,6 +269,20 @@ class Approvals:
         with limit_logs_to(None):
             whole = await self._pending(unit, incident)
         return asked.updated({"disagreement_key": whole.disagreement_key}) if whole else asked
+
+
+async def acknowledge_for_approver(
+    database: Database, routing: Routing, incident: Incident, approver: Responder
+) -> None:
+    """Acknowledge an approver's part of an incident. A program would not notice a failure, so its approval does not."""
+    services, name = approver.services, approver.name
+    may_respond = services is None or any(service.lower() in services for service in incident.established_services)
+    if not incident.traits.staffed or not may_respond or approver.is_program:
+        return
+    share = await load_responder_share(database, routing, incident.id, approver)
+    if not share.holder:
+        with suppress(NotPossible):  # the incident has ended in the meantime
+            await record_acknowledgement(database, incident.id, name, name, "approved the fix", share=share)
 
 
 def _check_answerable(

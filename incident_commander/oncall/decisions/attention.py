@@ -32,6 +32,7 @@ class RouteAlerts:
         handover: The handover of these alerts, if nobody has acknowledged it yet.
         page_again_after: How long an acknowledgement of the active episodes lasts, or None if it does not expire.
         expired: The last acknowledgement that would cover each episode, if it had not expired.
+        own_routes: Each active episode with its route. Routes that share a key can differ in waits and repetitions.
     """
 
     route: Route
@@ -42,10 +43,12 @@ class RouteAlerts:
     handover: Assignment | None = None
     page_again_after: timedelta | None = None
     expired: dict[FiringEpisode, Acknowledgement] = field(default_factory=dict)
+    own_routes: list[tuple[FiringEpisode, Route]] = field(default_factory=list)
 
     def add_active(self, episode: FiringEpisode, route: Route) -> None:
         """Add an episode that fires on one of the routes that share this key. Their shortest expiry applies."""
         self.active.append(episode)
+        self.own_routes.append((episode, route))
         pages = not route.mutes and route.is_notified_at(episode.condition.severity)
         if pages and route.page_again_after_minutes is not None:
             after = timedelta(minutes=route.page_again_after_minutes)
@@ -75,6 +78,13 @@ class RouteAlerts:
         """The active episodes that an acknowledgement covers."""
         unseen = set(self.unseen)
         return [episode for episode in self.active if episode not in unseen]
+
+    @property
+    def unanswered_routes(self) -> list[Route]:
+        """The routes of the alerts that need attention, or else `route`."""
+        waiting = {episode for episode in self.unseen if self.route.is_notified_at(episode.condition.severity)}
+        routes = {id(route): route for episode, route in self.own_routes if episode in waiting}
+        return list(routes.values()) or [self.route]
 
     @property
     def is_muted(self) -> bool:

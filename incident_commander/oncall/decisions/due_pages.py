@@ -10,6 +10,7 @@ from incident_commander.core.oncall.notification import Escalation, IncidentEsca
 
 from ..routes.directory import list_channels
 from ..routes.routing import Routing, list_first_channels
+from ..steps.reminders import REMINDER
 from ..steps.turns import LastTurns
 from .attention import (
     RouteAlerts,
@@ -23,7 +24,7 @@ from .attention import (
     list_new_expiries,
     wakes_somebody,
 )
-from .fallback import FALLBACK
+from .fallback import FALLBACK, get_route_key
 from .history import Condition, PagingHistory
 from .paging_plan import PagingPlan
 from .responders import AskedResponders, compute_responder_progress
@@ -40,6 +41,7 @@ def compute_paging_plan(
     *,
     in_trial_mode: bool = False,
     last_turns: LastTurns | None = None,
+    sends_reminders: bool = True,
 ) -> PagingPlan:
     """Compute who should have been paged about a real incident by `now`.
 
@@ -51,11 +53,18 @@ def compute_paging_plan(
         known: What was sent so far, with the time at which each page was delivered or failed.
         silences: The active silences.
         last_turns: Who had the last turn in each step. It affects only the pages that have not been queued yet.
+        sends_reminders: Whether the earlier steps repeat while a step waits. A prediction can skip that.
     """
     silences = [silence for silence in silences if silence.applies_to(incident)]
     stored = (known.paged if known else None) or IncidentEscalations()
     before = stored.only_routes()
-    plan = PagingPlan(before, incident.taken_by, in_trial_mode=in_trial_mode, last_turns=last_turns or {})
+    plan = PagingPlan(
+        before,
+        incident.taken_by,
+        in_trial_mode=in_trial_mode,
+        last_turns=last_turns or {},
+        sends_reminders=sends_reminders,
+    )
     routes, quiet = (
         _group_alerts_by_route(incident, history, routing, silences, now, plan)
         if incident.ended_at is None
@@ -63,7 +72,7 @@ def compute_paging_plan(
     )
     escalations = list_running_escalations(before, routes, quiet, now)
     for key, routed in sorted(routes.items(), key=lambda item: compute_episode_sort_key(item[1].lead)):
-        running = {name: escalations.pop(name) for name in (key, FALLBACK + key) if name in escalations}
+        running = {name: escalations.pop(name) for name in (key, FALLBACK + key, REMINDER + key) if name in escalations}
         escalations |= add_route_pages(plan, incident, history, known, routing, routed, running, now)
     plan.unanswered_channels = _unanswered_channels(escalations, routes)
     if _has_changed(before, escalations, routes) or (known is not None and known.paged is None):
@@ -148,7 +157,7 @@ def _channels_of_holders(routes: Collection[RouteAlerts], routing: Routing) -> t
 
 def _unanswered_channels(escalations: Mapping[str, Escalation], routes: Mapping[str, RouteAlerts]) -> set[str]:
     unanswered = {key for key, routed in routes.items() if routed.unseen}
-    waiting = (escalation for key, escalation in escalations.items() if key.removeprefix(FALLBACK) in unanswered)
+    waiting = (escalation for key, escalation in escalations.items() if get_route_key(key) in unanswered)
     return set(list_channels(waiting))
 
 

@@ -81,6 +81,7 @@ def walk_escalation_chain(
         if number > first and number % size == 0:
             due = _round_due_at(progress, chain, pages, wait, completed_rounds=number // size, urgent=urgent)
             ready_at = ready_at and due
+            options = []  # a last step without recipients must not hold the next round
         step = _step_at(chain, number, first)
         options += chain.options[number % size :][:1]
         hold = _find_hold(chain, options, ready_at, wait, now)
@@ -93,13 +94,31 @@ def walk_escalation_chain(
         wait = chain.waits[number % size]
         due = _next_step_at(step, sent, wait, now, urgent=urgent, asked_at=asked_at)
         due = _keep_exact_time(chain, due, sent.values(), wait) if urgent else due
-        ready_at, options = _find_ready_time(step, sent, wait), []
+        ready_at, options = _find_ready_time(step, sent, wait, chain.steps[number % size + 1 :]), []
     return progress
 
 
-def _find_ready_time(step: Step, sent: Mapping[str, QueuedPage], wait: timedelta) -> datetime | None:
-    """Return when the wait after a step ends, or None if it has reached nobody or somebody has asked to escalate."""
-    if "escalated" in _outcomes(list_channels(step), sent):
+def is_last_step_missed(chain: Chain, pages: Sequence[QueuedPage]) -> bool:
+    """Return whether the pages of one round include the last step with recipients, and no answer to it is expected."""
+    last = max((index for index, step in enumerate(chain.steps) if step), default=0)
+    sent = {page.channel: page for page in pages if page.step % len(chain.steps) == last}
+    return _is_missed(_build_repeat_step(chain.steps[last]), sent)
+
+
+def _is_missed(step: Step, sent: Mapping[str, QueuedPage]) -> bool:
+    """Return whether a step has reached nobody, or its people have missed their last page or asked to escalate."""
+    channels = list(itertools.chain.from_iterable(_decisive(step)))
+    return bool(channels) and (_has_every_channel_failed(channels, sent) or _is_given_up(step, sent))
+
+
+def _find_ready_time(
+    step: Step, sent: Mapping[str, QueuedPage], wait: timedelta, later_steps: Sequence[Step]
+) -> datetime | None:
+    """Return when the wait after a step ends, or None if it has reached nobody or somebody has asked to escalate.
+
+    A missed call does not lift the first step's hold in the next round, or it would be repeated outside its hours.
+    """
+    if "escalated" in _outcomes(list_channels(step), sent) or (any(later_steps) and _is_missed(step, sent)):
         return None
     arrived = {name: page for name, page in sent.items() if not page.has_failed}
     delivered = _delivered_at(itertools.chain.from_iterable(_decisive(step)), arrived)

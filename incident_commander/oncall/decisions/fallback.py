@@ -8,12 +8,18 @@ from incident_commander.core.oncall.notification import QueuedPage
 from ..routes.directory import Recipient, list_channels
 from ..routes.route import Route
 from ..routes.routing import Chain, RouteCriteria, Routing, Step
+from ..steps.reminders import REMINDER
 from .escalation import walk_escalation_chain
 
 FALLBACK = "fallback "
 """The prefix of the key of a route's fallback escalation. The route's own key follows."""
 RETRIES_FIRST = timedelta(seconds=20)
 """How long a failed page is retried before it counts as lost, so that one failed request wakes nobody else."""
+
+
+def get_route_key(escalation_key: str) -> str:
+    """Return the key of the route that an escalation belongs to, even if it is the route's fallback or reminders."""
+    return escalation_key.removeprefix(FALLBACK).removeprefix(REMINDER)
 
 
 def find_needed_channels(routing: Routing, route: Route, chain: Chain, now: datetime) -> set[str]:

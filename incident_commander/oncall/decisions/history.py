@@ -21,7 +21,7 @@ from incident_commander.core.reason_codes import read_coded_reason
 from incident_commander.core.store.repositories.paging import PagingEvent
 from incident_commander.core.texts.fault_texts import format_cause_label
 
-from ..steps.receipts import AlertReceipts, read_group_receipt
+from ..steps.receipts import SAME_OUTAGE_WITHIN, AlertReceipts, read_group_receipt
 from .conditions import Condition as Condition
 from .conditions import ConditionFactory
 from .responsibility import Acknowledgement, Assignment, Responsibility, Scope
@@ -121,6 +121,7 @@ class PagingHistory:
     _diagnosed_cause: Hypothesis | None = None
     _investigation: ModelInvestigation | None = None
     _recurred_at: datetime | None = None
+    _waits_restart_at: datetime | None = None
     _is_labelled: bool = False
     _confirmed_number: int | None = None
     _alerts: dict[Fingerprint, tuple[Severity, Condition]] = field(default_factory=dict)
@@ -163,6 +164,7 @@ class PagingHistory:
     def add(self, fact: PagingEvent) -> bool:
         """Add the next event, and return whether it may change who is notified. Most alerts in a storm return False."""
         self.sequence, payload, episodes = fact.sequence, fact.payload, self._episodes
+        self._restart_waits_if_due(fact.at)
         match fact.kind:
             case "alert.grouped" | "alert.resent":
                 self._reported(fact)
@@ -208,6 +210,12 @@ class PagingHistory:
                 self.was_announced = True
         is_of_alert = fact.kind.startswith("alert.") and fact.kind != "alert.acknowledged"
         return episodes != self._episodes if is_of_alert else fact.kind != "update.published"
+
+    def _restart_waits_if_due(self, at: datetime) -> None:
+        if self._waits_restart_at is not None and at >= self._waits_restart_at:
+            self._waits_restart_at = None
+            for receipts in self.receipts.values():
+                receipts.first_at = None
 
     def _reported(self, fact: PagingEvent) -> None:
         payload = fact.payload
@@ -352,8 +360,7 @@ class PagingHistory:
             self.ended, self.ended_since_snooze = [], True
             self.responsibility.end()
             self.requests.clear()
-            for receipts in self.receipts.values():
-                receipts.first_at = None
+            self._waits_restart_at = fact.at if self.closed_by_person else fact.at + SAME_OUTAGE_WITHIN
             self.restarted, self.was_merged = fact.sequence, code == "merged"
             if self.closed_by_person:
                 self.responsibility.attended[None] = fact.sequence
@@ -363,6 +370,7 @@ class PagingHistory:
                 self.firing.clear()
         elif before in ("resolved", "closed"):
             self.returned_at = fact.at
+            self._waits_restart_at = None
             if fact.actor not in ("ingest", PAGER):
                 self._change_firing(fact, silenced_until=None)
 

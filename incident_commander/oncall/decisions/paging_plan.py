@@ -72,6 +72,7 @@ class PagingPlan:
         taken_turns: The turns that the pages in `due` take.
         new_expiries: The events to record for the acknowledgements that have just expired.
         in_trial_mode: Whether real alerts are held back as if they were silenced.
+        sends_reminders: Whether the earlier steps repeat while a step waits.
         look_again_at: The next time at which this incident's paging state may change. It does not take routes' hours,
             shifts or silences into account, because these change for all incidents at once.
     """
@@ -99,6 +100,7 @@ class PagingPlan:
     taken_turns: dict[str, str] = field(default_factory=dict)
     new_expiries: list[JsonObject] = field(default_factory=list)
     in_trial_mode: bool = False
+    sends_reminders: bool = True
     look_again_at: datetime | None = None
 
     @property

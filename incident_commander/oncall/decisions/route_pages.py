@@ -12,10 +12,11 @@ from incident_commander.core.oncall.notification import Escalation, IncidentEsca
 from ..routes.routing import Chain, Routing, list_first_channels
 from ..steps.holds import StepHold, find_step_hold
 from ..steps.receipts import AlertReceipts, list_receipt_times
+from ..steps.reminders import REMINDER, build_reminder_chain
 from ..steps.turns import TurnTaking
 from .attention import RouteAlerts, compute_episode_sort_key
-from .escalation import CLOCK_TOLERANCE, ChainProgress, ChannelToPage, walk_escalation_chain
-from .fallback import FALLBACK, build_fallback_chain, find_unreachable_time
+from .escalation import CLOCK_TOLERANCE, ChainProgress, ChannelToPage, is_last_step_missed, walk_escalation_chain
+from .fallback import FALLBACK, build_fallback_chain, find_unreachable_time, get_route_key
 from .history import PagingHistory
 from .paging_plan import PagingPlan
 from .updates import ASKS, ENDED, SETTLES, Change, compute_message_due_time, determine_notified_phase
@@ -37,7 +38,7 @@ def add_route_pages(
     escalations: Mapping[str, Escalation],
     now: datetime,
 ) -> dict[str, Escalation]:
-    """Add a route's due pages to `plan`. Return its escalation and that of its fallback, if they run, by their keys.
+    """Add a route's due pages to `plan`. Return its escalation, fallback and reminders, if they run, by their keys.
 
     Args:
         escalations: The escalations that were running before, by their keys.
@@ -51,6 +52,11 @@ def add_route_pages(
     if known is not None and known.paged is None and known.phase not in ENDED:
         running = _restore_legacy_escalation(known, chain, routing.always, history, now)
     escalation = _escalate(plan, incident, history, routed, chain, routing.always, running, now)
+    reminders, hold = escalations.get(REMINDER + key), plan.holds.get(key)
+    if reminders and hold and is_last_step_missed(build_reminder_chain(chain, hold), reminders.pages):
+        del plan.holds[key]
+        unheld = replace(chain, options=())
+        escalation = _escalate(plan, incident, history, routed, unheld, routing.always, escalation, now)
     if escalation is not None and routed.handover is None:
         escalation, taken = turns.record(escalation, running)
         plan.taken_turns |= taken
@@ -61,7 +67,8 @@ def add_route_pages(
         key not in plan.holds and _later_start(incident, history, routed, chain, now) is None
     ):
         fallback = _fall_back(plan, history, routed, routing, chain, escalation, fallback, now)
-    started = {key: escalation, FALLBACK + key: fallback}
+    reminders = _remind(plan, routed, chain, escalation, reminders, now)
+    started = {key: escalation, FALLBACK + key: fallback, REMINDER + key: reminders}
     return {name: paged for name, paged in started.items() if paged is not None}
 
 
@@ -70,9 +77,9 @@ def list_running_escalations(
 ) -> dict[str, Escalation]:
     """Return the escalations that have not ended. Those of the routes in `quiet` have."""
     followed = {
-        key: _update_escalation(escalation, routes.get(key.removeprefix(FALLBACK)), now)
+        key: _update_escalation(escalation, routes.get(get_route_key(key)), now)
         for key, escalation in before.escalations.items()
-        if key.removeprefix(FALLBACK) not in quiet
+        if get_route_key(key) not in quiet
     }
     return {key: escalation for key, escalation in followed.items() if escalation is not None}
 
@@ -112,9 +119,11 @@ def _chain_of(
     now: datetime,
 ) -> Chain:
     """Return the chain for a handover, or else the route's chain with the waits that apply to these alerts."""
+    chain = routing.apply_fastest_pace(chain, routed.unanswered_routes)
     if routed.handover:
         return routing.build_handover_chain(chain, routed.handover.to, routed.handover.by)
-    if not routed.route.can_hold or _has_worsened(routed, history, running):
+    can_wait = routed.route.can_hold or _compute_first_delay(routed, chain)
+    if not can_wait or _has_worsened(routed, history, running):
         return chain
     receipts = select_route_receipts(history, routing, routed.route.key, now)
     began_at = min([routed.lead.began_at, *(own.first_at for own in receipts.values() if own.first_at)])
@@ -230,6 +239,28 @@ def _attended_until(history: PagingHistory, routed: RouteAlerts) -> int:
     return max(history.responsibility.find_last_attended(routed.route.key), handed_over)
 
 
+def _remind(
+    plan: PagingPlan,
+    routed: RouteAlerts,
+    chain: Chain,
+    escalation: Escalation | None,
+    running: Escalation | None,
+    now: datetime,
+) -> Escalation | None:
+    """Add the reminders that are due while a step waits to `plan`. Return their escalation, if it has started."""
+    hold = plan.holds.get(routed.route.key)
+    if hold is None or escalation is None or not (routed.is_urgent and plan.sends_reminders):
+        return None
+    before = running or escalation
+    walked = walk_escalation_chain(build_reminder_chain(chain, hold), before.pages, now, urgent=True)
+    plan.wait_until(walked.next_at)
+    reached = max((page.step for page in escalation.pages), default=0)
+    if all(page.step <= reached for page in walked.owed):
+        return None
+    key = REMINDER + routed.route.key
+    return plan.queue(key, before, walked.owed, routed.lead.condition, len(chain.steps), "untaken")
+
+
 def _fall_back(
     plan: PagingPlan,
     history: PagingHistory,
@@ -317,7 +348,8 @@ def _later_start(
     due = compute_message_due_time(
         began_at, lead.condition.severity, determine_notified_phase(incident, is_acting=history.is_acting), history
     )
-    delay = _compute_first_delay(routed, chain)
+    waited_before = lead.began_at - (chain.began_at or lead.began_at)  # by an alert that flaps
+    delay = max(_compute_first_delay(routed, chain) - waited_before, timedelta())
     return None if waiting.has_come(due + delay, delay + SETTLES) else waiting.next_at
 
 

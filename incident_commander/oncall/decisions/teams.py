@@ -8,7 +8,7 @@ from incident_commander.core.store import Database
 
 from ..routes.routing import Routing
 from .attention import RouteAlerts, wakes_somebody
-from .fallback import FALLBACK
+from .fallback import get_route_key
 from .histories import load_paging_state
 from .history import Condition, FiringEpisode
 from .paging_plan import PagingPlan
@@ -52,11 +52,18 @@ class Responder:
     Attributes:
         channels: The channels on which a person is paged. A program has none.
         services: The services to which their role is limited, in lower case, or None if it covers all services.
+        uses_token: Whether they act through the API with a token, and not on a page or in a message.
     """
 
     name: str = ""
     channels: Collection[str] = ()
     services: Collection[str] | None = None
+    uses_token: bool = False
+
+    @property
+    def is_program(self) -> bool:
+        """Whether a token is used by somebody who cannot be paged."""
+        return self.uses_token and not self.channels
 
     @classmethod
     def person(cls, routing: Routing, name: str, services: Collection[str] | None = None) -> "Responder":
@@ -144,7 +151,7 @@ def find_own_chains(plan: PagingPlan, responder: Responder) -> set[str]:
     held = (
         key for key, routed in plan.routes.items() if channels and routed.holder == responder.name and not routed.unseen
     )
-    return {*(key.removeprefix(FALLBACK) for key in paged), *held}
+    return {*(get_route_key(key) for key in paged), *held}
 
 
 def find_foreign_alerts(plan: PagingPlan, responder: Responder) -> _Part:

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Hashable, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
+from functools import partial
 from types import MappingProxyType
 
 from incident_commander.alerts.grouping.events import build_alert_payload
@@ -23,6 +24,7 @@ from ..routes.route import Route
 from ..routes.routing import Routing
 from ..silenced import covers_alert
 from ..steps.holds import StepHold
+from ..steps.reminders import REMINDER
 from ..steps.turns import LastTurns
 
 HORIZON = timedelta(days=8)
@@ -39,6 +41,7 @@ class RoutingPeriod:
         silence: The silence that matches the alert, or None if none does.
         waits_until: The start of the next shift, if the alert waits for it when the period begins.
         repeats_at: When the chain starts again, or None if it does not repeat in this period.
+        is_reminded: Whether the earlier steps are repeated while a step waits. `pages` leaves those pages out.
         holds: The first hold of each step that waits, by the key of its route and its number.
     """
 
@@ -49,6 +52,7 @@ class RoutingPeriod:
     pages: list[tuple[datetime, DuePage]] = field(default_factory=list)
     repeats_at: datetime | None = None
     holds: dict[tuple[str, int], tuple[Route, StepHold]] = field(default_factory=dict)
+    is_reminded: bool = False
 
     @property
     def route(self) -> Route:
@@ -90,9 +94,8 @@ def simulate_alert_paging(
         routes, silence, _ = conditions(now)
         if not periods or (periods[-1].routes, periods[-1].silence) != (routes, silence):
             periods.append(RoutingPeriod(now, routes, silence, _waits_until(routing, routes[0], condition, now)))
-        paging = compute_paging_plan(
-            incident, history, known, routing, [silence] if silence else [], now, last_turns=turns
-        )
+        inputs = incident, history, known, routing, [silence] if silence else [], now
+        paging = _plan_without_reminders(periods[-1], partial(compute_paging_plan, *inputs, last_turns=turns))
         turns |= paging.taken_turns
         periods[-1].note_holds(paging)
         if any(due.round for due in paging.due):
@@ -106,6 +109,15 @@ def simulate_alert_paging(
             break
         now = _next_change(conditions, now, paging.look_again_at or began_at + HORIZON)
     return condition, periods
+
+
+def _plan_without_reminders(period: RoutingPeriod, compute: Callable[..., PagingPlan]) -> PagingPlan:
+    """Return the next plan, and note whether there are reminders. They are left out, because they can last for days."""
+    paging = compute(sends_reminders=not period.is_reminded)
+    if any(due.page.route.startswith(REMINDER) for due in paging.due):
+        period.is_reminded = True
+        return compute(sends_reminders=False)
+    return paging
 
 
 def _waits_until(routing: Routing, route: Route, condition: Condition, now: datetime) -> datetime | None:

@@ -18,7 +18,7 @@ from ..steps.turns import load_last_turns
 from ..steps.wording import describe_step_hold
 
 MAX_SIMULATED_STEPS = 40
-"""The number of deadlines and deliveries that are simulated before the search for the next page ends."""
+"""The number of deadlines and deliveries that are simulated with reminders, and then without them, to find a page."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,9 +60,17 @@ async def predict_next_page(
         return None
     everybody = (*routing.by_name.values(), *routing.directory.unlisted.values())
     recipients = [recipient for recipient in everybody if recipient.name not in besides]
-    for _ in range(MAX_SIMULATED_STEPS):
+    for number in range(2 * MAX_SIMULATED_STEPS):
         plan = compute_paging_plan(
-            incident, history, known, routing, silences, now, in_trial_mode=in_trial_mode, last_turns=turns
+            incident,
+            history,
+            known,
+            routing,
+            silences,
+            now,
+            in_trial_mode=in_trial_mode,
+            last_turns=turns,
+            sends_reminders=number < MAX_SIMULATED_STEPS,
         )
         turns |= plan.taken_turns
         due = {page.channel for page in plan.due if page.change != "responder"}

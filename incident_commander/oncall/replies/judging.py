@@ -11,12 +11,13 @@ from incident_commander.core.oncall.notification import NAMED_PREFIX, IncidentEs
 from incident_commander.core.oncall.responders import ResponderRequest
 
 from ..decisions.due_pages import compute_paging_plan
-from ..decisions.fallback import FALLBACK
+from ..decisions.fallback import get_route_key
 from ..decisions.history import FiringEpisode, PagingHistory
 from ..decisions.paging_plan import PagingPlan
 from ..decisions.responsibility import Acknowledgement
 from ..decisions.teams import Responder, Share, compute_responder_share
 from ..routes.routing import Routing
+from ..steps.reminders import REMINDER
 from .outcomes import apply_escalation_request
 from .sent_pages import PagedIncident
 
@@ -92,7 +93,7 @@ class AnsweredIncident:
         return [plan.responders[key].request for key in keys if key in plan.responders]
 
     def _share_of_alerts(self, plan: PagingPlan) -> tuple[Share, bool]:
-        routes = {key.removeprefix(FALLBACK) for key in self._open_escalations(plan)}
+        routes = {get_route_key(key) for key in self._open_escalations(plan)}
         # An escalation that has paged the person only since then needs an answer of its own.
         earlier = {key: each for key, each in plan.paged.escalations.items() if each.started_at <= self.paged.at}
         # The alerts that trial mode holds back still belong to their own teams.
@@ -115,7 +116,7 @@ class AnsweredIncident:
         if self.incident.ended_at is not None:
             what = "was merged into another one" if self.history.was_merged else "has ended"
             raise NotApplied(f"That incident {what}, so your response had no effect.")
-        paged = (of.route.removeprefix(FALLBACK).removeprefix(NAMED_PREFIX) for of in self.paged.steps)
+        paged = (get_route_key(of.route).removeprefix(NAMED_PREFIX) for of in self.paged.steps)
         routes = [plan.routes[key] for key in paged if key in plan.routes]
         if routes and not any(each.unseen for each in routes):
             holder = routes[0].holder
@@ -124,7 +125,8 @@ class AnsweredIncident:
         if not routes and (requests := self._requests(plan)):
             has_joined = all(self.person in each.answered_by for each in requests)
             raise NotApplied("You have already joined as a responder." if has_joined else _ONLY_ASKED)
-        keys = [of.route for of in self.paged.steps if self._is_open(plan, of.route, of.started_at)]
+        starts = ((of.route.removeprefix(REMINDER), of.started_at) for of in self.paged.steps)
+        keys = [key for key, started_at in starts if self._is_open(plan, key, started_at)]
         if not keys or self.history.restarted > self.paged.seen:
             raise NotApplied(_CHANGED)
         return list(dict.fromkeys(keys))
@@ -133,7 +135,7 @@ class AnsweredIncident:
         return self.routing.directory.anybody(name) == self.routing.directory.anybody(self.person)
 
     def _is_open(self, plan: PagingPlan, key: str, started_at: datetime) -> bool:
-        escalation, routed = plan.paged.escalations.get(key), plan.routes.get(key.removeprefix(FALLBACK))
+        escalation, routed = plan.paged.escalations.get(key), plan.routes.get(get_route_key(key))
         if escalation is None or routed is None or not routed.unseen or escalation.started_at != started_at:
             return False
         was_handed_over = routed.handover is not None and routed.handover.sequence > self.paged.seen

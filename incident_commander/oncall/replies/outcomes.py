@@ -11,6 +11,7 @@ from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.core.texts.messages import format_as_sentence
 
 from ..channels.twilio_errors import DeliveryReport
+from ..steps.reminders import REMINDER
 from .sent_pages import PagedIncident, SentPage
 
 
@@ -33,7 +34,7 @@ def apply_escalation_request(
     paged: IncidentEscalations, routes: Collection[str], channels: Collection[str]
 ) -> IncidentEscalations:
     """Return the escalations after the person with these channels has asked to escalate the given routes."""
-    for route in routes:
+    for route in [key for key in paged.escalations if key.removeprefix(REMINDER) in routes]:
         pages = paged.escalations[route].pages
         marked = (each.updated({"outcome": "escalated"}) if each.channel in channels else each for each in pages)
         paged = _with_pages(paged, route, marked)

@@ -3,7 +3,7 @@
 import asyncio
 import copy
 from collections.abc import Hashable, Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
 from incident_commander.core.alert import URGENT, Severity
@@ -222,6 +222,13 @@ class Routing:
         waits = tuple(timedelta(minutes=each) for each in route.wait_minutes)
         is_unstaffed = self._is_unstaffed(route, now)
         return Chain(steps, waits, self._rounds(route), waits_until, is_unstaffed, has_exact_times=route.exact_times)
+
+    def apply_fastest_pace(self, chain: Chain, routes: Sequence[Route]) -> Chain:
+        """Return a chain with the shortest waits and the most repetitions of the routes that share its steps."""
+        minutes_by_step = zip(*(route.wait_minutes for route in routes), strict=True)
+        waits = tuple(timedelta(minutes=min(minutes)) for minutes in minutes_by_step)
+        rounds = [self._rounds(route) for route in routes]
+        return replace(chain, waits=waits, rounds=None if None in rounds else max(filter(None, rounds)))
 
     def members(self, *names: str) -> tuple[str, ...]:
         """Return the people, schedules and channels with these names, with each team replaced by its members."""

@@ -15,6 +15,8 @@ from ..routes.step_options import MAX_COUNTED_ALERTS
 
 COUNT_REPEATS_EVERY = timedelta(seconds=5)
 """How often the repeats of a held alert are counted. A repeat without changes leaves no event that could be watched."""
+SAME_OUTAGE_WITHIN = timedelta(minutes=10)
+"""If an incident returns within this time, the waits of its steps continue, as its escalations do."""
 
 
 @dataclass(slots=True)
@@ -22,7 +24,7 @@ class AlertReceipts:
     """The deliveries of one alert.
 
     Attributes:
-        first_at: When it first fired since the incident last ended, or None if it has not.
+        first_at: When it first fired in the current outage, or None if it has not.
         times: The latest times at which it was received as firing.
         count: How many deliveries are accounted for, including those that resolved it.
         counted_at: When `count` was last known to be complete.

@@ -18,7 +18,7 @@ from incident_commander.core.store import Unit
 from incident_commander.core.store.keys import KeyFamily
 
 from ..decisions.due_pages import compute_paging_plan
-from ..decisions.fallback import FALLBACK
+from ..decisions.fallback import FALLBACK, get_route_key
 from ..decisions.history import PagingHistory
 from ..decisions.paging_plan import DuePage, PagingPlan
 from ..routes.routing import Routing
@@ -105,7 +105,7 @@ def _withheld(plan: PagingPlan, routing: Routing) -> list[WithheldPage]:
     owners = {name: each.name for each in routing.by_name.values() for name in each.channels}
     pages: dict[tuple[str, int, str], list[DuePage]] = {}
     for due in plan.due:
-        is_sent = due.condition.is_requested or plan.routes[due.page.route.removeprefix(FALLBACK)].handover
+        is_sent = due.condition.is_requested or plan.routes[get_route_key(due.page.route)].handover
         if due.round < MAX_RECORDED_ROUNDS and not is_sent:
             recipient = owners.get(due.channel) or routing.channels[due.channel].person
             pages.setdefault((due.page.route, due.page.step, recipient), []).append(due)

@@ -18,8 +18,10 @@ from ..scripted import CATALOGUE, plan, scripted_incident
 
 @pytest.mark.parametrize(("before", "after"), [("", "Ada"), ("Ben", "Ben")])
 async def test_an_approval_acknowledges_but_never_takes_over(tmp_path, monkeypatch, before, after):
-    async def holder_after(answer, services):
-        await approvals.answer(INCIDENT, asked.plan, answer, "Ada", "why", responder=Responder("Ada", (), services))
+    async def holder_after(answer, services, **how):
+        await approvals.answer(
+            INCIDENT, asked.plan, answer, "Ada", "why", responder=Responder("Ada", (), services, **how)
+        )
         return (await load_record(world.database, INCIDENT)).incident.taken_by
 
     monkeypatch.setattr("incident_commander.incidents.stages.decision.find_plan_refusal", lambda *_: "")
@@ -34,4 +36,5 @@ async def test_an_approval_acknowledges_but_never_takes_over(tmp_path, monkeypat
         approvals = Approvals(world.database, CATALOGUE, AsyncMock())
         (asked,) = await approvals.pending()
         assert await holder_after("denied", None) == await holder_after("approved", ("another-service",)) == before
+        assert await holder_after("approved", None, uses_token=True) == before
         assert await holder_after("approved", None) == after

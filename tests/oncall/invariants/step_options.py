@@ -125,6 +125,11 @@ class StepOptions(Model):
             outage.quiet_until, outage.paged = self.team.now + timedelta(minutes=30), {}
             outage.resumes_as = "a forgotten acknowledgement pages again"
 
+    @precondition(lambda self: self.outages)
+    @rule(index=indexes)
+    def a_program_approves(self, index):
+        self.run(self.team.approve_with_token(self._choose(index), "auto-approver"))
+
     @rule(how=st.sampled_from(["silence", "trial"]), minutes=st.sampled_from([15, 60]), restarts=st.booleans())
     def nobody_is_paged_for_a_while(self, how, minutes, restarts):
         if how == "silence":

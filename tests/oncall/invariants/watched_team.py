@@ -9,6 +9,7 @@ from fastapi import FastAPI
 
 from incident_commander.core.oncall.notification import NAMED_PREFIX
 from incident_commander.core.oncall.responders import ESCALATION_PREFIX
+from incident_commander.oncall.decisions.fallback import get_route_key
 from incident_commander.oncall.personal.providers import TwilioSender
 from incident_commander.oncall.personal.templates import ChannelTemplate
 from incident_commander.web.api.twilio import build_twilio_router
@@ -192,7 +193,11 @@ class WatchedTeam(AwayTeam):
 
     def _escalation_of(self, incident, step):
         is_request = step.route.startswith(ESCALATION_PREFIX)
-        route = step.route.removeprefix(ESCALATION_PREFIX) if is_request else "".join(json.loads(step.route)[0])
+        route = (
+            step.route.removeprefix(ESCALATION_PREFIX)
+            if is_request
+            else "".join(json.loads(get_route_key(step.route))[0])
+        )
         new = Escalation(incident, route, is_request, step.started_at)
         return self.escalations.setdefault((incident, route, step.started_at), new)
 

@@ -35,6 +35,11 @@ async def test_an_answer_is_handed_over_in_the_operators_name(served: Served) ->
     ]
 
 
+async def test_an_answer_with_the_operator_token_counts_as_that_of_a_program(served: Served) -> None:
+    await served.client.post(AT, json={"plan": PLAN, "answer": "approved"}, headers=ACTING)
+    assert served.operations.acts[0].kwargs["responder"].is_program
+
+
 async def test_a_denial_needs_a_reason(served: Served) -> None:
     for reason in ("", "   "):
         answer = await served.client.post(AT, json={"plan": PLAN, "answer": "denied", "reason": reason}, headers=ACTING)

@@ -221,6 +221,8 @@ def _step_lines(period: RoutingPeriod, routing: Routing, began_at: datetime) -> 
                 yield f"  Step {options.number} takes turns, so the next alert pages somebody else."
     for route, hold in period.holds.values():
         yield f"  {describe_step_hold(route, hold, began_at.tzinfo)}"
+    if period.is_reminded:
+        yield "  While a later step is held, the steps before it are repeated."
 
 
 def _route_lines(period: RoutingPeriod, routing: Routing, start: str) -> Iterator[str]:

@@ -112,7 +112,12 @@ def build_approvals_router(services: ApiServices) -> APIRouter:
                 given.arguments or None,
                 shown=given.shown,
                 steps=given.steps,
-                responder=Responder(operator.name, channels, operator.rights.within("respond")),
+                responder=Responder(
+                    operator.name,
+                    channels,
+                    operator.rights.within("respond"),
+                    uses_token="authorization" in request.headers,
+                ),
             )
         return Answered(
             incident_id=incident_id,

@@ -1,0 +1,94 @@
+"""Neither a waiting step, flapping, another route nor a program keeps a critical alert from paging."""
+
+from datetime import timedelta
+
+import pytest
+
+from incident_commander.oncall.predictions.explaining import simulate_alert_paging
+from incident_commander.oncall.predictions.upcoming import UpcomingPage, predict_next_page
+
+from ..team import MONDAY_NOON, team
+from .test_step_options import names, route
+
+
+async def list_pages(shop, *minutes):
+    return [" ".join(names(await shop.wait(60 * wait))) for wait in minutes]
+
+
+async def test_the_earlier_steps_repeat_without_delaying_the_step_that_waits(tmp_path):
+    routes = route("{ number = 3, wait_minutes = 12 }", keys='notify = "ana"\nthen = ["ben", "cy"]')
+    async with team(tmp_path, routes) as shop:
+        await shop.fire("Errors")
+        assert await list_pages(shop, 5, 5) == ["ben", "ana"]
+        shop.start()
+        assert await list_pages(shop, 4, 1, 5, 2, 3, 2) == ["", "ben", "ana", "cy", "", "ana"]
+
+
+@pytest.mark.parametrize(
+    ("severity", "repeat", "pages"),
+    [("critical", "true", 3), ("critical", "2", 2), ("critical", "false", 0), ("medium", "true", 0)],
+)
+async def test_only_urgent_alerts_are_repeated_and_only_as_often_as_allowed(tmp_path, severity, repeat, pages):
+    async with team(tmp_path, route("{ number = 2, min_alerts = 2 }") + f"repeat = {repeat}") as shop:
+        await shop.fire("Errors", severity)
+        assert await list_pages(shop, 5, 5, 5) == ["ana"] * pages + [""] * (3 - pages)
+        assert names(await shop.fire("Errors", severity) + await shop.wait(5)) == ["ben"]
+
+
+async def test_a_reminder_that_fails_ends_the_wait(tmp_path):
+    async with team(tmp_path, route("{ number = 2, min_alerts = 5 }")) as shop:
+        await shop.fire("Errors")
+        shop.down = {"ana"}
+        assert await list_pages(shop, 5) == ["ben"]
+
+
+async def test_a_last_step_that_adds_nobody_does_not_hold_the_next_round(tmp_path):
+    async with team(tmp_path, route("{ number = 2, min_alerts = 5 }", keys='notify = "ana"\nthen = "ana"')) as shop:
+        await shop.fire("Errors")
+        assert await list_pages(shop, 5, 5) == ["ana", "ana"]
+
+
+async def test_predictions_include_the_reminders_and_the_step_that_waits_for_days(tmp_path):
+    async with team(tmp_path, route('{ number = 2, wait_for_hours = "Thu 12:00-18:00 UTC" }')) as shop:
+        await shop.fire("Errors")
+        routing, thursday = shop.notifications.routing, MONDAY_NOON + timedelta(days=3)
+        asked = shop.database, routing, (await shop.incident("Errors")).id
+        assert await predict_next_page(*asked) == UpcomingPage(("ana",), MONDAY_NOON + timedelta(minutes=5))
+        assert await predict_next_page(*asked, "ana") == UpcomingPage(("ben",), thursday)
+        _, (period,) = simulate_alert_paging(shop.alerts["Errors"], routing, (), MONDAY_NOON)
+        assert (period.is_reminded, [at for at, _ in period.pages]) == (True, [MONDAY_NOON, thursday])
+
+
+@pytest.mark.parametrize(
+    "routes",
+    [route("{ number = 1, wait_minutes = 5 }"), route(keys='notify = []\nthen = "ana"')],
+    ids=["wait", "nobody"],
+)
+@pytest.mark.parametrize(("quiet_seconds", "paged"), [(5, ["ana"]), (599, ["ana"]), (600, [])])
+async def test_a_wait_continues_if_the_alert_returns_within_ten_minutes(tmp_path, routes, quiet_seconds, paged):
+    async with team(tmp_path, routes) as shop:
+        assert await shop.fire("Errors") == await shop.wait(200) == await shop.resolve("Errors") == []
+        await shop.wait(quiet_seconds)
+        shop.start()
+        assert names(await shop.fire("Errors") + await shop.wait(200)) == paged
+
+
+async def test_routes_with_the_same_steps_escalate_at_the_pace_of_the_fastest_one_that_fires(tmp_path):
+    routes = """routes = [
+      { labels.alertname = "Slow", notify = "ana", then = "ben", take_within_minutes = 60, repeat = false },
+      { notify = "ana", then = "ben", take_within_minutes = 1 },
+    ]"""
+    async with team(tmp_path, routes) as shop:
+        await shop.fire("Slow")
+        await shop.fire("Fast")
+        assert await list_pages(shop, 0.5, 0.5, 1) == ["ana", "ben", "ana"]  # the first one names the new alert
+        await shop.resolve("Fast")
+        assert await list_pages(shop, 59, 1, 60) == ["", "ben", ""]
+
+
+@pytest.mark.parametrize(("approver", "paged"), [("auto-approver", "ben"), ("ana", "")])
+async def test_an_approval_with_a_token_stops_the_escalation_only_if_its_owner_can_be_paged(tmp_path, approver, paged):
+    async with team(tmp_path, route()) as shop:
+        await shop.fire("Errors")
+        await shop.approve_with_token("Errors", approver)
+        assert await list_pages(shop, 5) == [paged]

@@ -1,0 +1,137 @@
+"""A critical alert that no person has acknowledged always has a next page, whatever its later steps wait for.
+
+The steps are drawn at random. Two routes share them, and the slow one does not repeat.
+"""
+
+from datetime import timedelta
+
+from hypothesis import strategies as st
+from hypothesis.stateful import initialize, invariant, precondition, rule
+
+from incident_commander.oncall.trial_mode.switch import TrialModeSwitch
+
+from .model import Model
+
+PEOPLE = """
+people.ana.notify = "call:+14155550101"
+people.ben.notify = "call:+14155550102"
+people.cy.notify = "json://cy.example"
+people.una.notify = []
+teams.crew = ["ana", "ben"]
+"""
+MAX_SILENCE = timedelta(minutes=5)
+"""The wait after each step of the fast route."""
+SAME_OUTAGE = timedelta(minutes=10)
+NEXT_PAGE_CASES = {"a call is missed", "the alert flaps", "a program approves", "a person approves", "a page follows"}
+holds = st.sampled_from(
+    ["min_alerts = 50", 'wait_for_hours = "Thu 08:00-18:00 UTC"', "wait_minutes = 17", "wait_minutes = 0"]
+)
+
+
+class NextPage(Model):
+    """Follows the alert `Fast`.
+
+    Attributes:
+        owed_since: When its outage began, somebody was last paged, or the last reason not to page ended.
+        resolved_at: When it resolved, or None while it fires.
+    """
+
+    routes = PEOPLE + 'routes = [{ notify = "cy" }]'
+
+    @initialize(
+        first=st.sampled_from(["ana", "crew"]),
+        then=st.permutations(["ben", "cy", "una", "ana"]),
+        first_wait=st.sampled_from([0, 3]),
+        later=st.tuples(holds, holds),
+        exact_times=st.sampled_from(["false", "true"]),
+        joins=st.booleans(),
+    )
+    def begin(self, first, then, first_wait, later, exact_times, joins):
+        route = f"""[[routes]]
+            notify = "{first}"
+            then = {then[:2]}
+            exact_times = {exact_times}
+            steps = [
+              {{ number = 1, wait_minutes = {first_wait}, take_turns = true }},
+              {{ number = 2, {later[0]} }},
+              {{ number = 3, {later[1]} }},
+            ]
+        """
+        slow = 'labels.alertname = "Slow"\ntake_within_minutes = 60\nrepeat = false\n'
+        self.team.file.write_text(f"{PEOPLE}{route}{slow}{route}take_within_minutes = 5")
+        self.limit = MAX_SILENCE + timedelta(minutes=first_wait)
+        self.owed_since = self.resolved_at = self.team.now
+        self.is_acknowledged = False
+        self.restart()
+        if joins:
+            self.run(self.team.fire("Slow"))
+        self._fire()
+
+    def _fire(self):
+        self.run(self.team.fire("Fast"))
+        if self.team.now - self.resolved_at >= SAME_OUTAGE:
+            self.owed_since = self.team.now
+        self.resolved_at = None
+
+    @rule(seconds=st.sampled_from([310, 490, 70, 1000]), times=st.integers(1, 3))
+    def time_passes(self, seconds, times):
+        for _ in range(times):
+            self.run(self.team.wait(seconds))
+
+    @rule(times=st.sampled_from([4, 1]), quiet_seconds=st.sampled_from([5, 400, 700]))
+    def the_alert_flaps(self, times, quiet_seconds):
+        for _ in range(times):
+            self.run(self.team.resolve("Fast"))
+            self.resolved_at = self.team.now
+            self.run(self.team.wait(quiet_seconds))
+            self._fire()
+            self.run(self.team.wait(130))
+        self.reached["the alert flaps"] += 1
+
+    @precondition(lambda self: self.team.phone_pages)
+    @rule(status=st.sampled_from(["no-answer", "failed", "completed"]))
+    def the_last_call_is_missed(self, status):
+        call = max(self.team.phone_pages, key=lambda page: page.position)
+        self.run(self.team.hears(call.sent.report(status)))
+        self.settle()
+        self.reached["a call is missed"] += 1
+
+    @rule()
+    def a_program_approves(self):
+        self.run(self.team.approve_with_token("Fast", "auto-approver"))
+        self.reached["a program approves"] += 1
+
+    @rule()
+    def a_person_approves_and_later_withdraws(self):
+        self.run(self.team.approve_with_token("Fast", "ana"))
+        self.is_acknowledged = True
+        self.run(self.team.wait(900))
+        assert not self.team.new_pages, "somebody was paged after an acknowledgement"
+        self.run(self.team.release("Fast"))
+        self.is_acknowledged, self.owed_since = False, self.team.now
+        self.reached["a person approves"] += 1
+
+    @rule(how=st.sampled_from(["snooze", "silence", "trial"]))
+    def paging_pauses(self, how):
+        if how == "trial":
+            switch = TrialModeSwitch(self.team.database, self.team.notifications)
+            self.run(switch.turn_on(timedelta(minutes=15), "manager"))
+            self.settle()
+        else:
+            self.run(self.team.pause("Fast", how, "ana", 15))
+        self.run(self.team.wait(901))
+
+    @rule()
+    def restart(self):
+        self.team.start()
+        self.run(self.team.load())
+        self.settle()
+
+    @invariant()
+    def check(self):
+        new, self.team.new_pages = self.team.new_pages, []
+        if new:
+            self.owed_since = self.team.now
+            self.reached["a page follows"] += 1
+        if self.resolved_at is None and not self.is_acknowledged:
+            assert self.team.now - self.owed_since <= self.limit, f"nobody has been paged since {self.owed_since}"
