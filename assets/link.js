@@ -2,56 +2,71 @@
 import { createElement as h, useEffect, useRef, useState } from "react";
 
 const PING_EVERY_MS = 5000;
-const PATIENCE_MS = 12000;
+const PATIENCE_MS = 9000; // two pings without an answer
 
 const WORDS = { connecting: "Connecting", live: "Live", stale: "Stale", error: "Disconnected" };
+
+// Polls while the tab is visible, `pauseMs` after each answer. The server handles a tab's events in order, so the answer
+// to a ping shows that everything before it has been handled, refused or lost. Until then, only the ping is repeated.
+function usePolling({ isOn = true, firstMs, pauseMs, answered, onPing, onPoll, onAnswer, onSilence }) {
+  const receive = useRef(null);
+  useEffect(() => {
+    if (!isOn) return undefined;
+    let sent = null; // when the poll that has no answer yet was sent
+    let timer;
+    const schedule = (ms) => (clearTimeout(timer), (timer = setTimeout(poll, ms)));
+    const poll = () => {
+      schedule(PING_EVERY_MS);
+      if (document.hidden) return;
+      const now = performance.now();
+      if (sent === null) {
+        sent = now;
+        onPoll?.();
+      } else {
+        onSilence?.(now - sent);
+      }
+      onPing(now);
+    };
+    const resume = () => sent === null && poll();
+    receive.current = (ping) => {
+      // After a reload, the server first repeats its last answer, which has the time of the earlier page.
+      if (sent === null || ping < sent || ping > performance.now()) return;
+      sent = null;
+      onAnswer?.(performance.now() - ping);
+      schedule(pauseMs);
+    };
+    schedule(firstMs ?? pauseMs);
+    document.addEventListener("visibilitychange", resume);
+    return () => {
+      receive.current = null;
+      clearTimeout(timer);
+      document.removeEventListener("visibilitychange", resume);
+    };
+  }, [isOn, pauseMs]);
+  useEffect(() => receive.current?.(answered), [answered]);
+}
+
+export function Every({ seconds, answered, onTick, onPing }) {
+  usePolling({ pauseMs: seconds * 1000, answered, onPing, onPoll: onTick });
+  return null;
+}
 
 export function Link({ failure, loaded, trouble, answered, onPing }) {
   const [latency, setLatency] = useState(null);
   const [silence, setSilence] = useState(0);
-  const waiting = useRef(null); // the ping not yet answered: {sent}
-  const heard = useRef(0); // when the server last answered
   const connected = loaded && !failure;
-
-  useEffect(() => {
-    waiting.current = null; // an answer to a ping from before the break measures the break, not the way
-    heard.current = performance.now();
+  const onAnswer = (ms) => {
+    setLatency(ms);
     setSilence(0);
-    setLatency(null);
-    if (!connected) return undefined;
-    const ping = () => {
-      const now = performance.now();
-      const silent = now - heard.current;
-      setSilence(silent > PATIENCE_MS ? silent : 0);
-      // Reflex tries again by itself after most breaks; this asks it to after the others.
-      if (silent > PATIENCE_MS) document.dispatchEvent(new Event("visibilitychange"));
-      if (!waiting.current || silent > PATIENCE_MS) {
-        waiting.current = { sent: now };
-        onPing(now);
-      }
-    };
-    const seen = () => {
-      if (document.visibilityState !== "visible") return;
-      heard.current = performance.now(); // timers sleep in a hidden page: its silence says nothing
-      if (!waiting.current) ping();
-    };
-    ping();
-    const timer = setInterval(() => document.visibilityState === "visible" && ping(), PING_EVERY_MS);
-    window.addEventListener("focus", seen);
-    return () => {
-      clearInterval(timer);
-      window.removeEventListener("focus", seen);
-    };
-  }, [connected]);
-
-  useEffect(() => {
-    if (!waiting.current || Math.abs(waiting.current.sent - answered) > 0.001) return;
-    const now = performance.now();
-    setLatency(now - waiting.current.sent);
-    setSilence(0);
-    heard.current = now;
-    waiting.current = null;
-  }, [answered]);
+  };
+  const onSilence = (ms) => {
+    if (ms < PATIENCE_MS) return;
+    setSilence(ms);
+    // Reflex tries again by itself after most breaks; this asks it to after the others.
+    document.dispatchEvent(new Event("visibilitychange"));
+  };
+  useEffect(() => onAnswer(null), [connected]);
+  usePolling({ isOn: connected, firstMs: 0, pauseMs: PING_EVERY_MS, answered, onPing, onAnswer, onSilence });
 
   const state = failure ? "error" : !loaded ? (trouble ? "error" : "connecting") : silence ? "stale" : trouble ? "error" : "live";
   const reason = failure

@@ -222,17 +222,6 @@ export function OpenSection({ otherwise }) {
   return null;
 }
 
-// Calls `onTick` regularly while the tab is visible, and as soon as it becomes visible again.
-export function Every({ seconds, onTick }) {
-  useEffect(() => {
-    const tick = () => document.hidden || onTick();
-    const timer = setInterval(tick, seconds * 1000);
-    document.addEventListener("visibilitychange", tick);
-    return () => (clearInterval(timer), document.removeEventListener("visibilitychange", tick));
-  }, [seconds]);
-  return null;
-}
-
 // Reflex's own on_mount does not work inside a list: it fires once for the whole list, even while that is empty.
 export function WhenShown({ onShown }) {
   useEffect(() => void onShown(), []);

@@ -643,7 +643,7 @@ class Settings(BaseSettings):
     alert_secrets: dict[str, SecretStr] = Field(
         default={},
         description="An object with a secret for each alert source, which it sends as a token or uses for an HMAC "
-        "signature. If unset, anybody who can reach the server can send alerts.",
+        "signature. If unset, senders need no secret until an admin requires one in Setup.",
     )
     practice_runs: int = Field(
         default=20, ge=1, description="How many demo runs visitors may have running at the same time."

@@ -143,6 +143,8 @@ def test_a_newcomer_gets_a_first_real_notification(fresh, axe, tmp_path):
             ) as monitoring,
         ):
             expect(alerts).to_contain_text(re.compile(r"Last alert \d+ s ago, from Alertmanager\."))
+            open_step(page, "senders")
+            expect(page.locator(".senders")).to_contain_text(re.compile("Alertmanager at .*Has valid credentials"))
             open_step(page, "metrics")
             metrics.get_by_label("Prometheus URL").fill(monitoring.url.replace("//", "//ada:s3cret@"))
             metrics.get_by_role("button", name="Test and save").click()

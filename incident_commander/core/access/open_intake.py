@@ -4,10 +4,10 @@ from ..health import HealthRow
 from ..settings import Settings
 from .origins import find_network_host
 
-_REMEDY = """set IC_ALERT_SECRETS='{"default": "SECRET"}' after giving that secret to every sender"""
+_REMEDY = "give every sender a secret, and then require it in Setup or with IC_ALERT_SECRETS"
 
 
-def check_alert_authentication(settings: Settings) -> HealthRow:
+def check_alert_authentication(settings: Settings, *, is_required_in_setup: bool = False) -> HealthRow:
     """Return the health row for alert authentication.
 
     Its state is `degraded` if other machines can send alerts without a secret.
@@ -15,6 +15,8 @@ def check_alert_authentication(settings: Settings) -> HealthRow:
     name = "alert intake"
     if settings.alert_secrets:
         return HealthRow.valid(name, f"senders need a secret ({len(settings.alert_secrets)} configured)")
+    if is_required_in_setup:
+        return HealthRow.valid(name, "senders need the secret that Setup shows")
     if host := find_network_host(settings):
         detail = f"anybody who can reach this server at {host} can send alerts and page people; {_REMEDY}"
         return HealthRow(name=name, state="degraded", detail=detail)
@@ -25,4 +27,4 @@ def check_alert_authentication(settings: Settings) -> HealthRow:
 def warn_of_open_intake(settings: Settings) -> tuple[str, ...]:
     """Return a warning if other machines can send alerts without a secret, and an empty tuple otherwise."""
     row = check_alert_authentication(settings)
-    return (f"alert intake is open: {row.detail}",) if row.state == "degraded" else ()
+    return (f"alert intake is open unless Setup requires a secret: {row.detail}",) if row.state == "degraded" else ()

@@ -10,11 +10,14 @@ from starlette.requests import HTTPConnection
 
 from ..alert import Alert
 from ..settings import BadSettings, Settings
+from .alert_secret import AlertSecret
 from .authenticator import Unauthenticated
 from .token import MIN_TOKEN_LENGTH
 
 SIGNATURE_HEADERS = ("X-Signature-256", "X-Hub-Signature-256", "X-Grafana-Alerting-Signature", "Sentry-Hook-Signature")
 """The headers that may contain the hexadecimal HMAC-SHA256 of the body, optionally prefixed with `sha256=`."""
+DOCTOR_AGENT = "incident-commander-doctor"
+"""The user agent with which `doctor` provokes a refusal. It never becomes a known sender."""
 
 
 class UnknownSender(Unauthenticated):
@@ -39,23 +42,24 @@ class SenderAuthenticator:
         named = zip(self._names, self._secrets, strict=True)
         return next((name for name, secret in named if hmac.compare_digest(secret, key.encode())), "")
 
-    async def admit(self, request: HTTPConnection, body: Callable[[], Awaitable[bytes]]) -> bool:
-        """Return True if the request has a valid secret or signature, or if no secrets are configured.
-
-        The body is read only when a signature has to be checked.
-        """
-        if not self._secrets or _any_equal(self._secrets, _tokens(request)):
-            return True
+    async def find_secret(self, request: HTTPConnection, body: Callable[[], Awaitable[bytes]], also: str = "") -> bytes:
+        """Return the valid secret that a request has or is signed with, or no bytes. The secret `also` is valid too."""
+        secrets = [*self._secrets, also.encode()] if also else self._secrets
+        tokens = list_sent_tokens(request) if secrets else []
         signed = (request.headers[name] for name in SIGNATURE_HEADERS if name in request.headers)
-        if not (signatures := [each.lower().removeprefix("sha256=").encode() for each in signed]):
-            return False
+        if sent := next((secret for secret in secrets if _is_among(secret, tokens)), b""):
+            return sent
+        if not secrets or not (signatures := [each.lower().removeprefix("sha256=").encode() for each in signed]):
+            return b""
         raw = await body()
-        return _any_equal([hmac.digest(secret, raw, "sha256").hex().encode() for secret in self._secrets], signatures)
+        return next(
+            (key for key in secrets if _is_among(hmac.digest(key, raw, "sha256").hex().encode(), signatures)), b""
+        )
 
 
-def is_sender_authenticated(settings: Settings, alert: Alert) -> bool:
+def is_sender_authenticated(settings: Settings, alert: Alert, secret: AlertSecret | None = None) -> bool:
     """Return whether an alert's source accepts only authenticated senders, or a person has declared the incident."""
-    if settings.alert_secrets or alert.is_declared:
+    if settings.alert_secrets or alert.is_declared or (secret and secret.is_required):
         return True
     own_proofs = {"sns": settings.sns_topics, "pagerduty": settings.pagerduty_routing_keys}
     return bool(own_proofs.get(alert.source))
@@ -74,7 +78,8 @@ def read_opsgenie_api_key(request: HTTPConnection) -> str:
     return key.strip() or request.query_params.get("apiKey", "") or request.query_params.get("token", "")
 
 
-def _tokens(request: HTTPConnection) -> list[bytes]:
+def list_sent_tokens(request: HTTPConnection) -> list[bytes]:
+    """Return what a request has in each place that can hold a secret."""
     scheme, _, value = request.headers.get("authorization", "").partition(" ")
     found = [value.strip().encode("latin-1"), request.query_params.get("token", "").encode()]
     found += [request.headers.get("x-gitlab-token", "").encode("latin-1"), read_opsgenie_api_key(request).encode()]
@@ -84,5 +89,5 @@ def _tokens(request: HTTPConnection) -> list[bytes]:
     return found
 
 
-def _any_equal(known: list[bytes], shown: list[bytes]) -> bool:
-    return any(hmac.compare_digest(one, other) for one in known for other in shown)
+def _is_among(known: bytes, shown: list[bytes]) -> bool:
+    return any(hmac.compare_digest(known, other) for other in shown)

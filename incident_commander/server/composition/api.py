@@ -68,6 +68,7 @@ def collect_api_services(
         pagerduty_webhooks=_pagerduty_webhooks(settings, operations),
         slack=_slack_app(settings, slack),
         manual=operations.manual,
+        known_senders=operations.setup.senders,
         lost_alerts=lost_alerts,
         permission=permission,
         overrides=operations.overrides,

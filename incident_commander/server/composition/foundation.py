@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 from functools import cache, partial
 
+from incident_commander.core.access.alert_secret import AlertSecret
 from incident_commander.core.configuration.secret_key import build_database, derive_voter_keys
 from incident_commander.core.extensions.loading import load_all
 from incident_commander.core.fixes.ballot import Certificate, QuorumRule
@@ -57,6 +58,7 @@ class Foundation:
     verifiers: Workers
     voters: Voters
     message_text: MessageText
+    alert_secret: AlertSecret
 
     @property
     def page(self) -> str:
@@ -90,6 +92,7 @@ def build_foundation(settings: Settings, *, awaited: bool) -> Foundation:
         judges=Workers(1, idle_seconds=JUDGES_REST_SECONDS, patient=not awaited),
         verifiers=Workers(1, idle_seconds=JUDGES_REST_SECONDS, patient=not awaited),
         voters=_voters(settings, analysts),
+        alert_secret=AlertSecret(database),
         message_text=MessageText(may_quote_model=settings.ai_text_in_messages),
     )
 

@@ -66,6 +66,7 @@ async def open_worker(commander: Commander, *, wait: bool = True) -> AsyncIterat
     await database.open()
     async with contextlib.AsyncExitStack() as stack:
         stack.push_async_callback(database.close)
+        stack.push_async_callback(commander.operations.setup.senders.close)
         await commander.notifications.load_saved_routes(read_calendars=False)  # before anybody is paged
         await commander.overrides.load()
         await commander.sources.reload()
@@ -91,6 +92,7 @@ async def open_worker(commander: Commander, *, wait: bool = True) -> AsyncIterat
             every(RELOAD_SECONDS, commander.model.prepare),
             *optional.create_part_watch_jobs(commander),
             partial(optional.check_new_sources, commander),
+            every(RELOAD_SECONDS, commander.operations.setup.senders.sync),
             commander.lost_alerts.run,
             partial(prepare_first_page, database),
             lambda: commander.notifications.stand_by(lambda: leadership.leads),

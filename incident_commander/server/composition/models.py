@@ -61,7 +61,7 @@ def build_models(base: Foundation, reloader: SectionReloader, recorded: Recorded
             base.catalogue,
             settings.ai_practice,
             even_if_confirmed=recorded is not None,
-            is_sender_authenticated=partial(is_sender_authenticated, base.settings),
+            is_sender_authenticated=partial(is_sender_authenticated, base.settings, secret=base.alert_secret),
         )
 
     live.follow(connect)

@@ -31,6 +31,7 @@ from incident_commander.oncall.service import Notifications
 from incident_commander.web.setup.allowed_fixes import AllowedFixes
 from incident_commander.web.setup.changes import SettingsEditor
 from incident_commander.web.setup.drill.service import Drills
+from incident_commander.web.setup.known_senders import KnownSenders
 from incident_commander.web.setup.service import Setup
 from incident_commander.web.views.incident.conversations import Conversations
 from incident_commander.web.views.incident.slack_threads import SlackThreads
@@ -83,9 +84,10 @@ def build_operations(
     risks = RiskService(
         database, lambda: connections.environment.capacities, timedelta(minutes=settings.risk_scan_minutes)
     )
+    senders = KnownSenders(database, base.alert_secret, notifications, settings.resolved_public_url())
 
     async def broken_parts() -> tuple[HealthRow, ...]:
-        return (*await base.leadership.rows(), *await risks.health())
+        return (*await base.leadership.rows(), *await risks.health(), *senders.build_health_rows())
 
     overrides = Overrides(database, routing)
     sections = SectionEditor(database, settings, find_section_problem, notifications.inform_admins)
@@ -127,6 +129,7 @@ def build_operations(
             base.catalogue,
             model,
             sections,
+            senders,
         ),
         drills=Drills(database, connections, notifications, base.catalogue, stages.gate),
         allowed_fixes=AllowedFixes(connections, sections, base.catalogue, stages.trust, base.parts.why_no_actions),

@@ -137,5 +137,5 @@ def _stages(
         same_cause=SameCause(database, merge_incidents),
         assess=assessor.assess,
         learning=learning,
-        is_sender_authenticated=partial(is_sender_authenticated, settings),
+        is_sender_authenticated=partial(is_sender_authenticated, settings, secret=base.alert_secret),
     )

@@ -24,6 +24,7 @@ from .guards.accounts import build_accounts_router
 from .guards.devices import build_devices_router
 from .guards.gate import RequestGate, limit_to_reader
 from .guards.headers import SecurityHeaders
+from .guards.sender_watch import SenderWatch
 from .guards.sessions import build_sessions_router
 from .health import build_health_router
 from .incidents.action_items import build_action_items_router
@@ -74,7 +75,7 @@ def build_api(services: ApiServices) -> FastAPI:
     permission = services.permission or Permission(
         Identity(Settings.model_construct(), services.database, services.access)
     )
-    gate = RequestGate(permission, services.plugin_endpoints)
+    gate = RequestGate(permission, services.plugin_endpoints, services.known_senders)
     app = FastAPIOffline(
         title="Incident Commander",
         description=_ABOUT,
@@ -85,6 +86,7 @@ def build_api(services: ApiServices) -> FastAPI:
     map_errors(app)
     keep_released_schema_names(app)
     opsgenie = (opsgenie_alerts_router(services), opsgenie_heartbeats_router(services))
+    app.add_middleware(SenderWatch, senders=services.known_senders)  # innermost, because the others copy the scope
     app.add_middleware(OpenApiInThread, api=app)
     app.add_middleware(NearMisses, services=services, gate=gate)
     app.add_middleware(OpsgeniePaths, routers=opsgenie)

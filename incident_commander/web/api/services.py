@@ -20,6 +20,7 @@ from incident_commander.oncall.duty.overrides import Overrides
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.oncall.service import Notifications
 
+from ..setup.known_senders import KnownSenders
 from ..views.incident.slack_threads import SlackThreads
 from ..views.operations import Operations
 from .alerts.lost_alerts import LostAlerts
@@ -63,6 +64,7 @@ class ApiServices:
             read is answered with status 503, so that its sender retries.
         configuration: Backs the routes for the configuration file. If None, these routes are omitted.
         plugin_endpoints: The alert endpoints that plugins provide.
+        known_senders: Has Setup's secret, and reports refused senders. If None, only IC_ALERT_SECRETS applies.
     """
 
     intake: Intake
@@ -84,6 +86,7 @@ class ApiServices:
     incomplete_paths: Set[str] = frozenset()
     plugin_endpoints: tuple[AlertEndpoint, ...] = ()
     configuration: RemoteConfiguration | None = None
+    known_senders: KnownSenders | None = None
 
     @property
     def routing(self) -> Routing:

@@ -6,6 +6,7 @@ from urllib.parse import urlencode, urlsplit
 
 from pydantic import BaseModel, SecretStr, StrictBool
 
+from incident_commander.core.access.alert_secret import ALERT_SECRET
 from incident_commander.core.health import SETUP_PATH, HealthRow
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database, Unit
@@ -138,6 +139,7 @@ class SavedWithRoutes(Saved):
     """The saved settings with the on-call routes, which are slow to read. Routing cannot be built from less."""
 
     routes: RoutingFile | None = field(default=None, repr=False)
+    requires_alert_secret: bool = False
 
 
 def build_setting_problem_row(part: Part, detail: str) -> HealthRow:
@@ -166,7 +168,12 @@ async def load_saved(database: Database, settings: Settings) -> Saved:
 async def load_saved_with_routes(database: Database, settings: Settings) -> SavedWithRoutes:
     """Read the saved settings, and the saved on-call routes unless a routes file takes precedence."""
     others = await load_saved(database, settings)
-    saved = SavedWithRoutes(**{each.name: getattr(others, each.name) for each in fields(others)})
+    async with database.read(urgent=True) as unit:
+        secret = await unit.values.get(ALERT_SECRET)
+    saved = SavedWithRoutes(
+        **{each.name: getattr(others, each.name) for each in fields(others)},
+        requires_alert_secret=secret is not None and secret.is_required,
+    )
     if settings.notify_file is not None:
         return saved
     async with database.read(urgent=True) as unit:

@@ -31,6 +31,7 @@ from .checks import (
     discover_services,
 )
 from .coverage import LatestCoverage
+from .known_senders import KnownSenders
 from .live import LiveConnections
 from .live_model import LiveModel
 from .model_entry import ModelForm
@@ -63,6 +64,7 @@ class Setup:
     catalogue: Catalogue
     model: LiveModel
     sections: SectionEditor
+    senders: KnownSenders
     latest: LatestCoverage = field(default_factory=LatestCoverage)
     _checks: TtlCache[PrometheusSource, SourceState] = field(
         default_factory=lambda: TtlCache(CHECK_SECONDS, max_entries=1)
@@ -82,6 +84,12 @@ class Setup:
                     await self._checks.get(prometheus, lambda: prometheus.check(anew=True))
         with_metrics = [each for each in sources.every if callable(getattr(each, "metrics", None))]
         return build_source_health_rows([each.get_state() for each in with_metrics])
+
+    async def provide_alert_secret(self, by: str) -> str:
+        """Return the alert secret for an admin. It is created unless the server's own files are in charge of that."""
+        if not (self.senders.secret.value or self.settings.alert_secrets or self.settings.browser_editing == "off"):
+            await self.senders.secret.create(by)
+        return self.senders.secret.value
 
     async def test_alerts(self, by: str) -> IncidentId:
         """Send a test alert, close the incident that it opens, and return the incident's id."""

@@ -183,6 +183,12 @@ async def force_socket_reconnect(sid: str) -> None:
         await namespace.disconnect(sid)
 
 
+async def set_in_browser(sid: str, state: "type[rx.State]", values: Mapping[str, JsonValue]) -> None:
+    """Set vars of a browser state through one socket, without storing them on the server."""
+    if sid in list_socket_ids():  # An empty room would be every socket.
+        await ReflexSockets(RegistrationContext.get().app, state).send(values, sid)
+
+
 class ReflexSockets:
     """The websockets of a running Reflex app."""
 

@@ -53,6 +53,9 @@ def handlers():
     registered = RegistrationContext.get().event_handlers
     found = {format_handler_name(event): (event, {"turn": "on"}) for event in registered if "tests___" not in event}
     command, _ = found.pop("PeopleState.command")
+    change, _ = found.pop("SetupState.change_senders")
+    for do in ("require", "allow", "revoke", "forget"):
+        found[f"SetupState.change_senders {do}"] = (change, {"do": do})
     return found | {f"PeopleState.command {do}": (command, {"do": do}) for do in COMMANDS}
 
 

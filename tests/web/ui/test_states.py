@@ -10,9 +10,10 @@ from reflex.istate.data import RouterData
 
 from incident_commander.core.health import HealthRow
 from incident_commander.web.ui import services
+from incident_commander.web.ui.components.polling import LinkState
 from incident_commander.web.ui.landing.state import LandingState, summary
 from incident_commander.web.ui.live import Broadcaster
-from incident_commander.web.ui.ops.state import LinkState, OpsState, parse_seed
+from incident_commander.web.ui.ops.state import OpsState, parse_seed
 from tests.core.store.databases import incident
 from tests.web.ui.doubles import RecordedSockets, ToldOperations
 

@@ -9,6 +9,7 @@ from incident_commander.alerts.sources.pagerduty import ROUTING_KEY_CHARACTERS
 from incident_commander.alerts.webhooks.examples import check_all_sender_examples
 from incident_commander.alerts.webhooks.sender_file import SenderFileError, load_senders
 from incident_commander.core.access.open_intake import check_alert_authentication
+from incident_commander.core.access.senders import DOCTOR_AGENT
 from incident_commander.core.health import HealthRow
 from incident_commander.core.settings import Settings
 from incident_commander.core.texts.wording import format_count
@@ -16,9 +17,9 @@ from incident_commander.core.texts.wording import format_count
 from .machine import find_running_server
 
 
-def check_alert_intake(settings: Settings) -> tuple[HealthRow, ...]:
+def check_alert_intake(settings: Settings, *, is_required_in_setup: bool = False) -> tuple[HealthRow, ...]:
     """Return the rows for the senders' secrets, PagerDuty's routing keys and the installation's sender files."""
-    row = check_alert_authentication(settings)
+    row = check_alert_authentication(settings, is_required_in_setup=is_required_in_setup)
     if row.state == "ok" and (server := find_running_server(settings)):
         row = _check_secret_required(row, server)
     return (row, _pagerduty(settings.pagerduty_routing_keys), *_sender_files(settings))
@@ -44,7 +45,12 @@ def _sender_files(settings: Settings) -> tuple[HealthRow, ...]:
 def _check_secret_required(row: HealthRow, server: httpx.URL) -> HealthRow:
     """Check that the local server rejects a request without a secret. The request contains no alert."""
     try:
-        answer = httpx.post(server.join("/api/alerts/alertmanager"), json={"alerts": []}, trust_env=False)
+        answer = httpx.post(
+            server.join("/api/alerts/alertmanager"),
+            json={"alerts": []},
+            headers={"User-Agent": DOCTOR_AGENT},
+            trust_env=False,
+        )
     except httpx.HTTPError as error:
         return HealthRow.untested(row.name, f"{row.detail}; the running server did not answer ({type(error).__name__})")
     if answer.status_code == httpx.codes.UNAUTHORIZED:

@@ -41,7 +41,7 @@ def run_doctor_checks(settings: Settings, *, deliver: bool = False) -> tuple[Hea
         check_cost_file(settings, saved),
         *_check_platforms(settings, listed_first=True),
         check_visitor_access(settings),
-        *check_alert_intake(settings),
+        *check_alert_intake(settings, is_required_in_setup=saved.requires_alert_secret),
         *check_notifications(settings, saved, "deliver" if deliver else "connect"),
         *check_integrations(settings, deliver=deliver),
         *check_sources_and_queues(settings, saved),

@@ -12,6 +12,7 @@ from incident_commander.alerts import AlertOutcome, BadAlert, Parsed, TooManyAle
 from incident_commander.alerts.truncated import record_truncated
 
 from ..guards.gate import UNPROVEN
+from ..guards.sender_watch import PROOF_FAILED
 from ..problems import BodyTooLarge, Fault, Problem, Refused, convert_bad_alert
 from ..services import ApiServices
 from .body import read_parsed
@@ -98,6 +99,10 @@ async def read_alerts(
         )
         if _loses_alerts(request, error):
             report_refusal(request, services, error.fault if isinstance(error, Refused) else convert_bad_alert(error))
+        elif isinstance(error, BodyTooLarge | TooManyValues) or (
+            isinstance(error, BadAlert) and error.field == "routing_key"
+        ):
+            request.scope[PROOF_FAILED] = True
         raise
 
 
@@ -121,7 +126,7 @@ def get_sender_address(request: Request) -> str:
 def _loses_alerts(request: Request, error: BadAlert | Refused) -> bool:
     """Return whether to report a refusal. A sender without credentials must not be able to page people."""
     if isinstance(error, BodyTooLarge | TooManyValues | TooManyAlerts):
-        return True
+        return not request.scope.get(UNPROVEN)
     if request.scope["path"] == "/v2/change/enqueue" or isinstance(error.__cause__, ClientDisconnect):
         return False  # changes are not alerts, and a sender retries if its connection breaks
     is_proven = isinstance(error, BadAlert) and error.field.startswith(_READ_AFTER_ROUTING_KEY)

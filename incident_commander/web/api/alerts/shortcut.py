@@ -11,6 +11,7 @@ from incident_commander.alerts.sources import ENDPOINTS
 
 from ..guards.gate import RequestGate
 from ..guards.headers import SecurityHeaders
+from ..guards.sender_watch import SenderWatch
 from ..services import ApiServices
 from .requests import receive_alerts
 from .routes import create_alert_parser
@@ -31,7 +32,7 @@ class AlertShortcut:
 
         Browser requests are also forwarded, because they need CORS.
         """
-        direct = SecurityHeaders(self._answer)
+        direct = SecurityHeaders(SenderWatch(self._answer, self.services.known_senders))
 
         def choose(scope: Scope, receive: Receive, send: Send) -> Awaitable[None]:
             is_alert = scope["type"] == "http" and scope["method"] == "POST" and scope["path"] in _ENDPOINTS

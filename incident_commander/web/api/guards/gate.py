@@ -19,8 +19,9 @@ from incident_commander.core.base import Digest
 from incident_commander.core.privacy.log_access import limit_logs_to
 from incident_commander.incidents.fixing.approvers import list_option_approvers
 from incident_commander.incidents.people.permission import Fields, Permission
+from incident_commander.web.setup.known_senders import KnownSenders
 
-from ..alerts.body import read_bytes, read_json
+from ..alerts.body import MAX_OWN_BYTES, read_bytes, read_json
 from ..problems import Refused
 
 _IN_PROCESS = "incident_commander.in_process"
@@ -36,6 +37,8 @@ If routing keys are required, this value authenticates senders that do not have 
 
 UNPROVEN = "incident_commander.unproven"
 """The ASGI scope key that marks a request whose credentials are in its body, and have therefore not been checked."""
+SENDER_SECRET = "incident_commander.sender_secret"
+"""The ASGI scope key that marks a sender's request. It holds the sender's valid secret, or no bytes."""
 
 _SOURCES = frozenset(endpoint.path for endpoint in ENDPOINTS)
 _ANY_SOURCE = "/api/alerts/{source}"
@@ -59,18 +62,22 @@ _SET_ADDRESS = "set IC_PUBLIC_URL to the address of the pages, or add it to IC_A
 class RequestGate:
     """The FastAPI dependency that authorises every request. It stores the caller in the ASGI scope as `user`."""
 
-    def __init__(self, permission: Permission, plugins: Sequence[AlertEndpoint] = ()) -> None:
+    def __init__(
+        self, permission: Permission, plugins: Sequence[AlertEndpoint] = (), known: KnownSenders | None = None
+    ) -> None:
+        self._known = known
         self._sources = _SOURCES | {endpoint.path for endpoint in plugins}
         self._permission, self._identity = permission, permission.identity
         settings = self._identity.settings
         self._origins, self._senders = Origins(settings), SenderAuthenticator(settings.alert_secrets)
+        self._has_configured_secrets = bool(settings.alert_secrets)
         self._checks_its_senders = {
             "/api/alerts/sns": bool(settings.sns_topics),
             **dict.fromkeys(("/v2/enqueue", "/v2/change/enqueue"), bool(settings.pagerduty_routing_keys)),
         }
         keys = (key for key in settings.pagerduty_routing_keys if len(key.get_secret_value()) == ROUTING_KEY_CHARACTERS)
         secrets = {f"sender {at}": key for at, key in enumerate((*keys, *settings.alert_secrets.values()))}
-        self._deployers = SenderAuthenticator(secrets) if secrets else None
+        self._deployers = SenderAuthenticator(secrets)
 
     async def __call__(self, request: Request) -> None:
         """Authorise the request, or raise an exception that `problems` converts to an error response."""
@@ -82,6 +89,8 @@ class RequestGate:
         if request.scope.get(_IN_PROCESS):
             request.scope["user"] = Operator("this process", Digest(""))
             return
+        if route.startswith("/integrations/"):
+            request.scope[SENDER_SECRET] = b""
         if rule.needs == "link":
             return  # the link is the proof, so no other site or name can misuse the request
         if request.method not in ("GET", "HEAD"):
@@ -97,7 +106,17 @@ class RequestGate:
 
     async def has_sender_secret(self, request: Request) -> bool:
         """Return whether a request's headers or URL have the secret that alerts need, if they need one."""
-        return "origin" not in request.headers and await self._senders.admit(request, _no_body)
+        secret, is_required = await self._read_saved_secret()
+        has_secret = bool(await self._senders.find_secret(request, _no_body, secret))
+        return "origin" not in request.headers and (has_secret or not is_required)
+
+    async def _read_saved_secret(self) -> tuple[str, bool]:
+        """Return Setup's secret, and whether Setup or IC_ALERT_SECRETS requires a secret."""
+        if self._known is None:
+            return "", self._has_configured_secrets
+        if not self._known.secret.is_loaded:
+            await self._known.load()  # Otherwise, a worker that has just started would admit anybody.
+        return self._known.secret.value, self._has_configured_secrets or self._known.secret.is_required
 
     def _check_site(self, request: Request, rule: AccessRule) -> None:
         headers = request.headers
@@ -132,15 +151,24 @@ class RequestGate:
 
     async def _check_sender(self, request: Request, path: str) -> None:
         body = partial(read_bytes, request)
+        secret, is_required = await self._read_saved_secret()
+        request.scope[SENDER_SECRET] = b""
         if self._checks_its_senders.get(path):
             request.scope[UNPROVEN] = True
-            if path == "/v2/change/enqueue" and self._deployers is not None:
-                request.scope[HAS_SECRET] = await self._deployers.admit(request, body)
+            if path == "/v2/change/enqueue":
+                request.scope[HAS_SECRET] = bool(await self._deployers.find_secret(request, body, secret))
             return
-        if await self._senders.admit(request, body):
+        length = request.headers.get("content-length", "")
+        # Reading a large body for its signature would refuse a sender that needs no secret.
+        may_read = is_required or (length.isdecimal() and float(length) <= MAX_OWN_BYTES)
+        request.scope[SENDER_SECRET] = await self._senders.find_secret(request, body if may_read else _no_body, secret)
+        if request.scope[SENDER_SECRET] or not is_required:
             request.scope[KEY_NAME] = self._senders.name_of(read_opsgenie_api_key(request))
             return
-        remedy = "send one of IC_ALERT_SECRETS as a bearer token, an API key or a password, or sign the body with it"
+        remedy = (
+            "send the secret from Setup or one of IC_ALERT_SECRETS as a bearer token, an API key or a password, "
+            "or sign the body with it"
+        )
         raise UnknownSender("Authorization", "alerts need the secret of their source", remedy)
 
     async def _check_caller(self, request: Request, rule: AccessRule, route: str) -> None:

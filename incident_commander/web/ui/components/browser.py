@@ -68,15 +68,6 @@ class OpenSection(_InBrowser):
     otherwise: rx.Var[str]
 
 
-class Every(_InBrowser):
-    """Calls `on_tick` regularly while the tab is visible."""
-
-    tag = "Every"
-
-    seconds: rx.Var[int]
-    on_tick: rx.EventHandler[no_args_event_spec]  # type: ignore[type-arg, valid-type]
-
-
 class WhenShown(_InBrowser):
     """Calls `on_shown` when it appears. Unlike `on_mount`, it works in a row of `rx.foreach`."""
 

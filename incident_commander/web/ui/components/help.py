@@ -10,6 +10,7 @@ TOPICS = {
     "no cause": "how-to/troubleshooting.html#why-is-there-no-root-cause",
     "no action": "how-to/troubleshooting.html#why-did-it-not-act",
     "alerts": "integrations/",
+    "senders": "integrations/alert-endpoints.html#who-may-send",
     "alarms": "integrations/aws-alerts.html#sqs",
     "metrics": "integrations/prometheus.html",
     "services": "how-to/setup.html#review-your-services",

@@ -2,7 +2,6 @@
 
 import reflex as rx
 
-from ..components.browser import Every
 from ..components.chrome import render_page
 from ..components.dialogs import render_dialog, render_dialog_button
 from ..components.operator import has_viewer_right, render_access_denied, render_form_dialog, render_text_field
@@ -15,6 +14,7 @@ from ..components.panels import (
     render_placeholder,
     render_tabs,
 )
+from ..components.polling import render_polling
 from ..ops.connection import render_connection_status
 from ..ops.state import LiveState
 from .absences import render_absence_dialogs, render_absences_panel, render_away_button
@@ -78,8 +78,7 @@ def render_on_call_page() -> rx.Component:
     )
     # Until the server has said who is signed in, the viewer has no rights at all.
     shown = rx.cond(has_viewer_right("browse") & ~has_viewer_right("read"), render_access_denied(), content)
-    # `temporal` drops the event while the server is away, so that none pile up.
-    looking = Every.create(seconds=LOOK_SECONDS, on_tick=OnCallState.look.temporal)  # type: ignore[attr-defined]
+    looking = render_polling(LOOK_SECONDS, OnCallState.look)
     return render_page(shown, looking, current=PATH, status=render_connection_status())
 
 

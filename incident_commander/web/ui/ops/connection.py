@@ -2,8 +2,9 @@
 
 import reflex as rx
 
+from ..components.polling import LinkState
 from ..reflex_internals import create_connection_error_var
-from .state import LinkState, LiveState, OpsState
+from .state import LiveState, OpsState
 
 
 class ConnectionStatus(rx.Component):

@@ -54,17 +54,6 @@ LIVE_STATE = create_browser_state("LiveState", __name__, _Live())
 LiveState = cast(_Live, LIVE_STATE)
 
 
-class LinkState(rx.State):
-    """The state for measuring latency. It is a separate state, so that the reply to a ping redraws nothing else."""
-
-    answered: float = 0
-
-    @rx.event()
-    def ping(self, sent: float) -> None:
-        """Return the timestamp of a browser's ping, so that the browser can measure the round trip."""
-        self.answered = float(sent)
-
-
 class OpsState(rx.State):
     """One viewer's selections on /ops, and the results of those selections."""
 

@@ -14,7 +14,7 @@ from incident_commander.web.views.allowed_fixes import (
 )
 from incident_commander.web.views.pages.address import MAX_PARAMETER_LENGTH
 
-from ..components.browser import Every, TapGuard, TextWithCode, WhenShown
+from ..components.browser import TapGuard, TextWithCode, WhenShown
 from ..components.dialogs import render_dialog
 from ..components.icons import render_icon
 from ..components.operator import (
@@ -34,6 +34,7 @@ from ..components.panels import (
     render_placeholder,
     render_warning,
 )
+from ..components.polling import render_polling
 from ..operator import OperatorState
 from ..ops.controls_state import RESTORE_TRUST, ControlState
 from .allowed_fixes_state import CHECK_AGAIN, SET_LEVEL
@@ -51,7 +52,7 @@ def render_allowed_fixes() -> rx.Component:
     """Render the table with its search and its dialogs. It loads itself, and keeps itself up to date."""
     loading = rx.fragment(
         WhenShown.create(on_shown=State.enter, key=OperatorState.operator),
-        Every.create(seconds=LOOK_SECONDS, on_tick=State.look.temporal),  # type: ignore[attr-defined]
+        render_polling(LOOK_SECONDS, State.look),
     )
     table = rx.fragment(
         _render_toolbar(),

@@ -19,6 +19,7 @@ from ..components.panels import render_expandable, render_muted_text
 from ..hosting.links import render_server_link
 from .connect import render_system_connections
 from .parts import (
+    IS_ADMIN,
     SECRET,
     render_setup_step,
     render_step_button,
@@ -26,14 +27,14 @@ from .parts import (
     render_step_result,
     render_step_test_form,
 )
+from .senders import render_senders_part
 from .services import render_services_part
-from .state import SetupState
+from .state import SetupState, ShownSecretState
 
 _VIEW = SetupState.view
 _PROMETHEUS_VARIABLES = "IC_PROMETHEUS_URL=http://prometheus:9090\n# IC_PROMETHEUS_TOKEN=...  if it needs one"
-_REACHABLE = """IC_HOST=0.0.0.0
-IC_PUBLIC_URL=http://YOUR_HOST:8000
-IC_ALERT_SECRETS='{"alertmanager": "YOUR_SECRET"}'  # 20 characters or more"""
+_HAS_SECRET = IS_ADMIN & (ShownSecretState.secret != "")
+_REACHABLE = "IC_HOST=0.0.0.0\nIC_PUBLIC_URL=http://YOUR_HOST:8000"
 _SNS_TOPICS = """IC_SNS_TOPICS='["YOUR_TOPIC_ARN"]'"""
 _SNS_SUBSCRIBE = "aws sns subscribe --protocol https --topic-arn YOUR_TOPIC_ARN --notification-endpoint "
 _OTHER_SOURCES = """IC_LOKI_URL=http://loki:3100
@@ -46,13 +47,23 @@ IC_DATADOG_APP_KEY=..."""
 
 def render_alerts_step() -> rx.Component:
     """Render the setup step that explains where to send alerts."""
-    secret = rx.el.p("Replace ", rx.el.code(snippets.SECRET), " with one of the secrets in IC_ALERT_SECRETS.")
+    secret = rx.el.p(
+        "Replace ",
+        rx.el.code(snippets.SECRET),
+        rx.cond(
+            _VIEW.alerts_need_secret | IS_ADMIN,
+            " with one of the secrets in IC_ALERT_SECRETS.",
+            " with the secret that admins see here.",
+        ),
+    )
     local = render_expandable(
         "Alertmanager runs on another machine or in a container",
         rx.el.p(
-            "The address above works only on this machine. Add this to ",
+            "The address above works only on this machine. First ",
+            rx.el.a("require a secret", href="#senders"),
+            ". Then add this to ",
             rx.el.code(".env"),
-            " with your own address and secret, restart, and copy the configuration again.",
+            " with your own address, restart, and copy the configuration again.",
         ),
         render_command(_REACHABLE, label="Variables that let other machines send alerts"),
     )
@@ -64,10 +75,11 @@ def render_alerts_step() -> rx.Component:
         "alerts",
         "This step is done when your monitoring has sent an alert. Your current receivers keep working.",
         rx.el.p("Merge this into ", rx.el.code("alertmanager.yml"), " and reload Alertmanager."),
-        render_command(SetupState.alertmanager, label="Configuration for alertmanager.yml"),
-        rx.cond(_VIEW.alerts_need_secret, secret),
+        render_command(_fill_in_secret(SetupState.alertmanager), label="Configuration for alertmanager.yml"),
+        rx.cond(SetupState.ready & ~_HAS_SECRET, secret),
         render_step_test_form("alerts", "Send a test alert"),
         render_step_result("alerts"),
+        render_senders_part(),
         rx.el.div(
             rx.cond(SetupState.is_local, local),
             render_expandable(
@@ -81,7 +93,7 @@ def render_alerts_step() -> rx.Component:
             render_expandable(
                 "Prometheus without Alertmanager",
                 rx.el.p("Merge this into ", rx.el.code("prometheus.yml"), " and reload Prometheus."),
-                render_command(SetupState.prometheus, label="Configuration for prometheus.yml"),
+                render_command(_fill_in_secret(SetupState.prometheus), label="Configuration for prometheus.yml"),
             ),
             _render_cloudwatch_steps(),
             render_expandable(
@@ -89,8 +101,12 @@ def render_alerts_step() -> rx.Component:
                 rx.el.ul(
                     *endpoints,
                     rx.el.li(
+                        "Send this secret as a bearer token or a password:",
+                        render_command(_fill_in_secret(snippets.SECRET), label="Alert secret"),
+                    ),
+                    rx.el.li(
                         "To send an alert by hand:",
-                        render_command(SetupState.curl, label="Command that sends an alert"),
+                        render_command(_fill_in_secret(SetupState.curl), label="Command that sends an alert"),
                     ),
                     class_name="examples",
                 ),
@@ -103,9 +119,15 @@ def render_alerts_step() -> rx.Component:
                     "and rolled back. ",
                     render_help_link("See GitHub, GitLab and Argo CD.", "deployments"),
                 ),
-                render_command(SetupState.deployment, label="Command that reports a deployment"),
+                render_command(_fill_in_secret(SetupState.deployment), label="Command that reports a deployment"),
             ),
         ),
+    )
+
+
+def _fill_in_secret(snippet: str) -> rx.Var[str]:
+    return rx.Var.create(snippet).replace(
+        snippets.SECRET, rx.cond(_HAS_SECRET, ShownSecretState.secret, snippets.SECRET)
     )
 
 

@@ -10,11 +10,12 @@ from incident_commander.web.setup.drill.service import SystemChoice
 from incident_commander.web.views.operations import Operations
 from incident_commander.web.views.setup.drill import DRILL_NEEDS, DrillLinkRow, DrillView, build_drill_view
 
-from ..components.browser import Every, TextWithCode, WhenShown
+from ..components.browser import TextWithCode, WhenShown
 from ..components.dialogs import render_dialog_button
 from ..components.icons import render_icon
 from ..components.operator import SIGNED_IN, has_viewer_right, render_control_outcome, render_submit_button
 from ..components.panels import render_muted_text, render_rows
+from ..components.polling import render_polling
 from ..hosting.links import render_server_link
 from ..operator import CALLER, Form, OperatorState, handle_form, localise_for_viewer
 from ..services import NotRunning, get_running_services
@@ -92,7 +93,7 @@ def render_drill() -> rx.Component:
         render_control_outcome(_CONTROL),
         render_rows(drill.links, _render_link, ordered=True, class_name="drill-chain", aria_label="Links of the chain"),
         WhenShown.create(on_shown=DrillState.look),
-        Every.create(seconds=LOOK_SECONDS, on_tick=DrillState.look.temporal),  # type: ignore[attr-defined]
+        render_polling(LOOK_SECONDS, DrillState.look),
         id="drill",
         class_name="drill",
         aria_labelledby="drill-title",

@@ -4,12 +4,13 @@ import reflex as rx
 
 from incident_commander.core.health import SETUP_PATH
 
-from ..components.browser import Every, OpenSection
+from ..components.browser import OpenSection
 from ..components.commands import render_command
 from ..components.dialogs import render_dialog_button
 from ..components.icons import render_icon
 from ..components.operator import SIGNED_IN
 from ..components.panels import render_expandable, render_warning
+from ..components.polling import render_polling
 from ..settings.frame import render_settings_frame
 from . import channels, connections, fixes, model, services, team
 from .connect import render_system_dialogs
@@ -47,8 +48,7 @@ def render_setup_page() -> rx.Component:
         ),
         class_name="console setup",
     )
-    # `temporal` drops the event while the server is away, so that none pile up.
-    looking = Every.create(seconds=LOOK_SECONDS, on_tick=SetupState.look.temporal)  # type: ignore[attr-defined]
+    looking = render_polling(LOOK_SECONDS, SetupState.look)
     links = (
         rx.el.li(rx.el.a(render_mark(get_step_status(name).state), title, href=f"#{name}"))
         for name, title in STEPS.items()

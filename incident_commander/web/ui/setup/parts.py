@@ -17,6 +17,7 @@ from .state import SetupState
 
 STEPS = {"alerts": "Alerts", "team": "Team and phone", "systems": "Your systems", "fixes": "Fixes"}
 PARTS = {
+    "senders": "Who may send alerts",
     "ai": "Language model (recommended)",
     "notifications": "Shared channel, such as Slack (optional)",
     "metrics": "Metrics, such as Prometheus",
@@ -25,6 +26,7 @@ PARTS = {
 """What has a status of its own, but is not a numbered step."""
 _GUIDES = {
     "alerts": "See all alert sources.",
+    "senders": "See how to send a secret.",
     "team": "Read the on-call guide.",
     "systems": "Read the guide.",
     "fixes": "Read the policy guide.",

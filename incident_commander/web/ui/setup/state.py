@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Awaitable, Callable
 from functools import partial
+from typing import cast
 from urllib.parse import urlsplit
 
 import reflex as rx
@@ -28,11 +29,13 @@ from incident_commander.web.setup.service import Setup
 from incident_commander.web.views.operations import Operations
 from incident_commander.web.views.pages.address import MAX_PARAMETER_LENGTH, build_incident_href
 from incident_commander.web.views.setup.checklist import SetupView, build_setup_view
+from incident_commander.web.views.setup.senders import SendersView, build_senders_view
 from incident_commander.web.views.setup.services import SetupServicesView, build_services_step_view
 from incident_commander.web.views.setup.team import TeamView, build_team_view
 
 from ..hosting.links import find_server_url
 from ..operator import CALLER, Form, OperatorState, localise_for_viewer, run_control
+from ..reflex_internals import create_browser_state, set_in_browser
 from ..services import NotRunning, get_access_service, get_running_services
 
 
@@ -43,6 +46,17 @@ class SetupResult(Value):
     summary: str = ""
     rows: tuple[HealthRow, ...] = ()
     href: str = ""
+
+
+class ShownSecret(Value):
+    """The alert secret. Only an admin's browser holds it, because a state on the server outlives a sign-in."""
+
+    loaded: bool = False
+    secret: str = ""
+
+
+_SECRET_STATE = create_browser_state("ShownSecretState", __name__, ShownSecret())
+ShownSecretState = cast(ShownSecret, _SECRET_STATE)
 
 
 class SetupState(OperatorState):
@@ -62,6 +76,7 @@ class SetupState(OperatorState):
     view: SetupView = SetupView()
     services: SetupServicesView = SetupServicesView()
     team: TeamView = TeamView()
+    senders: SendersView = SendersView()
     outcome: SetupResult = SetupResult()
     saves: int = 0
     progress: list[str] = []
@@ -86,11 +101,10 @@ class SetupState(OperatorState):
         self.is_local = is_loopback(urlsplit(self.origin).hostname or "")
         warning = text.capitalise_first_letter(check_visitor_access(settings).detail).replace("`", '"')
         self.access_warning = f"{warning}." if is_open_by_default(settings) else ""
-        with_secret = bool(settings.alert_secrets)
-        self.alertmanager = snippets.build_alertmanager_snippet(self.origin, with_secret=with_secret)
-        self.prometheus = snippets.build_prometheus_snippet(self.origin, with_secret=with_secret)
-        self.curl = snippets.build_curl_command(self.origin, with_secret=with_secret)
-        self.deployment = snippets.build_deployment_command(self.origin, with_secret=with_secret)
+        self.alertmanager = snippets.build_alertmanager_snippet(self.origin, with_secret=True)
+        self.prometheus = snippets.build_prometheus_snippet(self.origin, with_secret=True)
+        self.curl = snippets.build_curl_command(self.origin, with_secret=True)
+        self.deployment = snippets.build_deployment_command(self.origin, with_secret=True)
 
     @rx.event()
     async def look(self) -> None:
@@ -180,6 +194,11 @@ class SetupState(OperatorState):
         control = "toast:correct" if "about" in form else "save services"
         await _apply(self, "services", control, lambda *of: _change_services(form, *of))
 
+    @rx.event(background=True)
+    async def change_senders(self, form: Form) -> None:
+        """Require the alert secret, stop requiring it, revoke it, or forget a sender."""
+        await _apply(self, "senders", "save senders", partial(_change_senders, form))
+
     async def _read(self) -> None:
         who = CALLER.get()
         is_admin = who.rights.has("administer")
@@ -188,13 +207,17 @@ class SetupState(OperatorState):
             view = localise_for_viewer(self, await build_setup_view(operations, is_for_admin=is_admin))
             services = await asyncio.to_thread(build_services_step_view, operations.setup)
             team = await build_team_view(operations, who) if is_admin else TeamView()
+            secret = await operations.setup.provide_alert_secret(who.name) if is_admin else ""
+            senders = build_senders_view(operations.setup) if is_admin else SendersView()
         except NotRunning as error:
             self.trouble = text.format_clause_as_sentence(str(error))
             return
         except (SQLAlchemyError, DatabaseClosed) as error:
             self.trouble = f"The database query failed: {type(error).__name__}."
             return
-        for name, value in {"ready": True, "trouble": "", "view": view, "services": services, "team": team}.items():
+        await set_in_browser(self.router.session.session_id, _SECRET_STATE, {"loaded": True, "secret": secret})
+        values = {"ready": True, "trouble": "", "view": view, "services": services, "team": team, "senders": senders}
+        for name, value in values.items():
             if getattr(self, name) != value:  # Reflex sends every var that is assigned
                 setattr(self, name, value)
 
@@ -259,6 +282,25 @@ async def _test(step: str, form: Form, report: Callable[[str], Awaitable[None]],
                 raise ValueError(checked.detail)
             return SetupResult(summary=checked.detail)
     raise ValueError("There is no such step.")
+
+
+async def _change_senders(form: Form, setup: Setup, by: str) -> SetupResult:
+    match _field(form, "do"):
+        case "require":
+            await setup.senders.sync()
+            at_risk = build_senders_view(setup).at_risk
+            if at_risk and not (form.get("confirmed") and at_risk == _field(form, "at_risk")):
+                raise ValueError("A sender without a valid secret would be refused. Review the list and confirm again.")
+            await setup.senders.secret.set_required(by, True)
+        case "allow":
+            await setup.senders.secret.set_required(by, False)
+        case "revoke":
+            await setup.senders.secret.revoke(by)
+        case "forget":
+            await setup.senders.forget(by, _field(form, "sender"))
+        case _:
+            raise ValueError("There is no such change.")
+    return SetupResult(summary="The change is saved.")
 
 
 async def _change_services(form: Form, setup: Setup, by: str) -> SetupResult:

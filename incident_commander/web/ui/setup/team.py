@@ -23,9 +23,7 @@ from .state import SetupState
 
 _TEAM = SetupState.team
 _PROXY = "caddy reverse-proxy --from incidents.example.com --to "
-_PUBLIC = """IC_PUBLIC_URL=https://incidents.example.com
-IC_ANONYMOUS=none
-IC_ALERT_SECRETS='{"default": "YOUR_SECRET"}'  # 20 characters or more"""
+_PUBLIC = "IC_PUBLIC_URL=https://incidents.example.com\nIC_ANONYMOUS=none"
 
 
 def render_team_step() -> rx.Component:
@@ -74,13 +72,16 @@ def _render_account() -> rx.Component:
 def _render_phone() -> rx.Component:
     how = render_expandable(
         "How to get an HTTPS address",
+        rx.el.p(
+            "First ", rx.el.a("require a secret for alerts", href="#senders"), ", so that strangers cannot page you."
+        ),
         rx.el.p("Point a DNS name at this machine, and run a proxy that gets a certificate for it, such as Caddy:"),
         render_command(_PROXY, _TEAM.local_address, label="Command that runs an HTTPS proxy"),
         rx.el.p(
             "Then add this to ",
             rx.el.code(".env"),
             " and restart. The address decides which sites may sign in, so only the server's own files can set it, and "
-            "it is read at the start. The last two lines keep strangers out. ",
+            "it is read at the start. The last line makes visitors sign in. ",
             render_help_link("Read the hosting guide.", "hosting"),
         ),
         render_command(_PUBLIC, label="Variables for a public address"),

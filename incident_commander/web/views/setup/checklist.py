@@ -19,6 +19,7 @@ from ..on_call.overview import parse_channel_service
 from ..operations import Operations
 from .fixes import build_fixes_step
 from .model import ModelView, build_model_step_view
+from .senders import build_senders_step
 from .step import ChecklistStep, Configured, State
 from .systems import SystemKind, build_systems_step, list_system_kinds
 from .team import build_team_step
@@ -33,6 +34,7 @@ _SENDERS = {
     "pagerduty": "a tool that uses PagerDuty's API", "opsgenie": "a tool that uses Opsgenie's API",
 }  # fmt: skip
 _READ_ONLY = {
+    "senders": ("alert_secrets",),
     "metrics": ("prometheus_url", "topology_file"),
     "notifications": ("notify_urls", "notify_file"),
     "fixes": ("policy_file",),
@@ -66,6 +68,7 @@ class SetupView(Value):
     team: ChecklistStep = ChecklistStep()
     systems: ChecklistStep = ChecklistStep()
     fixes: ChecklistStep = ChecklistStep()
+    senders: ChecklistStep = ChecklistStep()
     metrics: ChecklistStep = ChecklistStep()
     services: ChecklistStep = ChecklistStep()
     notifications: ChecklistStep = ChecklistStep()
@@ -128,6 +131,7 @@ async def build_setup_view(operations: Operations, *, is_for_admin: bool = False
 async def _read_parts(operations: Operations) -> dict[str, ChecklistStep]:
     """Return the status of everything that is not a numbered step."""
     parts = {
+        "senders": build_senders_step(operations.setup),
         "metrics": _of_sources(await operations.setup.metrics_rows(), "No metrics are connected."),
         "services": _services(operations),
         "notifications": await _notifications(operations),
@@ -140,6 +144,8 @@ async def _read_parts(operations: Operations) -> dict[str, ChecklistStep]:
 
 
 async def _alerts(operations: Operations) -> ChecklistStep:
+    if refused := operations.setup.senders.build_health_rows():
+        return ChecklistStep(state="problem", status=refused[0].detail)
     async with operations.database.read() as unit:
         newest = await unit.senders.newest(but=TEST_SOURCE)
     if await operations.notifications.has_warned_since(LOST_ALERTS_TOPIC, newest.heard_at if newest else None):

@@ -1,0 +1,80 @@
+"""The part Who may send alerts: the known senders, and the step that requires a secret from them."""
+
+import reflex as rx
+
+from incident_commander.web.views.setup.senders import KnownSenderRow
+
+from ..components.operator import (
+    render_control_form,
+    render_hidden_field,
+    render_operator_controls,
+    render_submit_button,
+)
+from ..components.panels import render_expandable, render_muted_text, render_rows
+from .parts import render_mark, render_step_part, render_step_result
+from .state import SetupState, ShownSecretState
+
+_VIEW = SetupState.senders
+
+
+def render_senders_part() -> rx.Component:
+    """Render the senders, and the forms that require and revoke the secret."""
+    confirm = rx.el.label(
+        rx.el.input(type="checkbox", name="confirmed", required=True, key=_VIEW.at_risk),
+        "Refuse the senders above that have no valid secret",
+        class_name="tick",
+    )
+    require = _render_form(
+        "require",
+        "Require a secret",
+        render_hidden_field("at_risk", _VIEW.at_risk),
+        rx.cond(_VIEW.at_risk != "", confirm),
+    )
+    revoke = render_expandable(
+        "Revoke the secret",
+        rx.cond(
+            SetupState.view.alerts_need_secret,
+            rx.el.p("Senders that use Setup's secret will be refused. Give them one from IC_ALERT_SECRETS first."),
+            rx.el.p("You get a new secret to give to your senders. They are accepted until you require it."),
+        ),
+        _render_form("revoke", "Revoke"),
+    )
+    controls = rx.el.div(
+        render_rows(_VIEW.rows, _render_sender, class_name="senders"),
+        render_muted_text(
+            "A sender is listed after its first request to version 0.7 or later, so also check the tools that "
+            "rarely send alerts."
+        ),
+        rx.cond(
+            _VIEW.is_required,
+            _render_form("allow", "Stop requiring a secret"),
+            rx.cond(
+                ShownSecretState.secret != "",
+                rx.fragment(rx.cond(~SetupState.view.alerts_need_secret, require), revoke),
+            ),
+        ),
+        class_name="column",
+    )
+    return render_step_part(
+        "senders",
+        "To keep strangers out, give every sender the secret, and then require it.",
+        render_operator_controls(controls, to="see the senders", right="administer"),
+        render_step_result("senders"),
+    )
+
+
+def _render_sender(row: KnownSenderRow) -> rx.Component:
+    return rx.el.li(
+        render_mark(rx.cond(row.lacks_secret, "problem", "done")),
+        rx.el.div(rx.el.strong(row.name), render_muted_text(row.detail)),
+        _render_form("forget", "Forget", render_hidden_field("sender", row.key), kind="quiet-button"),
+    )
+
+
+def _render_form(change: str, label: str, *fields: rx.Component, kind: str = "secondary") -> rx.Component:
+    return render_control_form(
+        render_hidden_field("do", change),
+        *fields,
+        rx.el.div(render_submit_button(label, "save senders", kind, busy=label), class_name="wide"),
+        on_submit=SetupState.change_senders,
+    )
