@@ -91,6 +91,7 @@ class Observation:
         advice: What to do about it, if a host's probe shows that.
         message: One of the log lines or error messages that show it, in full. It is untrusted, and may hold secrets.
         content, link: For a change on a host, how it could show and how it does. See `change_links.py`.
+        exit_title: For a service that is down, a title that says how it ended, if its host knows that.
     """
 
     kind: str
@@ -113,6 +114,7 @@ class Observation:
     until: float | None = None
     still_runs: bool = False
     between: tuple[ServiceName, ...] = ()
+    exit_title: str = ""
 
     @property
     def claim(self) -> str:

@@ -49,7 +49,8 @@ def test_a_harmless_release_is_only_listed():
 
     assert diagnose(worker).cause is None
     assert "ln -sfn" not in diagnose(worker).model_dump_json()
-    assert diagnose(worker, killed, logs=errors("worker", "postgres: connection refused")).title == "postgres is down"
+    found = diagnose(worker, killed, logs=errors("worker", "postgres: connection refused"))
+    assert found.title == "postgres was killed by SIGKILL at 12:03 UTC"
     (change,) = list_host_changes([worker], Window(start=at(-3600), end=NOW))
     assert change.summary == "The symlink /srv/w/current of worker on app1 was switched from r/1 to r/2"
 

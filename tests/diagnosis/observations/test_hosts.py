@@ -97,7 +97,7 @@ def test_a_service_that_stopped_after_an_edit_is_cured_by_restoring_the_file():
 def test_a_killed_service_is_cured_by_a_restart():
     found = diagnose(host("worker", {"state": "failed"}, service_events=[stop("worker", reason="signal SIGKILL")]))
     assert (found.title, found.cause.defect.cures) == (
-        "worker is down",
+        "worker was killed by SIGKILL at 12:03 UTC",
         (DefectFix(action="restart", resource="app1"),),
     )
     assert "because it was killed by SIGKILL" in found.headline

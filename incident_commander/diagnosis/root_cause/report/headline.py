@@ -103,6 +103,9 @@ def _from_state(hypothesis: Hypothesis, state: ComponentState, context: CauseCon
     claim = main.claim + (_TRIGGER_PHRASES.get(second.kind, "") if second else "")
     has_room_for_trigger = fits_title(f"{UNCONFIRMED} {claim}")
     title = shorten_name_in_title(claim if has_room_for_trigger else main.claim, main.about)
+    is_only_down = main.exit_title and claim == main.claim and main.is_ongoing and not main.still_runs
+    if is_only_down and fits_title(f"{UNCONFIRMED} {main.exit_title}"):
+        title = main.exit_title  # That the service is down would only repeat the alert.
     if main.is_effect and hypothesis.fault == "unknown" and not context.walk.ends_at(main.about):
         claim += f", so the problem is at or behind {main.about}"
     if main.victims:

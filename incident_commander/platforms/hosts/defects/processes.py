@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
+from datetime import timedelta
 from itertools import pairwise, takewhile
 
 from incident_commander.core.base import ServiceName
@@ -29,6 +30,8 @@ _MAX_EXIT_DELAY_SECONDS = 5.0
 """An error that a service logs at most this long before it exits is taken to be its reason."""
 _MAX_FAILED_START_SECONDS = 60.0
 """A service that stops again this soon after a start has not recovered."""
+_MAX_TITLE_TIME_ERROR = timedelta(minutes=1)
+"""A title gives the time of an exit in whole minutes, so it must be known this exactly."""
 _STARTS_AND_STOPS = ("started", "restarted", "stopped")
 _EXIT_REASONS = {
     "exit-code": "it exited with status {}",
@@ -52,11 +55,12 @@ def observe_stopped_services(view: HostView) -> Iterator[Observation]:
             what += _last_error(stop, component, view)
             advice = _advise_start(service, view) if until is None else None
             down = view.observation("down", component, what, since, view.fit_of_state(since, until), advice)
-            yield _mark_end(down, until)
+            yield _mark_end(replace(down, exit_title=_describe_exit(component, stop.reason, stop)), until)
         if service.state == "failed":
             what = f"{subject} has failed{_because(service.exit_reason)} and is not running"
             advice = _advise_start(service, view)
-            yield view.observation("down", component, what, view.period.onset, _UNDATED_FACTOR, advice)
+            down = view.observation("down", component, what, view.period.onset, _UNDATED_FACTOR, advice)
+            yield replace(down, exit_title=_describe_exit(component, service.exit_reason))
 
 
 def observe_suspended_services(view: HostView) -> Iterator[Observation]:
@@ -178,6 +182,16 @@ def _find_end_of_stop(stop: ServiceEvent, service: HostService, view: HostView) 
 def _because(exit_reason: str) -> str:
     result, _, value = exit_reason.partition(" ")
     return f", because {_EXIT_REASONS[result].format(value)}," if result in _EXIT_REASONS else ""
+
+
+def _describe_exit(component: ServiceName, exit_reason: str, stop: ServiceEvent | None = None) -> str:
+    """Say for a title how a service ended, and when if the minute is known. It is empty if the host gives no reason."""
+    result, _, value = exit_reason.partition(" ")
+    if result not in _EXIT_REASONS:
+        return ""
+    statement = _EXIT_REASONS[result].format(value).replace("it ", f"{component} ", 1)
+    is_dated = stop is not None and stop.at - stop.earliest <= _MAX_TITLE_TIME_ERROR
+    return f"{statement} at {stop.at:%H:%M} UTC" if stop and is_dated else statement
 
 
 def _last_error(stop: ServiceEvent, component: ServiceName, view: HostView) -> str:
