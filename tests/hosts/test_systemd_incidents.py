@@ -1,11 +1,22 @@
 """A unit that logs only to the journal is diagnosed and cured, with a real systemd and the default commands."""
 
+from dataclasses import replace
+from types import SimpleNamespace
+from unittest.mock import AsyncMock
+
 import pytest
 
 from incident_commander.core.base import get_utc_now
+from incident_commander.core.record import IncidentRecord
 from incident_commander.fixes.agents import diagnosis
 from incident_commander.fixes.agents.resolution import propose_plans
 from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.incidents.fixing.actions import shorten_failure_detail
+from incident_commander.incidents.fixing.logged_reason import quote_logged_reason
+from incident_commander.platforms.hosts.telemetry.source import HostsSource
+from incident_commander.telemetry.unconfigured import build_live_environment
+from tests.web.ui import story
 
 from .incidents import OneHost, executor_of, observed_case
 from .private_host import wait_until
@@ -71,6 +82,31 @@ async def test_a_failed_unit_is_explained_and_cured(host, tmp_path, fault, cause
     async with executor_of(OneHost(host), tmp_path) as executor:
         assert (await executor.execute(plan.action, "key")).ended == "applied"
     assert (state_of(host), host.read(CONFIGURATION)) == ("active", GOOD)
+
+
+@pytest.mark.parametrize("line", ["FATAL cannot open the order journal", "cannot start: the journal is locked"])
+async def test_a_failed_restart_is_explained_by_the_line_that_the_service_logged(host, tmp_path, line):
+    host.run("kill -9 $(systemctl show --value -p MainPID shop)")
+    wait_until(lambda: state_of(host) == "failed")
+    case = await observed_case(OneHost(host), "shop", get_utc_now())
+    found = diagnosis.examine(case).diagnosis
+    assert found.title.startswith("shop was killed by SIGKILL at ")
+    plan = propose_plans(case, found, load_catalogue()).plans[0]
+    host.write("/usr/local/bin/shop", f"#!/bin/sh\necho starting; echo '{line}' >&2; sleep 0.3; exit 1\n", 0o755)
+    events = story.events(
+        ("plans.proposed", "resolution", {"plans": [story.json(plan)]}, 1.0),
+        ("action.requested", "response", {"plan": plan.digest}, 2.0),
+    )
+    context = SimpleNamespace(
+        record=IncidentRecord(case.incident, tuple(event.updated({"occurred_at": get_utc_now()}) for event in events)),
+        stage="verify",
+        environment=replace(build_live_environment(DenyAll()), hosts=HostsSource(OneHost(host))),
+        list_watched_alerts=AsyncMock(return_value=case.alerts),
+    )
+    async with executor_of(OneHost(host), tmp_path) as executor:
+        detail = shorten_failure_detail((await executor.execute(plan.action, "key")).detail)
+    assert detail == "host web-1: shop was started, but it exited again."
+    assert await quote_logged_reason(context, detail) == f'After the fix began, shop logged "{line}".'
 
 
 WORKER = """#!/usr/bin/python3 -IS

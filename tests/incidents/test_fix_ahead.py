@@ -220,6 +220,18 @@ async def test_a_pending_approval_is_listed_first_and_announced_once_if_the_poli
     assert (await at.stored(risk)).fix_result == "verified"
 
 
+async def test_a_fix_that_fails_pages_its_route_once(at):
+    at.hands.actions = ["half_done"]
+    record = await at.fix(await at.found(DEFECT))
+    file = parse_routes_document({"channels": {"team": "json://127.0.0.1/team"}, "routes": [{"notify": "team"}]})
+    for _ in range(2):
+        await send_notices(at.database, Notifications(at.database, Routing((), file), "https://ic.example/ops"))
+    async with at.database.read() as unit:
+        (page,) = (message for message in (await unit.outbox.waiting("installation")).values() if message.urgent)
+    assert page.subject == f"The fix failed: {record.incident.title}"
+    assert page.body.startswith("The action was only partly applied")
+
+
 async def test_a_fix_that_makes_something_worse_is_rolled_back_and_is_not_recorded_as_a_fix(at):
     at.gauges.latency, risk = (50.0, lambda _: 900.0), await at.found(DEFECT)
     record = await at.fix(risk)

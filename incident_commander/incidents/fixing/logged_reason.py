@@ -2,13 +2,15 @@
 
 import asyncio
 import logging
+import re
 from collections.abc import Awaitable, Sequence
 from datetime import timedelta
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.ports import read_or
 from incident_commander.core.story.fix_run import find_newest_run
-from incident_commander.core.telemetry import LogRecord, Topology, Window
+from incident_commander.core.telemetry import LAST_WORDS, LogRecord, Topology, Window
+from incident_commander.diagnosis.meaning.errors import parse_error
 from incident_commander.diagnosis.words import quote_log_message
 
 from ..stage_context import StageContext
@@ -18,6 +20,10 @@ MAX_READING_SECONDS = 10.0
 MAX_QUOTED_CHARACTERS = 240
 READ_AHEAD = timedelta(seconds=6)
 """How far the window reaches into the future, because a source reuses its lines for a window that ends just as late."""
+_RANKS = {"ERROR": 1, "FATAL": 2}
+_FAILURE_WORDS = re.compile(r"\b(?:cannot|can't|could not|unable to|failed to|invalid|denied|no such|in use)\b", re.I)
+_OF_SYSTEMD = re.compile(r"\S+\.service: |Failed to start \S+\.service")
+"""What systemd adds to a unit's journal. It says that the service failed, but not why."""
 
 log = logging.getLogger(__name__)
 
@@ -38,12 +44,26 @@ async def quote_logged_reason(context: StageContext, known: str) -> str:
         _read_in_time(environment.logs.logs(window)), _read_in_time(_read_host_logs(context, services, window))
     )
     own = (line for line in (*collected, *on_hosts) if line.service in services and line.at >= start)
-    errors = [line for line in own if line.level in ("ERROR", "FATAL")]
-    error = max(errors, key=lambda line: (line.level == "FATAL", line.at), default=None)
-    if error is None or error.message in known:
+    errors = sorted(filter(_is_own_error, own), key=lambda line: (_RANKS.get(line.level, 0), line.at))
+    error = errors[-1] if errors else None
+    if error is None or _select_reason(error) in known:
         return ""
-    quotation = quote_log_message(error.message.replace('"', "'"), MAX_QUOTED_CHARACTERS)
+    quotation = quote_log_message(_select_reason(error).replace('"', "'"), MAX_QUOTED_CHARACTERS)
     return f"After the fix began, {error.service} logged {quotation}."
+
+
+def _is_own_error(line: LogRecord) -> bool:
+    """Return whether the service reports a problem in a line. Many programs print their last error without a level."""
+    if _OF_SYSTEMD.search(line.message):
+        return False
+    is_marked = line.level not in ("DEBUG", "INFO") or LAST_WORDS in dict(line.attributes)
+    return is_marked or _FAILURE_WORDS.search(line.message) is not None
+
+
+def _select_reason(line: LogRecord) -> str:
+    """Return a short message whole, and otherwise the part that gives the reason, such as the end of a stack trace."""
+    parsed = parse_error(line.message) if len(line.message) > MAX_QUOTED_CHARACTERS else None
+    return parsed.excerpt if parsed else line.message.removeprefix(f"{line.service}: ")
 
 
 async def _read_host_logs(

@@ -27,6 +27,8 @@ async def report_fix_setback(context: StageContext, setback: Setback, reason: st
     """
     if not context.incident.traits.staffed:
         await context.set_status("escalated", reason)
+        if context.incident.risk is not None:  # The risk's notices page for this event.
+            await context.note("incident.released", PAGER, {"by": "", "reason": reason, "setback": setback}, setback)
         return
     if setback in ("failed", "down_after_undo"):
         reason = join_sentences(reason, await quote_logged_reason(context, reason))

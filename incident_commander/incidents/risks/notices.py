@@ -10,6 +10,7 @@ from datetime import UTC, datetime, timedelta, tzinfo
 from incident_commander.core.alert import Severity
 from incident_commander.core.diagnosis.risk import TrackedRisk
 from incident_commander.core.fixes.manual import Silence
+from incident_commander.core.fixes.setbacks import get_setback_title
 from incident_commander.core.store import Database
 from incident_commander.core.store.keys import AnyText, ValueKey
 from incident_commander.core.store.repositories.risks import put_risk, read_open_risk, read_open_risks
@@ -18,6 +19,7 @@ from incident_commander.core.texts.wording import format_as_one_line, format_cou
 from incident_commander.core.utilities.hours import WeeklyHours
 from incident_commander.core.utilities.time_slices import iterate_in_time_slices
 from incident_commander.diagnosis.risks import format_risk_headline
+from incident_commander.oncall.incident_text import build_incident_url
 from incident_commander.oncall.routes.route import Route
 from incident_commander.oncall.routes.routing import RouteCriteria, Routing
 from incident_commander.oncall.service import Notifications
@@ -32,11 +34,16 @@ DAYTIME = range(9, 17)
 TIME_TO_SETTLE = timedelta(hours=1)
 """How long after a fix a risk does not page, because its forecast still rests on the data from before."""
 MAX_LISTED_RISKS = 10
+MAX_SETBACKS_AT_ONCE = 200
+MAX_SETBACK_AGE = timedelta(hours=1)
+"""An older setback of a fix pages nobody, so that the end of trial mode does not send what it has held back."""
 BETWEEN_SUMMARIES_SECONDS = 0.03
 """Hundreds of routes begin their day together. Sending all their summaries at once would delay pages."""
 
 _SENT = ValueKey("risk/summaries", dict[str, AnyText])
 """The local date of each route's last summary."""
+_LAST_SETBACK = ValueKey("risk/last-setback", int)
+"""The sequence number of the last setback of a fix that has been looked at."""
 _PAGING: tuple[Severity, ...] = ("critical", "high", "medium")
 
 
@@ -52,6 +59,7 @@ async def send_notices(database: Database, notifications: Notifications, routes:
         risks, sent = await read_open_risks(unit.values), await unit.values.get(_SENT) or {}
         silences = await list_active_silences(unit, now) if risks else ()
     routes.begin_round(routing, now)
+    await _page_for_setbacks(database, notifications, routes, now)
     teams: dict[str, tuple[Route, dict[str, TrackedRisk]]] = {}
     paged = _paged_routes(risks, routes, routing, now)
     async for risk, route in iterate_in_time_slices(await _to_notify(risks, silences, routes, routing, now)):
@@ -118,6 +126,25 @@ async def _page(database: Database, notifications: Notifications, risk: TrackedR
         if await notifications.tell_route(unit, route, f"Risk: {format_as_one_line(what)}", body, pages=True):
             await put_risk(unit.values, stored.updated({"paged_at": database.now()}))
     notifications.courier.wake()
+
+
+async def _page_for_setbacks(
+    database: Database, notifications: Notifications, routes: RiskRoutes, now: datetime
+) -> None:
+    """Page once for each fix of a risk that has gone wrong, even if the risk itself is gone or set aside."""
+    async with database.read() as unit:
+        last = await unit.values.get(_LAST_SETBACK) or 0
+        setbacks = await unit.ledger.recent("incident.released", MAX_SETBACKS_AT_ONCE, '"setback":', last)
+    for setback in reversed(setbacks):
+        async with database.write() as unit:
+            fix = await unit.incidents.find(setback.incident_id)
+            if fix and fix.risk and now - setback.recorded_at <= MAX_SETBACK_AGE:
+                _, route = routes.match(fix.risk, "high", notifications.routing, now)
+                subject = f"{get_setback_title(setback).capitalize()}: {format_as_one_line(fix.title)}"
+                body = f"{setback.payload['reason']}\n{build_incident_url(notifications.page, fix.id)}"
+                await notifications.tell_route(unit, route, subject, body, pages=True)
+            await unit.values.put(_LAST_SETBACK, setback.sequence)
+        notifications.courier.wake()
 
 
 async def _announce_fix(database: Database, notifications: Notifications, risk: TrackedRisk, route: Route) -> None:

@@ -92,7 +92,7 @@ def format_incident_body(
         news,
         *(cause + situation if reports_model else situation + cause),
         *story.fix.earlier,
-        story.fix.summary if story.fix.reason == news else describe_fix(story),
+        describe_fix(story).removesuffix(news).rstrip(),
         *(() if for_responder else _warn_approver(record, story)),
         _answer_line(record) if for_responder else _format_step_line(record, story, setback),
         _approvers_line(approvers),

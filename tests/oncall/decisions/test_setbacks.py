@@ -4,11 +4,13 @@ from types import SimpleNamespace
 
 import pytest
 
+from incident_commander.core.store.repositories.incident_list import ListingMoment
 from incident_commander.incidents.fixing.setbacks import report_fix_setback
 from incident_commander.incidents.people.assignment import record_acknowledgement
 from incident_commander.incidents.stage_context import StageContext, load_record
 
-from ..team import team
+from ..team import PEOPLE, team
+from ..test_trial_mode import PAGERDUTY, in_trial
 
 ROUTE = '[[routes]]\nnotify = "ana"\nthen = "ben"\nrepeat = false\n'
 REASON = 'It did not start. After the fix began, checkout logged "cannot open the journal".'
@@ -109,3 +111,39 @@ async def test_the_failure_of_a_merged_incident_goes_to_the_one_that_has_its_ale
         assert await report(shop, incident=merged) == [f"ana: {FAILED}"]
         assert await report(shop, incident=merged) == []
         assert (await load_record(shop.database, merged.id)).incident.status == "closed"
+
+
+@pytest.mark.parametrize("severity", ["critical", "medium", "low"])
+async def test_a_failure_is_urgent_and_needs_a_person_at_any_severity(tmp_path, severity):
+    async with team(tmp_path, ROUTE) as shop:
+        await shop.fire("Errors", severity)
+        await shop.acknowledge("Errors")
+        assert await report(shop) == [f"ana: {severity.upper()}, the fix failed, needs you"]
+        assert shop.attempts[-1].message.urgent
+        incident = await shop.incident("Errors")
+        async with shop.database.read() as unit:
+            assert await unit.incident_list.group_of(incident.id, ListingMoment(shop.now)) == "needs_you"
+
+
+async def test_a_person_is_tried_on_their_later_contacts_again(tmp_path):
+    people = PEOPLE + 'people.ana.then = [{notify = "json://phone.example", after_minutes = 2}]\n'
+    async with team(tmp_path, ROUTE, people=people) as shop:
+        await prepare(shop, "acknowledge")
+        await report(shop)
+        assert await shop.wait(120) == ["phone: CRITICAL, the fix failed, not acknowledged"]
+
+
+async def test_an_acknowledged_incident_in_pagerduty_is_triggered_anew(tmp_path):
+    async with team(tmp_path, None, always=[PAGERDUTY]) as shop:
+        await prepare(shop, "acknowledge")
+        await report(shop)
+        sent = [(attempt.message.acknowledging, attempt.message.ending) for attempt in shop.attempts]
+        assert sent == [(False, False), (True, False), (False, True), (False, False)]
+
+
+@pytest.mark.parametrize("steps", ["acknowledge", "resolve"])
+async def test_trial_mode_holds_the_page_back_until_it_ends(tmp_path, steps):
+    async with in_trial(tmp_path, ROUTE) as shop:
+        await prepare(shop, steps)
+        assert await report(shop) == []
+        assert await shop.wait(11 * 86400) == [f"ana: {FAILED}"]

@@ -54,6 +54,11 @@ SQLite assumes that few rows match the plain condition, and would read every rea
 _OPEN = _INCIDENT.ended_at.is_(None)
 _SEVERITY = case({name: rank for rank, name in enumerate(SEVERITIES)}, value=_INCIDENT.severity)
 _ASKS = _INCIDENT.status == "awaiting_approval"
+_SETBACKS = select(_EVENT.sequence).where(
+    _EVENT.incident_id == _INCIDENT.id, _EVENT.kind == "incident.released", _EVENT.payload.contains('"setback":')
+)
+_CAN_WAIT = (_INCIDENT.severity == "low") & ~_SETBACKS.exists()
+"""A low-severity incident can wait, unless a fix for it has gone wrong."""
 _URGENCY = case((_ASKS & _INCIDENT.severity.not_in(URGENT), SEVERITIES.index(URGENT[-1])), else_=_SEVERITY)
 """An incident that is waiting for approval is listed as urgent, regardless of its severity."""
 
@@ -265,7 +270,7 @@ def _group(moment: ListingMoment) -> ColumnElement[Group]:
         (or_(_INCIDENT.snoozed_until > moment.now, _INCIDENT.id.in_(_literals(moment.silenced))), "quiet"),
         (_ASKS, "needs_you"),
         (_INCIDENT.taken_by != "", "taken"),
-        (_INCIDENT.status == "escalated", case((_INCIDENT.severity == "low", "low"), else_="needs_you")),
+        (_INCIDENT.status == "escalated", case((_CAN_WAIT, "low"), else_="needs_you")),
         else_="working",
     )
 

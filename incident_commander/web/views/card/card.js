@@ -70,7 +70,10 @@ function checkRequest(request, fresh) {
 }
 
 function showCard(fresh) {
-  document.querySelector("main").dataset.severity = fresh.querySelector("main").dataset.severity;
+  const [main, freshMain] = [document, fresh].map((page) => page.querySelector("main"));
+  main.querySelectorAll("[data-choice]").forEach(keepSize);
+  main.dataset.severity = freshMain.dataset.severity;
+  if (getComputedStyle(main.querySelector(".bar")).position === "fixed") main.className = freshMain.className;
   const changed = [...fresh.querySelectorAll(".live")].filter((part) => shownMarkup.get(part.id) !== part.innerHTML);
   for (const part of changed) {
     const shown = document.getElementById(part.id);
@@ -85,7 +88,6 @@ function showCard(fresh) {
 // A button keeps its place, its size and its meaning. One that no longer applies is disabled, and a new one gets a new row.
 function showChoices(offered, hasNews) {
   const unused = new Map([...document.querySelectorAll("[data-choice]")].map((shown) => [shown.dataset.choice, shown]));
-  for (const shown of unused.values()) shown.style.height = shown.style.minHeight = `${shown.getBoundingClientRect().height}px`;
   for (const choice of offered.reverse()) {
     const shown = unused.get(choice.dataset.choice) ?? addChoice(choice);
     const action = choice.form?.getAttribute("action");
@@ -100,6 +102,11 @@ function showChoices(offered, hasNews) {
     shown.className = "secondary";
     setEnabled(shown, false);
   }
+}
+
+function keepSize(choice) {
+  const { height, fontSize } = getComputedStyle(choice);
+  Object.assign(choice.style, { height, minHeight: height, fontSize });
 }
 
 function addChoice(choice) {

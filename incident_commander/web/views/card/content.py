@@ -114,7 +114,7 @@ def summary_of_record(
     has_own_evidence = cause.found_by not in ("model", "person")
     setback = find_unanswered_setback(record)
     reason = read_status_reason(setback) if setback else ""
-    fix = story.fix.summary if story.fix.reason == reason else describe_fix(story)
+    fix = describe_fix(story).removesuffix(reason).rstrip()
     return CardSummary(
         severity=incident.severity,
         title=title,

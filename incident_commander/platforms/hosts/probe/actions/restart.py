@@ -23,11 +23,15 @@ def plan_restart(policy: Policy, state: Json, request: Json) -> Callable[[], tup
             check_configuration(policy, name)
         except CommandFailed as error:
             return "reverted", f"{name} was not restarted, because its configuration is invalid. {error}"
+        was_started = False
         try:
             restart_service(policy, name)
+            was_started = True
             require_running(policy, name)
         except CommandFailed as error:
             if was_down and _is_service_down(sample_service(policy, name)):
+                if was_started:
+                    return "reverted", f"{name} was started, but it exited again."
                 return "reverted", f"{name} did not start, and is still down. {error}"
             raise
         return "done", f"{name} was restarted."
