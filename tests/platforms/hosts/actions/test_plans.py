@@ -399,7 +399,7 @@ def test_a_service_that_failed_again_after_a_start_is_not_reported_as_running(is
     unit = failed.report.services[0].updated({"state": "failed", "started_at": started_at})
     report = failed.report.updated({"service_events": events, "services": (unit,)})
     found = diagnosis.examine(case_of(observed(failed.updated({"report": report})))).diagnosis
-    assert found.title == "app is down"
+    assert found.title == f"app was killed by SIGKILL at {BEGAN:%H:%M} UTC"
     assert "running again" not in found.model_dump_json()
 
 
