@@ -1,4 +1,4 @@
-"""A worker of version 0.5 that starts an action, an approval request and an escalation, and waits to be killed.
+"""A worker of version 0.6 that starts an action, an approval request and an escalation, and waits to be killed.
 
 It is run with that version's package, so it uses that version's names.
 """
@@ -7,21 +7,22 @@ import asyncio
 import os
 
 import httpx
-from incident_commander.composition import build, running
-from incident_commander.domain.settings import Settings
-from incident_commander.sandbox.ports import PracticeExecutor
+
+from incident_commander.core.settings import Settings
+from incident_commander.demo.simulator.simulation_requests import SimulationQueue
+from incident_commander.server.composition import build_commander, open_worker
 
 
 def hold_actions(is_running: asyncio.Event) -> None:
     """Let an action reach the simulated company, and never report its result."""
-    execute = PracticeExecutor.execute
+    execute = SimulationQueue.execute
 
     async def execute_forever(executor, action, key):
         await execute(executor, action, key)
         is_running.set()
         await asyncio.Event().wait()
 
-    PracticeExecutor.execute = execute_forever
+    SimulationQueue.execute = execute_forever
 
 
 async def send_alert(api) -> None:
@@ -34,7 +35,7 @@ async def send_alert(api) -> None:
 async def main() -> None:
     is_running = asyncio.Event()
     hold_actions(is_running)
-    async with running(build(Settings())) as commander:
+    async with open_worker(build_commander(Settings())) as commander:
         operations = commander.operations
         await operations.start_scenario("storage_failure", 1, approver="person")
         acting = await operations.start_scenario("database_cascade", 2)

@@ -10,8 +10,12 @@ import pytest
 from incident_commander.moved_modules import RENAMED
 
 LINES = Path(__file__).with_name("modules.txt").read_text().splitlines()[1:]
-NOT_IMPORTED = ("incident_commander.incident_commander", "incident_commander.deploy.stacks")
-"""Importing the first builds the server, and importing the second starts Node.js."""
+NOT_IMPORTED = (
+    "incident_commander.incident_commander",
+    "incident_commander.deploy.stacks",
+    "incident_commander.server.deploy.stacks",
+)
+"""Importing the first builds the server, and importing the others starts Node.js."""
 CLASSES = {module: classes for module, *classes in map(str.split, LINES) if not module.startswith(NOT_IMPORTED)}
 
 

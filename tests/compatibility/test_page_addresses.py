@@ -1,4 +1,4 @@
-"""Bookmarks and sent messages that contain the page addresses of versions 0.1 to 0.5."""
+"""Bookmarks and sent messages that contain the page addresses of versions 0.1 to 0.6."""
 
 from urllib.parse import parse_qsl, urlsplit
 
@@ -44,6 +44,10 @@ RELEASED = {
     "/ops/automation?tab=silences": ("silences", "", ""),
     "/ops/automation?tab=results&window=7d&estimate=1": ("insights", "results", "window=7d&estimate=1"),
     "/ops/automation?tab=report&window=2020-q1&version=2": ("insights", "report", "window=2020-q1&version=2"),
+    f"{INCIDENT}?tab=why": ("incident", "why", ""),
+    "/ops/silences": ("silences", "", ""),
+    **{f"/ops/insights?tab={tab}": ("insights", tab, "") for tab in ("overview", "results", "report")},
+    **{f"/ops/settings?tab={tab}": ("settings", tab, "") for tab in ("trust", "dry-runs", "agents", "memory", "ai")},
 }
 
 
@@ -73,7 +77,7 @@ def test_the_pages_that_did_not_move_keep_their_tabs_and_sections():
     assert CHECKLIST_PATH == "/ops/account?tab=checklist"
     assert set(ON_CALL_TABS) >= {"schedules", "escalation", "people"}
     # tests/e2e/test_setup.py also opens #infrastructure and #actions.
-    assert {*STEPS, *PARTS} >= {"alerts", "metrics", "ai", "notifications", "services"}
+    assert {*STEPS, *PARTS} >= {"alerts", "metrics", "ai", "notifications", "services", "team", "systems", "fixes"}
     released = {"reasoning", "decisions", "confidence", "communication", "services", "analytics", "what-if"}
     assert set(RECORDING_TABS) >= released
 

@@ -8,7 +8,7 @@ import re
 import sqlite3
 import subprocess
 import sys
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
@@ -27,6 +27,8 @@ from ..running import REPOSITORY, ProcessGroup, wait_until
 pytestmark = pytest.mark.usefixtures("processes")
 
 PREVIOUS_COMMIT, PREVIOUS_VERSION, PREVIOUS_DATA_VERSION = "53e15812c", "0.6.0", "0024"
+COMMIT_OF_0_5 = "aad24951"
+"""The last release that stored secrets unmasked, and that had the modules under their earlier names."""
 ROUTES = """
 [people.ana]
 notify = "json://127.0.0.1:{ana}"
@@ -58,16 +60,24 @@ pickle.dump((answer, Refused("no")), sys.stdout.buffer)
 """
 
 
-@pytest.fixture(scope="module")
-def previous(tmp_path_factory):
-    """The variables with which Python runs the previous release."""
+def unpack_release(commit, folder):
+    """Unpack a release from the repository's history, and return the variables with which Python runs it."""
     paths = ["incident_commander", "assets", "pyproject.toml"]
-    archive = subprocess.run(["git", "archive", PREVIOUS_COMMIT, *paths], cwd=REPOSITORY, capture_output=True)
+    archive = subprocess.run(["git", "archive", commit, *paths], cwd=REPOSITORY, capture_output=True)
     if archive.returncode:
-        pytest.skip(f"this checkout does not have the history up to commit {PREVIOUS_COMMIT}")
-    folder = tmp_path_factory.mktemp("previous")
+        pytest.skip(f"this checkout does not have the history up to commit {commit}")
     subprocess.run(["tar", "-x"], cwd=folder, input=archive.stdout, check=True)
     return {"PYTHONPATH": str(folder)}
+
+
+@pytest.fixture(scope="module")
+def previous(tmp_path_factory):
+    return unpack_release(PREVIOUS_COMMIT, tmp_path_factory.mktemp("previous"))
+
+
+@pytest.fixture(scope="module")
+def version_0_5(tmp_path_factory):
+    return unpack_release(COMMIT_OF_0_5, tmp_path_factory.mktemp("version_0_5"))
 
 
 class Team:
@@ -145,6 +155,45 @@ def test_a_running_worker_of_the_previous_release_keeps_paging_during_a_rolling_
         assert site.client.get(f"{old.url}/api/incidents/{incident}").status_code == 200
 
 
+def test_what_the_previous_release_stored_is_read_whole_after_an_upgrade(team, previous):
+    site = team.site
+
+    def read(worker, path):
+        return site.client.get(worker.url + path).raise_for_status().json()
+
+    old = site.start(variables=previous)
+    team.fire(old, "stored")
+    path = f"/api/incidents/{team.incidents_of(old)['stored']}"
+    wait_until(lambda: "diagnosis.made" in str(read(old, f"{path}/timeline")), 120, "a diagnosis")
+    site.post(f"{path}/notes", {"text": "Zoë replaced the <disk>."})
+    site.post(f"{path}/close", {"reason": "The disk is new.", "closure": "fixed_by_hand"})
+    ends_at = datetime.now(UTC) + timedelta(hours=1)
+    site.post("/api/silences", {"service": "mail*", "reason": "A move", "ends_at": ends_at.isoformat()})
+    incident, events, silences = read(old, path), read(old, f"{path}/timeline")["events"], read(old, "/api/silences")
+    assert incident["incident"]["status"] == "closed"
+    assert "mail*" in str(silences)
+    old.group.kill()
+
+    new = site.start()
+    for part in ("incident", "alerts", "diagnosis"):
+        assert_keeps_fields(read(new, path)[part], incident[part])
+    assert_keeps_fields(read(new, f"{path}/timeline")["events"][: len(events)], events)
+    assert_keeps_fields(read(new, "/api/silences"), silences)
+    assert read(new, "/api/ledger/verify")["valid"]
+
+
+def assert_keeps_fields(present, released):
+    """Assert that a response is the same as the released one, apart from new fields."""
+    if isinstance(released, dict):
+        for name, value in released.items():
+            assert_keeps_fields(present[name], value)
+    elif isinstance(released, list):
+        for pair in zip(present, released, strict=True):
+            assert_keeps_fields(*pair)
+    else:
+        assert present == released
+
+
 @pytest.mark.full
 def test_the_previous_release_refuses_upgraded_data_and_resumes_from_the_copy_as_the_manual_says(team, previous):
     site = team.site
@@ -178,15 +227,16 @@ def test_the_previous_release_refuses_upgraded_data_and_resumes_from_the_copy_as
 
 
 @pytest.mark.filterwarnings("ignore:.* is now .*:DeprecationWarning")
-def test_the_step_results_that_the_previous_release_pickled_can_be_loaded(previous, tmp_path):
+@pytest.mark.parametrize("release", ["previous", "version_0_5"])
+def test_the_step_results_that_an_earlier_release_pickled_can_be_loaded(release, request, tmp_path):
     command = [sys.executable, "-c", PICKLE_STEP_RESULTS]
-    answer, error = pickle.loads(subprocess.check_output(command, cwd=tmp_path, env=previous))
+    answer, error = pickle.loads(subprocess.check_output(command, cwd=tmp_path, env=request.getfixturevalue(release)))
     assert answer == EXPIRED
     assert (type(error), str(error)) == (GateRefused, "no")
 
 
 @pytest.mark.full
-def test_a_step_result_that_the_previous_release_cannot_unpickle_does_not_stop_it(team, previous):
+def test_a_step_result_that_version_0_5_cannot_unpickle_does_not_stop_it(team, version_0_5):
     site = team.site
 
     def run_sql(statement, *parameters):
@@ -197,7 +247,7 @@ def test_a_step_result_that_the_previous_release_cannot_unpickle_does_not_stop_i
         ended = "SELECT status FROM workflow_status WHERE workflow_uuid = ? AND status IN ('SUCCESS', 'ERROR')"
         return wait_until(lambda: run_sql(ended, f"respond/{incident}"), 200, "the end of its workflow")
 
-    old = site.start(variables=previous)
+    old = site.start(variables=version_0_5)
     team.fire(old, "interrupted")
     interrupted = team.incidents_of(old)["interrupted"]
     wait_for_workflow(interrupted)
@@ -205,14 +255,13 @@ def test_a_step_result_that_the_previous_release_cannot_unpickle_does_not_stop_i
     run_sql("UPDATE workflow_status SET status = 'PENDING'")
     run_sql("UPDATE operation_outputs SET output = ?", base64.b64encode(pickle.dumps(EXPIRED)).decode())
 
-    old = site.start(variables=previous)
+    old = site.start(variables=version_0_5)
     team.fire(old, "afterwards")
     team.wait_for_page("ana", "afterwards")
     assert wait_for_workflow(team.incidents_of(old)["afterwards"]) == [("SUCCESS",)]
     team.wait_for_page("ben", "interrupted")
 
 
-@pytest.mark.full
 def test_an_escalation_an_approval_and_a_running_action_of_the_previous_release_continue(team, previous):
     site, log = team.site, team.site.folder / "previous.log"
     command = [sys.executable, "-P", Path(__file__).with_name("previous_worker.py")]
@@ -243,7 +292,7 @@ def test_an_escalation_an_approval_and_a_running_action_of_the_previous_release_
 
 
 @pytest.mark.full
-def test_the_secrets_that_the_previous_release_stored_are_masked_when_shown_or_searched(team, previous):
+def test_the_secrets_that_version_0_5_stored_are_masked_when_shown_or_searched(team, version_0_5):
     site, secrets = team.site, ("rhubarb4471", "damson@example.com", "gooseberry", "marmalade")
     (site.folder / "app.log").write_text(f"{datetime.now(UTC):%FT%TZ} ERROR no login with DB_PASS={secrets[3]}\n" * 30)
     (site.folder / "topology.toml").write_text(f'[services.orders]\nlogs = ["{site.folder}/app.log"]')
@@ -263,7 +312,7 @@ def test_the_secrets_that_the_previous_release_stored_are_masked_when_shown_or_s
     def search(worker, word):
         return incident in site.client.get(f"{worker.url}/api/incidents", params={"q": word}).text
 
-    old = site.start(variables=previous)
+    old = site.start(variables=version_0_5)
     first = send(old)
     incident = first["incident_id"]
     note = {"text": f"The old value was token={secrets[2]}"}

@@ -1,6 +1,7 @@
-"""The server works with the host probe of the previous release, which it takes from this repository's history."""
+"""The server works with the host probes of earlier releases, which it takes from this repository's history."""
 
 import subprocess
+import sys
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -9,10 +10,11 @@ from incident_commander.platforms.hosts.client.client import ListedHost
 from incident_commander.platforms.hosts.doctor import check_fleet
 
 from ..hosts.private_host import APP_CONFIGURATION, APP_LOG, APP_POLICY, PROBE, private_host
-from ..running import REPOSITORY
-from .test_previous_release import PREVIOUS_COMMIT
+from .test_previous_release import COMMIT_OF_0_5, PREVIOUS_COMMIT, unpack_release
 
 pytestmark = pytest.mark.usefixtures("external_programs")
+
+PRINT_PROBE = "from incident_commander.platforms.hosts.install import read_probe_source; print(read_probe_source())"
 
 
 class OneHost:
@@ -24,15 +26,15 @@ class OneHost:
 
 
 @pytest.fixture
-def released_probe():
-    command = ["git", "show", f"{PREVIOUS_COMMIT}:incident_commander/hosts/probe.py"]
-    released = subprocess.run(command, cwd=REPOSITORY, capture_output=True, check=False)
-    if released.returncode:
-        pytest.skip(f"this checkout does not have the history up to commit {PREVIOUS_COMMIT}")
-    return released.stdout
+def released_probe(commit, tmp_path):
+    variables = unpack_release(commit, tmp_path)
+    if commit == COMMIT_OF_0_5:
+        return (tmp_path / "incident_commander/hosts/probe.py").read_bytes()
+    return subprocess.check_output([sys.executable, "-c", PRINT_PROBE], cwd=tmp_path, env=variables)
 
 
-async def test_the_released_probe_reports_and_the_new_one_keeps_its_history(released_probe):
+@pytest.mark.parametrize("commit", [COMMIT_OF_0_5, PREVIOUS_COMMIT])
+async def test_the_released_probe_reports_and_the_new_one_keeps_its_history(commit, released_probe):
     since = datetime.now(UTC) - timedelta(hours=1)
     with private_host() as host:
         host.install_probe()
@@ -45,7 +47,8 @@ async def test_the_released_probe_reports_and_the_new_one_keeps_its_history(rele
         assert APP_LOG in [log.name for log in old.logs]
         _, row = await check_fleet(OneHost(host))
         assert row.state == "ok"
-        assert "from version 0.5, so install the current one. It also reports containers" in row.detail
+        advice = "from version 0.5, so install the current one. It also reports containers"
+        assert (advice in row.detail) == (commit == COMMIT_OF_0_5)
 
         host.install_probe(APP_POLICY)
         new = await host.client().report(since)
