@@ -134,6 +134,12 @@ async def at(tmp_path):
         yield Leaking(database, clock, gauges, Hands(clock, gauges), analysts=InThisProcess())
 
 
+async def test_a_fix_has_the_same_environment_as_an_incident_with_the_same_label(at):
+    risk = await at.store((await at.found()).updated({"labels": {"environment": "Prod"}}))
+    record = await load_record(at.database, await at.fixes.start(risk.id, "Grace"))
+    assert record.incident.environment == "production"
+
+
 async def test_a_leak_is_fixed_once_after_approval_and_never_counts_as_an_incident(at):
     risk = await at.found()
     assert await at.fixes.find_action(risk) == CATALOGUE.action("restart", ORDERS)

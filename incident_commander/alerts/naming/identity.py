@@ -508,7 +508,7 @@ def _environment(read: Mapping[str, str], namespace: str | None) -> tuple[str | 
     places = {place: text for place, names in reading.places.items() if (text := _first(read, names))}
     for label in reading.labels:
         if label in read:
-            return _stage(read[label]) or read[label].lower(), places
+            return normalise_environment(read[label]), places
     for label in reading.perhaps:
         if stage := _stage(read.get(label, "")):
             return stage, places
@@ -516,6 +516,11 @@ def _environment(read: Mapping[str, str], namespace: str | None) -> tuple[str | 
         if stage := find_stage_in_name(text):
             return stage, places
     return None, places
+
+
+def normalise_environment(name: str) -> str:
+    """Return an environment's name as alerts and incidents are stored with it, such as `production` for `Prod`."""
+    return _stage(name) or name.lower()
 
 
 @lru_cache(maxsize=1024)

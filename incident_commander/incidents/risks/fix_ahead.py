@@ -4,6 +4,7 @@ import secrets
 from collections.abc import Iterable
 from dataclasses import dataclass
 
+from incident_commander.alerts.naming.identity import normalise_environment
 from incident_commander.core.base import IncidentId, JsonObject
 from incident_commander.core.diagnosis.risk import Risk, TrackedRisk
 from incident_commander.core.fixes.plan import Action
@@ -106,7 +107,7 @@ async def _record(risk: Risk, action: Action, environment: Environment) -> Incid
         began_at=now,
         opened_at=now,
         namespace=risk.labels.get("namespace"),
-        environment=risk.labels.get("environment"),
+        environment=normalise_environment(risk.labels.get("environment", "")) or None,
         risk=Risk.model_validate(risk.model_dump(include=set(Risk.model_fields) - {"points"})),
     )
     if (original := risk.original_service) == risk.service:

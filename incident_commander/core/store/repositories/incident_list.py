@@ -84,6 +84,7 @@ class Filters:
         text: The search text, in the syntax of `search.finding.matching`.
         within: The services that the reader may see, or None for all.
         responder: Matches the incidents that this person has acknowledged or was notified of.
+        environment_synonym: Another name that counts as `environment`, such as `production` for `prod`.
     """
 
     practice: bool = False
@@ -95,6 +96,7 @@ class Filters:
     only_public: bool = False
     within: tuple[str, ...] | None = None
     responder: ListedResponder | None = None
+    environment_synonym: str = ""
 
     @property
     def scans_history(self) -> bool:
@@ -301,7 +303,7 @@ def _match_columns(filters: Filters, columns: ColumnCollection[str, Any]) -> Ite
         yield or_(*(_lists(columns.services, [filters.service], mark) for mark in ("\n", _ORIGINAL)))
     yield build_services_condition(filters.within, columns.services)
     if filters.environment:
-        yield columns.environment == filters.environment.lower()
+        yield columns.environment.in_({filters.environment.lower(), filters.environment_synonym} - {""})
 
 
 def _involves(responder: ListedResponder) -> ColumnElement[bool]:

@@ -7,6 +7,7 @@ from itertools import takewhile
 from math import ceil
 from typing import NamedTuple, cast
 
+from incident_commander.alerts.naming.identity import normalise_environment
 from incident_commander.core.alert import URGENT
 from incident_commander.core.base import Value
 from incident_commander.core.event import Event
@@ -195,6 +196,7 @@ def _filters(address: PageAddress, moment: ListingMoment) -> Filters:
         severity=address.get("severity"),
         service=address.get("service"),
         environment=address.get("environment"),
+        environment_synonym=normalise_environment(address.get("environment")),
         since=moment.now - period if period else None,
         within=address.within,
     )

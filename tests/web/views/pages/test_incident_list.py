@@ -98,6 +98,7 @@ async def test_searches_and_filters(database):
         "q=team=post": ["bad"],
         "q=team=pos": [],
         "service=Mail": ["low"],
+        "environment=Prod&since=day": ["bad"],
         "environment=production&since=day": ["bad"],
         "severity=LOW": ["low"],
         "status=needs_you&sort=oldest": ["bad", "asks"],

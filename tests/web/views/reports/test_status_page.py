@@ -10,6 +10,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from typer.testing import CliRunner
 
+from incident_commander.alerts.naming.identity import identify_from_labels
 from incident_commander.core.settings import BadSettings, Settings
 from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.server.cli import build_command_line
@@ -18,7 +19,7 @@ from incident_commander.web.api.reports import status_page
 from incident_commander.web.views.pages.address import PageAddress
 from incident_commander.web.views.pages.loading import Pages
 from incident_commander.web.views.reports import public_incident
-from incident_commander.web.views.reports.status.file import load_status_file
+from incident_commander.web.views.reports.status.file import StatusFile, load_status_file
 from incident_commander.web.views.reports.status.history import read_status
 from tests.core.access.team import team_in
 from tests.core.store import databases
@@ -104,6 +105,27 @@ async def test_only_real_outages_of_what_the_file_lists_are_shown(team):
     await opened(team, "secret-pay-1", "low")
     await changed(team, await opened(team, "secret-search", env="Production"), practice_run="run-1")
     assert (await summary(team))["incidents"] == []
+
+
+@pytest.mark.parametrize(
+    ("pattern", "labels", "is_shown"),
+    [
+        ("prod", {"env": "prod"}, True),
+        ("Live", {"env": "live"}, True),
+        ("prd*", {"env": "prd"}, True),
+        ("eu-?", {"env": "prod", "cluster": "EU-1"}, True),
+        ("shop", {"namespace": "shop"}, True),
+        ("*", {}, True),
+        ("prod", {}, False),
+        ("*prod*", {"env": "staging", "cluster": "prod-eu"}, False),
+        ("dev*", {"env": "prod", "namespace": "devices"}, False),
+    ],
+)
+def test_environments_match_as_in_a_route_but_staging_stays_private(pattern, labels, is_shown):
+    about = identify_from_labels(labels)
+    place = {"environment": about.environment, "namespace": about.namespace, "scope": dict(about.scope)}
+    incident = databases.incident().updated({"severity": "critical", "services": ("shop",), **place})
+    assert StatusFile(title="Acme", environments=pattern, components={"Shop": "shop"}).covers(incident) == is_shown
 
 
 async def test_false_alarms_and_merged_incidents_disappear(team):

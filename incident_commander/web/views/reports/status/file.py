@@ -7,12 +7,15 @@ from typing import Annotated
 
 from pydantic import BeforeValidator, Field, StringConstraints, field_validator
 
+from incident_commander.alerts.naming.identity import normalise_environment
+from incident_commander.alerts.naming.stages import PRODUCTION, infer_environment_stage, list_environment_names
 from incident_commander.core.alert import Severity
 from incident_commander.core.base import Value
 from incident_commander.core.files.file_copy import FileSource
 from incident_commander.core.files.toml import TomlFile
 from incident_commander.core.incident import Incident
 from incident_commander.core.settings import BadSettings
+from incident_commander.oncall.matching import ENVIRONMENTS, Matcher
 
 MAX_COMPONENTS = 100
 
@@ -62,9 +65,21 @@ class StatusFile(Value):
         return (
             not incident.traits.simulated
             and incident.severity in self.severities
-            and _matches(self.environments, [incident.environment or ""])
+            and self._covers_environment(incident)
             and bool(self.components_of(incident))
         )
+
+    def _covers_environment(self, incident: Incident) -> bool:
+        """Match as a route does, except that staging does not become public by running in a production cluster."""
+        environment = incident.environment or ""
+        stage = infer_environment_stage(environment)
+        names = list_environment_names(environment, incident.namespace or "", incident.scope)
+        if stage not in ("", PRODUCTION):
+            names = tuple(name for name in names if infer_environment_stage(name) != PRODUCTION)
+        # An incident does not keep the sender's spelling, which a pattern such as `prd*` matches in a route.
+        stored_names = (normalise_environment(pattern.strip("*")) for pattern in self.environments)
+        matcher = Matcher(ENVIRONMENTS, (*self.environments, *stored_names))
+        return matcher.holds_for((environment, *names), is_from_production=stage == PRODUCTION)
 
 
 def load_status_file(path: FileSource | None) -> StatusFile | None:
