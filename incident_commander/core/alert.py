@@ -35,6 +35,8 @@ INTEGRATION_ANNOTATION = "oncall_integration"
 """The annotation with the imported integration at whose URL an alert arrived. No payload can set it."""
 INTEGRATION_GROUP = "oncall_group"
 """The annotation that identifies an integration's alert group. It counts only next to `INTEGRATION_ANNOTATION`."""
+INTEGRATION_LIKENESS = "oncall_ends_with"
+"""The annotation that an integration's alerts share with the message that ends them, unless their group does that."""
 INTEGRATION_LABEL = "integration"
 """The label with the integration's name, which the routes that version 0.5 imported match. Any sender can set it."""
 
@@ -144,6 +146,14 @@ class Alert(Value):
             place = restore_fields(self.recognition.place, originals)
             fields["recognition"] = self.recognition.updated({"place": place})
         return self.updated(fields)
+
+    @property
+    def likeness(self) -> str:
+        """The key by which a resolution with another fingerprint finds this alert, or an empty string."""
+        if INTEGRATION_ANNOTATION not in self.annotations:
+            return self.recognition.likeness if self.recognition else ""
+        key = self.annotations.get(INTEGRATION_LIKENESS) or self.annotations.get(INTEGRATION_GROUP, "")
+        return restore_redacted_values(key, self.originals)
 
     @property
     def practice_run(self) -> RunId | None:

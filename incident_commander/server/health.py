@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING
 
 from sqlalchemy.exc import SQLAlchemyError
 
+from incident_commander.alerts.grafana_oncall.unmatched import check_resolutions
 from incident_commander.core.extensions.status import build_plugin_health_rows
 from incident_commander.core.health import SETUP_PATH, HealthRow
 from incident_commander.core.settings import Settings
@@ -43,8 +44,9 @@ async def build_health_rows(
     try:
         async with database.read() as unit:
             newest = await unit.ledger.recent(None, 1)
+            resolutions = await check_resolutions(unit, database.now())
         events = newest[0].sequence if newest else 0
-        notifying = (*await notifications.state(), *await broken_parts())
+        notifying = (*await notifications.state(), *await broken_parts(), *resolutions)
         stored = HealthRow(name="database", state="ok", detail=describe_database_url(settings.resolved_database_url()))
         ledger = HealthRow(name="ledger", state="ok", detail=f"It contains {format_count(events, 'event')}.")
     except (DatabaseClosed, SQLAlchemyError) as error:

@@ -20,19 +20,22 @@ from incident_commander.core.alert import (
     INTEGRATION_ANNOTATION,
     INTEGRATION_GROUP,
     INTEGRATION_LABEL,
+    INTEGRATION_LIKENESS,
     Alert,
 )
 from incident_commander.core.base import JsonObject
 
-from ..parsing.bad_alert import BadAlert, Parsed, TooManyAlerts
+from ..parsing.bad_alert import BadAlert, Parsed, ResolvedGroup, TooManyAlerts
 from ..parsing.fields import convert_json_to_text, read_annotations, read_optional_labels, read_url
 from ..parsing.labels import find_service_in_labels
 from ..parsing.limits import MAX_LABELS
 from ..parsing.stated import derive_alert_name, extract_stated_labels
 from ..sources.alertmanager import parse_alertmanager
+from ..sources.extra_labels import find_identifying_fields
 from ..sources.generic import parse_generic
 from ..sources.sns import SnsEnvelope, read_notification
 from ..words.severity import determine_severity, is_assumed
+from ..words.status import means_recovery
 from .integrations import Integration
 from .sent_payload import add_sent_payload
 
@@ -75,6 +78,9 @@ _FORMATS = {
 _TITLES = ("ruleName", "title", "oncall.title", "attachments.0.title", "name", "subject", "summary", "id", "message")
 _MESSAGES = ("message", "oncall.message", "attachments.0.text")
 _LINKS = ("link_to_upstream_details", "ruleUrl", "url", "attachments.0.title_link")
+_STATE = "down|up|ok|problem|firing|alert|alerting|warning|critical|failed|failing|resolved|recovered|recovery|cleared"
+_STATE_IN_TITLE = re.compile(rf"^\W*({_STATE}) ?[]:-] | (?:is |has )?(?:back )?[\[(]?({_STATE})\W*$")
+"""Matches the state in a title such as `[firing] shop`, `resolved: shop` or `shop is back up`."""
 
 
 def parse_integration_payload(integration: Integration, body: JsonValue, received_at: datetime) -> Parsed:
@@ -86,6 +92,7 @@ def parse_integration_payload(integration: Integration, body: JsonValue, receive
     payload: JsonObject = body if isinstance(body, dict) else {"message": body}
     known = _read_known_format(integration, payload, received_at)
     parsed = add_sent_payload(known or _read_fields(integration, payload, received_at), body, integration.type)
+    parsed = replace(parsed, resolved_group=_read_resolved_group(integration, payload, parsed.alerts))
     return _assign_alerts(integration, parsed, _read_field(payload, "groupKey") if known else "")
 
 
@@ -125,8 +132,33 @@ def _assign_alerts(integration: Integration, parsed: Parsed, group_key: str = ""
     for alert in parsed.alerts:
         fingerprint = integration.compute_fingerprint("alert", alert.fingerprint)
         own = alert.updated({"fingerprint": fingerprint, "earlier_fingerprints": (), "recognition": None})
-        alerts.append(mark_integration_alert(integration, own, _identify_group(integration, alert, group_key)))
+        marked = mark_integration_alert(integration, own, _identify_group(integration, alert, group_key))
+        alerts.append(_add_likeness(integration, marked, group_key))
     return replace(parsed, alerts=tuple(alerts), changes=())
+
+
+def _add_likeness(integration: Integration, alert: Alert, group_key: str) -> Alert:
+    """Let a resolution find an alert by its group or title. The key depends on the token, whatever a payload says."""
+    is_grouped = group_key and alert.source == "alertmanager"
+    shared = group_key if is_grouped else alert.annotations.get(INTEGRATION_LIKENESS)
+    if not shared or (likeness := _compute_likeness(integration, shared)) == alert.likeness:
+        return alert
+    return alert.updated({"annotations": alert.annotations | {INTEGRATION_LIKENESS: likeness}})
+
+
+def _compute_likeness(integration: Integration, shared: str) -> str:
+    return integration.compute_fingerprint("group", json.dumps(shared))
+
+
+def _read_resolved_group(
+    integration: Integration, payload: JsonObject, alerts: Sequence[Alert]
+) -> ResolvedGroup | None:
+    group_key = _read_field(payload, "groupKey")
+    is_resolved = payload.get("status") == "resolved" and all(alert.status == "resolved" for alert in alerts)
+    if integration.type not in ALERTMANAGER_TYPES or not group_key or not is_resolved:
+        return None
+    ended_at = max(alert.ends_at or alert.received_at for alert in alerts)
+    return ResolvedGroup(_compute_likeness(integration, group_key), ended_at)
 
 
 def _identify_group(integration: Integration, alert: Alert, group_key: str) -> str:
@@ -184,7 +216,26 @@ def _read_fields(integration: Integration, payload: JsonObject, received_at: dat
         generator_url=read_url(_read_first_field(payload, _LINKS), "link", notes),
         received_at=received_at,
     )
+    if subject := _identify_by_title(integration, form, payload, alert):
+        alert = alert.updated({"annotations": alert.annotations | {INTEGRATION_LIKENESS: subject}})
     return Parsed((alert,), notes=tuple(notes))
+
+
+def _identify_by_title(integration: Integration, form: _Format, payload: JsonObject, alert: Alert) -> str:
+    """Return what "Shop is down" shares with "Shop is up", or an empty string if the title must not be used.
+
+    A resolution needs a title that states the recovery, because unrelated alerts often share a constant title.
+    """
+    title = _read_first_field(payload, _TITLES)
+    values = [_read_field(payload, path) for path in integration.group_by or (form.identified_by,) if path]
+    is_identified_otherwise = not values or (any(values) and title not in values)
+    if is_identified_otherwise or not title:
+        return ""
+    states = (first or last for first, last in _STATE_IN_TITLE.findall(title.lower()))
+    if alert.status == "resolved" and not any(map(means_recovery, states)):
+        return ""
+    subject, other_values = _STATE_IN_TITLE.sub("", title.lower()), [value for value in values if value != title]
+    return json.dumps([subject, other_values, find_identifying_fields(payload)], sort_keys=True)
 
 
 def _identify_alert(integration: Integration, form: _Format, payload: JsonObject) -> Sequence[str]:

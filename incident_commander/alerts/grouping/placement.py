@@ -15,6 +15,7 @@ from incident_commander.core.incident import ACKNOWLEDGER, SILENCE_AFTER_CLOSE, 
 from incident_commander.core.reason_codes import ReasonCode
 from incident_commander.core.store import EndpointReport, StoredAlert, Unit
 
+from ..grafana_oncall.unmatched import GROUP_BY_REMEDY, count_resolution
 from ..heartbeats import classify_control_alert, is_trial, take_heartbeat
 from ..naming.known_names import keep_stored_service_name, remove_replaced_service_label, select_sent_labels
 from ..parsing.labels import compute_family_fingerprint, compute_fingerprint, compute_legacy_fingerprint
@@ -24,7 +25,13 @@ from .correlation import COMES_AND_GOES, COMES_AND_GOES_WITHIN, format_time_gap
 from .events import AlertEvents, GroupingContext
 from .matching import Grouping, RuleMatches, identify_alert_subject
 from .merging import explain_outdated_alert, merge_with_stored_alert
-from .recognition import find_other_resolved_alerts, find_route_copies, find_stored_fingerprint, may_have_route_copies
+from .recognition import (
+    find_other_resolved_alerts,
+    find_resolved_integration_alerts,
+    find_route_copies,
+    find_stored_fingerprint,
+    may_have_route_copies,
+)
 from .relations import GroupingSubject
 from .start import Onset, compute_incident_start, move_incident_start
 from .titles import build_unique_title
@@ -277,13 +284,19 @@ class AlertPlacement:
         recognition = alert.as_sent.recognition
         others = await find_other_resolved_alerts(self._unit, recognition, known) if recognition else []
         if may_have_route_copies(alert):
-            others = await find_route_copies(self._unit, alert)
+            others = await find_resolved_integration_alerts(self._unit, alert)
         is_known = any(stored.alert.status == "firing" for stored in known)
         outcomes = [await self._is_over(alert, known)] if is_known or not others else []
         for stored in others:
             # Without labels, the resolution leaves the stored details as they are.
             own = {"fingerprint": stored.alert.fingerprint, "severity": stored.alert.severity}
             outcomes.append(await self._is_over(alert.updated({**own, "labels": {}}), [stored]))
+        is_matched = outcomes[0].incident_id is not None
+        if may_have_route_copies(alert) and await count_resolution(
+            self._unit, alert, is_matched=is_matched, is_new=not known
+        ):
+            # This sender does not count as one that resolves its alerts, so they can still expire.
+            return outcomes[0].updated({"reason": f"{outcomes[0].reason} {GROUP_BY_REMEDY}"})
         if alert.source == "generic" and self._context.traits.own_monitoring:
             for each in (alert, *(stored.alert for stored in (*known[:1], *others))):
                 await self._unit.senders.note_resolution(identify_resolving_sender(each))

@@ -29,6 +29,14 @@ async def find_route_copies(unit: Unit, alert: Alert) -> list[StoredAlert]:
     return [stored for stored in copies if stored.alert.fingerprint != alert.fingerprint]
 
 
+async def find_resolved_integration_alerts(unit: Unit, resolution: Alert) -> list[StoredAlert]:
+    """Return the other firing alerts that an integration's resolution ends: its copies, and those with its title."""
+    alike = await unit.alerts.firing_like(resolution.likeness) if resolution.likeness else ()
+    prefix = resolution.fingerprint[:SHARED_COPY_DIGITS]
+    by_title = [stored for stored in alike if not stored.alert.fingerprint.startswith(prefix)]
+    return await find_route_copies(unit, resolution) + by_title
+
+
 async def find_stored_fingerprint(unit: Unit, sent: Recognition) -> Fingerprint:
     """Return the fingerprint under which an alert is stored.
 

@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from datetime import datetime
 
 from incident_commander.core.alert import Alert
 from incident_commander.core.change import ReportedChange
@@ -37,6 +38,19 @@ class WrongContentType(BadAlert):
 
 
 @dataclass(frozen=True, slots=True)
+class ResolvedGroup:
+    """An alert group that its sender has resolved as a whole.
+
+    Attributes:
+        key: The `likeness` of the group's alerts.
+        ended_at: When its last alert ended. A message can arrive late, and says nothing about alerts that began later.
+    """
+
+    key: str
+    ended_at: datetime
+
+
+@dataclass(frozen=True, slots=True)
 class Parsed:
     """The result of parsing a request: the valid alerts, and an error for each invalid alert.
 
@@ -54,6 +68,7 @@ class Parsed:
     changes: tuple[ReportedChange, ...] = ()
     notes: tuple[str, ...] = ()
     truncated: int = 0
+    resolved_group: ResolvedGroup | None = None
 
 
 def format_rejected_value(value: object) -> str:

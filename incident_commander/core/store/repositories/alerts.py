@@ -484,7 +484,7 @@ def _row(stored: StoredAlert, document: str) -> dict[str, object]:
         "document": document,
         "doors": _reports_json(stored.doors),
         "expires_at": alert.expires_at if fires else None,
-        "likeness": alert.recognition.likeness or None if fires and alert.recognition else None,
+        "likeness": (alert.likeness or None) if fires else None,
     }
 
 

@@ -6,6 +6,7 @@ from typing import Literal, NamedTuple
 
 from sqlalchemy.exc import SQLAlchemyError
 
+from incident_commander.alerts.grafana_oncall.unmatched import check_resolutions
 from incident_commander.core.alert import Alert
 from incident_commander.core.base import get_utc_now
 from incident_commander.core.fixes.manual import Silence
@@ -66,6 +67,7 @@ def check_notifications(
     stored = asyncio.run(load_notification_state(settings, routing))
     first, *others = build_notification_health_rows(routing, stored.waiting, phones=stored.phones)
     others += build_trial_mode_rows(stored.trial_mode)
+    others += stored.resolution_problems
     if stored.routes_difference:
         others.append(HealthRow(name="routes", state="degraded", detail=stored.routes_difference))
     if renamed := check_renamed_services(routing, stored.alerts, get_utc_now()):
@@ -155,6 +157,7 @@ class StoredPaging(NamedTuple):
     trial_mode: TrialMode | None = None
     phones: PhoneFailures = {}
     last_turns: LastTurns = {}
+    resolution_problems: Sequence[HealthRow] = ()
 
 
 async def has_leader(database: Database) -> bool:
@@ -192,6 +195,7 @@ async def load_notification_state(settings: Settings, routing: Routing) -> Store
                     trial,
                     phones,
                     await load_last_turns(unit, routing),
+                    await check_resolutions(unit, database.now()),
                 )
         except SQLAlchemyError:  # an older schema, which the next start migrates
             return StoredPaging()

@@ -9,6 +9,7 @@ from pydantic import BaseModel, JsonValue
 from starlette.requests import ClientDisconnect
 
 from incident_commander.alerts import AlertOutcome, BadAlert, Parsed, TooManyAlerts, format_rejected_value
+from incident_commander.alerts.grafana_oncall.resolved_groups import expire_rest_of_group
 from incident_commander.alerts.truncated import record_truncated
 
 from ..guards.gate import UNPROVEN
@@ -149,6 +150,8 @@ async def take_in(request: Request, services: ApiServices, parsed: Parsed) -> Al
     rejected += tuple(_not_stored(outcome) for outcome in acceptance.failed)
     if parsed.alerts and len(acceptance.failed) == len(parsed.alerts) and not parsed.changes:
         return AlertsRefused(error=rejected[0], rejected=rejected)
+    if parsed.resolved_group:
+        await expire_rest_of_group(services.intake, parsed.resolved_group, acceptance.outcomes)
     notes = parsed.notes[:MAX_NOTES]
     if len(parsed.notes) > MAX_NOTES:
         notes += (f"and {len(parsed.notes) - MAX_NOTES} more notes",)
