@@ -6,6 +6,7 @@ import shutil
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
+from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
@@ -13,6 +14,7 @@ from hypothesis import HealthCheck, settings
 from xdist.scheduler import LoadFileScheduling
 
 from incident_commander.llm.endpoints import retries
+from incident_commander.telemetry.log_files import scanning
 
 from . import shortcuts
 from .core.store.databases import Home, sqlite_home
@@ -46,6 +48,8 @@ os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
 use_fork_server()
 # A model that keeps failing would otherwise be retried for more than a minute.
 retries.FIRST_WAIT_SECONDS = 0.001
+# This process has started before any test, whichever clock the test has.
+scanning._LOADED_AT = datetime.fromtimestamp(0, UTC)
 
 # The same examples each time, on a slow machine too.
 settings.register_profile("seeded", derandomize=True, deadline=None, suppress_health_check=[HealthCheck.too_slow])

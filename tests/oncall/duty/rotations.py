@@ -9,17 +9,17 @@ from incident_commander.oncall.duty.overrides import OverrideAsked
 from incident_commander.oncall.routes.editor import RoutesEditor
 from incident_commander.web.views.on_call.forms import FORMS
 from incident_commander.web.views.on_call.forms.fields import RoutesDraft
+from tests.clock import get_start_time
 from tests.core.access.team import Team, team_in
 
 PATH = "/api/on-call/routes"
 PEOPLE = ("ana", "ben", "cleo", "dev")
-START = get_utc_now() - timedelta(days=15, hours=12)
-"""The clock is read once, because two documents that are built in different minutes would differ in their handover."""
 
 
 def layer(*people):
     """A weekly rotation in which the third person is on call, for another five days or so."""
-    return {"time_zone": "UTC", "layers": [{"people": [*people], "start": f"{START:%F}", "handover": f"{START:%H:%M}"}]}
+    start = get_start_time() - timedelta(days=15, hours=12)
+    return {"time_zone": "UTC", "layers": [{"people": [*people], "start": f"{start:%F}", "handover": f"{start:%H:%M}"}]}
 
 
 def routes(secondary=None):

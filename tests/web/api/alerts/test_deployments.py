@@ -22,20 +22,20 @@ from incident_commander.telemetry.recorded_changes import RecordedChanges
 from incident_commander.telemetry.repositories.history import find_replaced_revisions
 from incident_commander.telemetry.repositories.revisions import find_deployed_revision
 from incident_commander.telemetry.unconfigured import build_live_environment
+from tests.clock import get_start_time
 from tests.core.access.team import team_in
 from tests.running import REPOSITORY
 
 from ..served import assert_refused
 
 PATH = "/v2/change/enqueue"
-NOW = datetime.now(UTC).replace(microsecond=0)
 COMMIT = "9c1d" * 10
 SECRET = "a-secret-of-the-webhook"
 ROUTING_KEY = "k" * 32
 
 
 def ago(minutes):
-    return NOW - timedelta(minutes=minutes)
+    return get_start_time() - timedelta(minutes=minutes)
 
 
 def github(state="", minutes=20, *, id=41, environment="production", sha=COMMIT, created=20, **more):
@@ -113,7 +113,10 @@ async def test_a_github_deployment_is_one_change_with_its_start_and_its_outcome(
 
 
 def test_statuses_in_any_order_give_the_same_outcome_and_a_start_before_it():
-    reports = [parse_deployment(each, {}, NOW) for each in (github(), github("in_progress", 18), github("error", 12))]
+    reports = [
+        parse_deployment(each, {}, get_start_time())
+        for each in (github(), github("in_progress", 18), github("error", 12))
+    ]
     for first, *others in permutations(reports):
         for report in (*others, *reports):
             first = first.with_report(report)
@@ -209,8 +212,8 @@ async def test_a_diagnosis_sees_only_the_deployments_of_its_own_stage(served):
     environment = replace(build_live_environment(DenyAll()), changes=RecordedChanges(served.database))
 
     async def seen(**labels):
-        alerts = parse_generic({"name": "Errors", "service": "tolls", "labels": labels}, NOW).alerts
-        observations, _ = await collect_telemetry(environment, NOW, datetime.now(UTC), alerts)
+        alerts = parse_generic({"name": "Errors", "service": "tolls", "labels": labels}, get_start_time()).alerts
+        observations, _ = await collect_telemetry(environment, get_start_time(), datetime.now(UTC), alerts)
         return {change.reference for change in observations.changes}
 
     assert await seen() == await seen(env="production") == await seen(env="prod-us") == {"prod-eu", "blue"}
@@ -244,7 +247,7 @@ def test_the_stage_is_read_from_the_usual_names_of_environments():
     ],
 )
 def test_githubs_payload_or_vercels_environment_names_the_service(more, service, stage):
-    change = parse_deployment(github("success", **more), {}, NOW).change
+    change = parse_deployment(github("success", **more), {}, get_start_time()).change
     assert (change.service, change.environment) == (service, stage)
 
 
@@ -260,7 +263,7 @@ def test_githubs_payload_or_vercels_environment_names_the_service(more, service,
 )
 def test_the_stage_in_an_applications_name_is_not_part_of_the_service(name, namespace, service, stage):
     app = application() | {"metadata": {"name": name}, "spec": {"destination": {"namespace": namespace}}}
-    change = parse_deployment({"application": app}, {}, NOW).change
+    change = parse_deployment({"application": app}, {}, get_start_time()).change
     assert (change.service, change.environment) == (service, stage)
 
 
@@ -297,7 +300,9 @@ async def test_a_new_revision_is_a_deployment_although_the_count_of_self_healing
 async def test_a_repeated_sync_of_a_week_old_revision_is_no_deployment(served):
     await send(served, synced(30), synced(20, phase="Failed"), synced(10), synced(5, phase="Running"), synced(10_000))
     assert await changes(served.database) == ()
-    assert [each.at for each in await RecordedChanges(served.database).deploys_before("permits", NOW)] == [ago(10_000)]
+    assert [each.at for each in await RecordedChanges(served.database).deploys_before("permits", get_start_time())] == [
+        ago(10_000)
+    ]
 
 
 async def test_a_rollback_a_new_parameter_and_a_retry_are_deployments(served):
@@ -309,7 +314,9 @@ async def test_a_rollback_a_new_parameter_and_a_retry_are_deployments(served):
 async def test_changes_that_were_stored_without_a_digest_or_a_start_keep_their_meaning(served):
     async with served.database.write() as unit:
         for body in (synced(50), synced(40), gitlab("failed", 30), gitlab("running", 20, deployment_id=8)):
-            await unit.changes.add(parse_deployment(body, {}, NOW).updated({"started": None, "content": ""}))
+            await unit.changes.add(
+                parse_deployment(body, {}, get_start_time()).updated({"started": None, "content": ""})
+            )
     await send(served, synced(10), gitlab("failed", 15, deployment_id=8))
     assert [change.at for change in await changes(served.database)] == [ago(50), ago(30), ago(20)]
 
@@ -328,7 +335,9 @@ async def test_a_failed_or_cancelled_deployment_counts_only_if_it_ran(served, re
     await send(served, *reports)
     assert await changes(served.database) == ()
     assert (
-        await RecordedChanges(served.database).deploys_before(parse_deployment(running, {}, NOW).change.service, NOW)
+        await RecordedChanges(served.database).deploys_before(
+            parse_deployment(running, {}, get_start_time()).change.service, get_start_time()
+        )
         == ()
     )
     await send(served, running, *reports)
@@ -358,4 +367,4 @@ async def test_a_failure_counts_if_the_tool_reports_only_outcomes_to_github(serv
 )
 def test_gitlabs_tier_counts_unless_it_was_guessed_from_a_part_of_the_name(name, tier, stage):
     body = gitlab("success", 1, environment=name, environment_tier=tier)
-    assert parse_deployment(body, {}, NOW).change.environment == stage
+    assert parse_deployment(body, {}, get_start_time()).change.environment == stage

@@ -19,17 +19,17 @@ from incident_commander.oncall.silences import IncidentSilenceAsked, silence_inc
 from incident_commander.web.views.pages.address import PageAddress
 from incident_commander.web.views.pages.attention import find_newest_announcement
 from incident_commander.web.views.pages.incident_list import build_incident_list
+from tests.clock import get_start_time
 from tests.core.store.databases import alert, incident
 from tests.web.ui import story
 
-NOW = datetime.now(UTC)
 OPEN = {
     "low": {"status": "escalated", "severity": "low", "title": "Überlauf 100%", "services": ("mail",)},
     "bad": {"status": "escalated", "severity": "critical", "environment": "Production", "services": ("mailer",)},
     "asks": {"status": "awaiting_approval", "severity": "high", "taken_by": "Ada"},
     "hers": {"status": "escalated", "taken_by": "Ada"},
     "runs": {},
-    "snoozed": {"status": "escalated", "snoozed_until": NOW + timedelta(hours=1)},
+    "snoozed": {"status": "escalated", "snoozed_until": datetime(2100, 1, 1, tzinfo=UTC)},
 }
 
 
@@ -42,7 +42,9 @@ async def database(home):
             await unit.incidents.add(incident(name).updated(fields))
         for number in range(30):
             await unit.incidents.add(
-                incident(f"old-{number}").updated({"status": "closed", "ended_at": NOW - timedelta(number)})
+                incident(f"old-{number}").updated(
+                    {"status": "closed", "ended_at": get_start_time() - timedelta(number)}
+                )
             )
         for name, service in (("Lag", "mailer"), ("Bounces", None)):
             fields = {
@@ -63,7 +65,7 @@ async def listed(database, query="", silences=()):
         return await build_incident_list(
             unit,
             PageAddress.of("/ops", dict(parse_qsl(query))),
-            ListingMoment(NOW, await find_silenced_incidents(unit, silences)),
+            ListingMoment(get_start_time(), await find_silenced_incidents(unit, silences)),
         )
 
 
@@ -82,9 +84,11 @@ async def test_who_has_to_act_comes_first_and_long_groups_have_pages(database):
 
 async def test_the_most_urgent_incident_and_a_responders_own_are_found(database):
     async with database.read() as unit:
-        found = await unit.incident_list.most_urgent(None, ListingMoment(NOW))
-        own = await unit.incident_list.counts(Filters(responder=ListedResponder(("ADA",), "ada")), ListingMoment(NOW))
-        assert await unit.incident_list.most_urgent(("mail",), ListingMoment(NOW)) is None
+        found = await unit.incident_list.most_urgent(None, ListingMoment(get_start_time()))
+        own = await unit.incident_list.counts(
+            Filters(responder=ListedResponder(("ADA",), "ada")), ListingMoment(get_start_time())
+        )
+        assert await unit.incident_list.most_urgent(("mail",), ListingMoment(get_start_time())) is None
     assert (found.incident.id, found.group) == ("bad", "needs_you")
     assert {name: total for name, total in own.items() if total} == {"needs_you": 1, "taken": 1}
 
@@ -115,7 +119,8 @@ async def test_an_incident_is_silenced_only_if_all_its_firing_alerts_are(databas
         ([{"environment": "production"}], "quiet"),
     ):
         silences = [
-            Silence(id=str(each), starts_at=NOW, ends_at=NOW, by="Ada", reason="work", **each) for each in matchers
+            Silence(id=str(each), starts_at=get_start_time(), ends_at=get_start_time(), by="Ada", reason="work", **each)
+            for each in matchers
         ]
         assert [row.group for row in (await listed(database, "service=mailer", silences))[2]] == [group]
 
@@ -140,7 +145,9 @@ async def test_low_severity_is_not_announced_unless_it_asks(database):
         async with database.write() as unit:
             await unit.incidents.update((await unit.incidents.get("asks")).updated({"severity": "low"}))
             await record_manual_change(unit, name, kind, "ingest", {})
-            assert (await find_newest_announcement(unit, ListingMoment(NOW))).href.endswith(name) == announced
+            assert (await find_newest_announcement(unit, ListingMoment(get_start_time()))).href.endswith(
+                name
+            ) == announced
 
 
 async def test_a_row_says_what_its_worst_alert_says_or_where_the_search_has_matched(database):
@@ -161,7 +168,7 @@ async def test_a_row_says_what_its_worst_alert_says_or_where_the_search_has_matc
 
 
 async def test_the_silence_of_an_incident_covers_all_its_services_until_it_gets_worse(database):
-    asked = IncidentSilenceAsked(ends_at=NOW + timedelta(1), reason="work")
+    asked = IncidentSilenceAsked(ends_at=get_start_time() + timedelta(1), reason="work")
     async with database.write() as unit:
         await unit.alerts.save(alert("other").updated({"name": "Lag", "service": "mailer"}), "low")
         await unit.incidents.update((await unit.incidents.get("bad")).updated({"severity": "high"}))
@@ -191,15 +198,15 @@ async def test_incidents_of_the_earlier_schema_are_found_with_their_holders(data
 async def test_practice_incidents_are_a_group_of_their_own_and_ended_ones_leave_it(database):
     before = (await listed(database))[1]
     async with database.write() as unit:
-        for name, fields in {"drill": {"status": "awaiting_approval"}, "done": {"ended_at": NOW}}.items():
+        for name, fields in {"drill": {"status": "awaiting_approval"}, "done": {"ended_at": get_start_time()}}.items():
             await unit.incidents.add(incident(name).updated({"practice_run": "run-1", "clock": "simulated", **fields}))
     _, groups, rows, _ = await listed(database)
     assert [(row.id, row.group) for row in rows if row.practice] == [("drill", "practice"), ("done", "practice")]
     assert groups == before
     async with database.read() as unit:
-        later = await build_incident_list(unit, PageAddress("list"), ListingMoment(NOW + timedelta(1)))
+        later = await build_incident_list(unit, PageAddress("list"), ListingMoment(get_start_time() + timedelta(1)))
         limited = await build_incident_list(
-            unit, PageAddress("list", within=incident("drill").services), ListingMoment(NOW)
+            unit, PageAddress("list", within=incident("drill").services), ListingMoment(get_start_time())
         )
     assert [row.id for row in later[2] if row.practice] == ["drill"]
     assert not any(row.practice for row in limited[2])
