@@ -80,7 +80,8 @@ export function useSections(sections, listed, address, outage, plot) {
     return () => clearTimeout(timer);
   }, [list.moved]);
   useEffect(() => {
-    const changed = rows.filter((row) => selected.has(row.id) && selected.get(row.id) !== row);
+    // The large card is a new object at each render, so only the server's own rows show what has changed.
+    const changed = listed.filter((row) => selected.has(row.id) && selected.get(row.id) !== row);
     select(changed.filter(isSelectable), true);
     select(changed.filter((row) => !isSelectable(row)), false);
   });

@@ -74,3 +74,17 @@ def test_an_outage_stands_out_from_old_warnings(browser, tmp_path, request, axe,
     expect(wall.locator("html[data-wall] [data-large=true]")).to_be_visible()
     assert wall.evaluate("document.documentElement.scrollHeight") <= 900
     assert viewer.errors == []
+
+
+def test_the_large_card_can_be_selected_in_every_way(server: Server, viewer: Viewer) -> None:
+    server.post("/api/alerts/alertmanager", alert_body("CheckoutDown", "checkout")).raise_for_status()
+    page = viewer.open("/ops")
+    card = page.locator("[data-large=true]")
+    box = card.get_by_role("checkbox")
+    select_all = page.locator(".incident-rows section", has=card).get_by_role("checkbox").first
+    for select in (box.click, lambda: box.press("x"), select_all.click):
+        select()
+        expect(box).to_be_checked()
+        expect(page.locator("#selection")).to_be_visible()
+        page.keyboard.press("Escape")
+        expect(box).not_to_be_checked()
