@@ -204,6 +204,8 @@ class ReflexSockets:
 
     async def move(self, sid: str, leave: tuple[str, ...], enter: tuple[str, ...]) -> None:
         server, namespace = self._server()
+        if not server.manager.is_connected(sid, namespace):
+            return  # The viewer left while the page was being read.
         for room in leave:
             await server.leave_room(sid, room, namespace=namespace)
         for room in enter:
@@ -231,6 +233,8 @@ def allow_socket_origins(app: "rx.App", origins: list[str] | None) -> None:
 
 class _Participants(Protocol):
     def get_participants(self, namespace: str, room: str) -> "list[tuple[str, str]]": ...
+
+    def is_connected(self, sid: str, namespace: str) -> bool: ...
 
 
 class _SocketServer(Protocol):

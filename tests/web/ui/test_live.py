@@ -68,6 +68,8 @@ async def test_reflex_still_has_the_rooms_and_the_event_that_the_broadcast_uses(
     assert (event, room) == ("event", LIVE_ROOM)
     await sockets.move("sid", (LIVE_ROOM,), ())
     assert sockets.present(LIVE_ROOM) == frozenset()
+    await sockets.move("a viewer who has left", (), (LIVE_ROOM,))
+    assert sockets.present(LIVE_ROOM) == frozenset()
 
 
 def shown(browser):
