@@ -13,6 +13,7 @@ import pytest
 from playwright.sync_api import Browser, ConsoleMessage, Error, Page, expect, sync_playwright
 
 from tests import http_client
+from tests.e2e.uncaught import UncaughtErrors
 from tests.forked import ForkedGroup
 from tests.running import REPOSITORY, ProcessGroup, free_port, require_program, wait_until
 from tests.web.api.acting import ACTING, TOKEN
@@ -43,7 +44,8 @@ def chromium() -> str:
 class Server:
     """A production server on a port of its own, with its own data."""
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, folder: Path, module: str = "incident_commander.server.cli.server") -> None:
+        self._module = module
         self.port = free_port()
         self.url = f"http://127.0.0.1:{self.port}"
         self.data = folder / "data"
@@ -58,7 +60,7 @@ class Server:
     def start(self, **settings: str) -> None:
         """Start it, with these environment variables beside its own, and wait until its pages are served."""
         env = self._env | {"IC_HOST": "127.0.0.1", "IC_PORT": str(self.port)} | settings
-        self._await_pages(ForkedGroup(["incident_commander.server.cli.server"], log=self._log, env=env))
+        self._await_pages(ForkedGroup([self._module], log=self._log, env=env))
 
     def start_with_launcher(self, **settings: str) -> None:
         """Start it with `incident-commander up`, as a user does. This takes three times as long as `start`."""
@@ -114,6 +116,21 @@ def served_pages(web_pages: None) -> None:
     """Puts the tests of this folder into the browser suite."""
 
 
+@pytest.fixture(scope="session")
+def uncaught(tmp_path_factory: pytest.TempPathFactory) -> UncaughtErrors:
+    """The errors that fail the current test. A test that causes one on purpose takes it from here."""
+    return UncaughtErrors(tmp_path_factory.getbasetemp())
+
+
+@pytest.fixture(autouse=True)
+def no_uncaught_errors(uncaught: UncaughtErrors) -> Iterator[None]:
+    """Fails a test during which a page, an event handler or a route had an error that nothing handled."""
+    uncaught.take_from_servers()  # These are from other tests.
+    yield
+    if errors := uncaught.take():
+        pytest.fail("\n\n".join(errors), pytrace=False)
+
+
 @pytest.fixture(scope="package")
 def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
     """One server for these tests."""
@@ -127,11 +144,12 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
 
 
 @pytest.fixture(scope="package")
-def browser() -> Iterator[Browser]:
+def browser(uncaught: UncaughtErrors) -> Iterator[Browser]:
     """Chromium, headless. It ends with these tests: Playwright keeps an event loop running, and others need theirs."""
     expect.set_options(timeout=PATIENCE_MS)
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=chromium(), args=ARGUMENTS)
+        uncaught.watch(browser)
         yield browser
         browser.close()
 
