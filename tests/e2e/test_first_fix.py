@@ -22,8 +22,7 @@ from tests.oncall.push_service import PushService, push_service
 from tests.running import wait_until
 from tests.web.api.acting import TOKEN
 
-# A fix is verified only after the service has kept running for a minute.
-pytestmark = [pytest.mark.e2e, pytest.mark.full, pytest.mark.usefixtures("external_programs")]
+pytestmark = [pytest.mark.e2e, pytest.mark.usefixtures("external_programs")]
 
 MAX_CLICKS, MAX_FIELDS = 28, 4
 VERIFIED_MS = 300_000

@@ -34,6 +34,8 @@ def changed(host, earlier=GOOD):
     return last_change(report_of(host), APP_CONFIGURATION)
 
 
+@pytest.mark.succeeds("hosts", "restart")
+@pytest.mark.refuses("hosts", "restart")
 def test_a_restart_runs_once_for_each_token(host):
     request = action("restart")
     assert start(host, {**request, "dry_run": True}).state == "ready"
@@ -57,7 +59,6 @@ def test_a_service_that_stays_down_is_unchanged_and_its_output_is_quoted_in_whol
     assert status.detail.endswith("attempt 40 found no data directory")
 
 
-@pytest.mark.full
 def test_a_service_with_an_invalid_configuration_is_not_restarted(host):
     host.write(APP_CONFIGURATION, "password hunter2\n")
     status = perform(host, action("restart"))
@@ -65,6 +66,7 @@ def test_a_service_with_an_invalid_configuration_is_not_restarted(host):
     assert host.read(APP_LOG) == "INFO started\n"
 
 
+@pytest.mark.succeeds("hosts", "restore_file")
 def test_a_file_is_restored_with_its_owner_and_mode_and_the_undo_changes_it_back(host):
     host.run(f"chown app:app {APP_CONFIGURATION}; chmod 640 {APP_CONFIGURATION}; {PROBE} sample")
     host.run(f"rm {APP_CONFIGURATION}")
@@ -103,6 +105,7 @@ def test_a_link_is_restored_and_undone_only_if_root_owns_it(host):
     assert (perform(host, undoing(change)).state, host.run("ls -A /etc/app")) == ("done", "app.conf\n")
 
 
+@pytest.mark.refuses("hosts", "restore_file")
 def test_a_file_that_has_changed_since_is_refused(host):
     change = changed(host)
     host.write(APP_CONFIGURATION, "port = 7070\n")
@@ -118,7 +121,6 @@ def test_a_file_that_has_changed_since_is_refused(host):
 @pytest.mark.parametrize(
     ("earlier", "reason"), [("nonsense\n", "failed the check"), (f"{GOOD}crash = yes\n", "did not load")]
 )
-@pytest.mark.full
 def test_a_version_that_does_not_work_is_taken_out_again(host, earlier, reason):
     status = perform(host, restoring(changed(host, earlier)))
     assert (status.state, reason in status.detail) == ("reverted", True)

@@ -26,6 +26,7 @@ def host():
         yield host
 
 
+@pytest.mark.succeeds("hosts", "raise_limit")
 def test_a_limit_is_raised_and_lowered_again_and_raises_do_not_compound(host):
     assert perform(host, raising(20, 50)).state == "done"
     assert host.read(APP_CONFIGURATION) == SETTINGS.format(50)
@@ -40,7 +41,7 @@ def test_a_limit_is_raised_and_lowered_again_and_raises_do_not_compound(host):
     assert host.read(APP_CONFIGURATION) == SETTINGS.format(20) + "colour = red\n"
 
 
-@pytest.mark.full
+@pytest.mark.refuses("hosts", "raise_limit")
 def test_a_request_beyond_what_the_host_lists_is_refused(host):
     for request, reason in (
         (raising(20, 19), "only be raised"),

@@ -20,6 +20,7 @@ def restoring(release, is_undo=False):
     return action("restore_release", release.subject, release=release.id, is_undo=is_undo)
 
 
+@pytest.mark.succeeds("hosts", "restore_release")
 def test_a_link_goes_back_and_forward_again_and_keeps_its_owner():
     with runaway_host() as host:
         release_shop(host)
@@ -34,7 +35,6 @@ def test_a_link_goes_back_and_forward_again_and_keeps_its_owner():
         assert service_in(report, "shop").allows == ("restart",), "a server of version 0.5 knows no other name"
 
 
-@pytest.mark.full
 def test_a_previous_release_that_does_not_start_is_taken_out_again():
     with runaway_host() as host:
         release_shop(host)
@@ -45,7 +45,7 @@ def test_a_previous_release_that_does_not_start_is_taken_out_again():
         assert host.run(RUNNING_RELEASE) == "2\napp\n"
 
 
-@pytest.mark.full
+@pytest.mark.refuses("hosts", "restore_release")
 @pytest.mark.parametrize(
     ("change", "reason"),
     [

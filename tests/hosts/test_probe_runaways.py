@@ -48,6 +48,7 @@ def stopping(process):
     return action("stop_process", "web-1", process=process.id)
 
 
+@pytest.mark.succeeds("hosts", "stop_process", "move_file")
 def test_a_loop_that_fills_a_disk_is_stopped_and_its_file_is_moved_away_and_back(host):
     pid = fill_disk(host, f"trap '' TERM; {WRITING_LOOP}")
     (loop,) = report_of(host).runaway_processes
@@ -63,7 +64,6 @@ def test_a_loop_that_fills_a_disk_is_stopped_and_its_file_is_moved_away_and_back
     assert (host.run(f"stat -c '%U %a %s' {FILE}"), host.run("ls /spare")) == (before, "")
 
 
-@pytest.mark.full
 def test_a_file_that_is_open_is_emptied_and_its_new_content_survives_the_undo(host):
     script = f"exec 3>>{FILE}; yes old >&3; until [ -e /run/go ]; do sleep 0.1; done; echo new >&3; sleep 600"
     fill_disk(host, script)
@@ -77,7 +77,8 @@ def test_a_file_that_is_open_is_emptied_and_its_new_content_survives_the_undo(ho
     assert (host.read(FILE), host.run(f"uniq {FILE}.moved-back")) == ("new\n", "old\n")
 
 
-@pytest.mark.full
+@pytest.mark.succeeds("hosts", "truncate_file")
+@pytest.mark.refuses("hosts", "move_file")
 def test_a_deleted_file_that_is_held_open_can_be_truncated_but_not_moved(host):
     pid = fill_disk(host, f"exec 3>{FILE}; rm {FILE}; yes >&3; exec sleep 600")
     path = f"{FILE} (deleted)"
@@ -87,7 +88,7 @@ def test_a_deleted_file_that_is_held_open_can_be_truncated_but_not_moved(host):
     assert (count_free_bytes(host), is_running(host, pid)) == (DISK_BYTES, True)
 
 
-@pytest.mark.full
+@pytest.mark.refuses("hosts", "truncate_file", "move_file")
 @pytest.mark.parametrize(
     ("path", "preparation", "reason"),
     [
@@ -113,7 +114,8 @@ def test_a_file_that_is_protected_or_linked_or_elsewhere_is_left_alone(host, pat
     assert host.run(f"stat -c %s {path}") == f"{7 * 2**20}\n"
 
 
-@pytest.mark.full
+@pytest.mark.succeeds("hosts", "truncate_file")
+@pytest.mark.refuses("hosts", "stop_process")
 def test_the_text_log_of_a_data_store_can_be_truncated_but_the_store_is_never_stopped(host):
     log = "/data/db/error.log"
     host.run(f"touch /data/db/ibdata1; yes ERROR | head -c 7M >{log}; chown app {log}; cp /bin/sleep /opt/mysqld")
@@ -125,7 +127,7 @@ def test_the_text_log_of_a_data_store_can_be_truncated_but_the_store_is_never_st
     assert (host.read(log), is_running(host, store.pid)) == ("", True)
 
 
-@pytest.mark.full
+@pytest.mark.refuses("hosts", "stop_process", "move_file", "truncate_file")
 def test_the_policy_file_decides_and_the_refusal_names_the_setting(host):
     pid = fill_disk(host, user="")
     (loop,) = report_of(host).runaway_processes
@@ -211,7 +213,6 @@ def test_no_file_is_touched_if_the_processes_cannot_be_listed(host):
     assert "cannot tell who uses the file" in refusal_of(host, file_request(host, "truncate_file"))
 
 
-@pytest.mark.full
 def test_a_move_that_fails_leaves_no_copy(host):
     host.run(f"yes | head -c 7M >{FILE}; mount -o remount,ro /data")
     assert perform(host, file_request(host, "move_file")).state == "reverted"

@@ -54,6 +54,8 @@ def values_of(report, service, name):
     return runbook.parameters[0].values
 
 
+@pytest.mark.succeeds("hosts", "runbook")
+@pytest.mark.refuses("hosts", "runbook")
 def test_a_runbook_gets_each_value_as_one_argument_and_only_while_it_is_listed(host):
     install_own_runbook(host)
     report = report_of(host, SSM_CHARACTERS)

@@ -11,7 +11,7 @@ from .private_host import APP, APP_CONFIGURATION, PROBE, wait_until
 from .probe_requests import action, events_of, last_change, lines_of, perform, report_of, restoring, service_in
 from .systemd_host import systemd_host
 
-pytestmark = [pytest.mark.full, pytest.mark.usefixtures("external_programs")]
+pytestmark = pytest.mark.usefixtures("external_programs")
 
 
 @pytest.fixture
@@ -31,6 +31,7 @@ def wait_for(host, unit, name, value):
     wait_until(lambda: host.run(f"systemctl show --value -p {name} {unit}").strip() == value)
 
 
+@pytest.mark.full
 def test_it_reports_units_with_their_limits_restarts_and_exit_reasons(host):
     start_unit(
         host, "app", f"ExecStart={APP} run", "LimitNOFILE=77", "TasksMax=9", "MemoryMax=100M", "Slice=shop.slice"
@@ -56,6 +57,7 @@ def test_it_reports_units_with_their_limits_restarts_and_exit_reasons(host):
 
 
 @pytest.mark.usefixtures("no_other_memory_kills")
+@pytest.mark.full
 def test_it_reports_a_kill_for_lack_of_memory(host):
     if "memory" not in host.run("ls /sys/fs/cgroup; cat /sys/fs/cgroup/cgroup.controllers", check=False).split():
         pytest.skip("The private host has no memory controller.")
@@ -66,6 +68,7 @@ def test_it_reports_a_kill_for_lack_of_memory(host):
     assert events_of(report_of(host), "hungry") == [("out_of_memory", "")]
 
 
+@pytest.mark.full
 def test_a_timer_takes_samples_and_the_journal_is_read(host):
     start_unit(host, "talker", r"""ExecStart=sh -c "echo '<3>disk failed'; echo 'sudo: COMMAND=x'; exec sleep 600" """)
     host.write("/etc/systemd/system/probe.service", f"[Service]\nType=oneshot\nExecStart={PROBE} sample\n")
@@ -80,6 +83,7 @@ def test_a_timer_takes_samples_and_the_journal_is_read(host):
     assert "probe" not in [service.name for service in report_of(host).services]
 
 
+@pytest.mark.succeeds("hosts", "restore_file")
 def test_systemctl_restarts_a_failed_unit_after_its_file_is_restored(host):
     start_unit(host, "app", f"ExecStart={APP} run", "Restart=always")
     host.sample()
@@ -97,6 +101,7 @@ def restore_after_an_edit(host):
     return perform(host, restoring(last_change(report_of(host), APP_CONFIGURATION))).state
 
 
+@pytest.mark.full
 def test_a_unit_that_only_starts_others_has_their_state_and_the_warning_names_them(host):
     host.write("/etc/systemd/system/app@.service", f"[Unit]\nPartOf=app.service\n[Service]\nExecStart={APP} run\n")
     start_unit(host, "app", "Type=oneshot", "ExecStart=true", "RemainAfterExit=on", "[Unit]", "Wants=app@main.service")
@@ -112,6 +117,7 @@ def test_a_unit_that_only_starts_others_has_their_state_and_the_warning_names_th
 
 
 @pytest.mark.parametrize("remains", ["yes", "no"])
+@pytest.mark.full
 def test_a_restore_stays_if_the_unit_has_no_process_of_its_own(host, remains):
     start_unit(host, "app", "Type=oneshot", "ExecStart=true", f"RemainAfterExit={remains}")
     assert restore_after_an_edit(host) == "done"

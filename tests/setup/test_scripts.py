@@ -167,6 +167,11 @@ def test_nothing_is_installed_when_nothing_is_missing(tmp_path: Path, bin_folder
         "sudo",
         "ip",
         "pdftotext",
+        "systemctl",
+        "nft",
+        "iptables-nft",
+        "ipset",
+        "curl",
     ):
         program(bin_folder / name, "exit 0")
     program(bin_folder / "apt-get", f'echo "$@" >> "{tmp_path}/apt"')

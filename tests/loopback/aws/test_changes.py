@@ -28,6 +28,7 @@ def test_every_setting_has_a_case():
     assert tested == {name for group in load_setting_groups().values() for name in group.changes}
 
 
+@pytest.mark.succeeds("aws", "change_resource")
 @pytest.mark.parametrize("case", EVERY)
 async def test_a_setting_is_changed_once_and_undone_with_the_listed_permissions(case, world, executor_for):
     changed = case.made(world)
@@ -73,6 +74,7 @@ async def test_a_change_runs_once_if_the_connection_is_cut_and_then_the_server_i
     assert world.front.carried_out.count(changed.writes) == 1
 
 
+@pytest.mark.refuses("aws", "change_resource")
 @pytest.mark.parametrize(
     ("setting", "changes", "keys", "says"),
     [

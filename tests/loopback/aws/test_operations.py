@@ -37,6 +37,11 @@ def in_every_case(trouble: Trouble, and_in_some: Trouble) -> pytest.MarkDecorato
     return pytest.mark.parametrize(("case", "trouble"), rows)
 
 
+def mark_every_case(mark: pytest.MarkDecorator) -> pytest.MarkDecorator:
+    cases = [pytest.param(case, id=case.name, marks=mark("aws", case.action)) for case in CASES]
+    return pytest.mark.parametrize("case", cases)
+
+
 def undo_of(action: Action) -> Action:
     """The catalogue's own way back."""
     back = CATALOGUE.undo(action)
@@ -44,7 +49,7 @@ def undo_of(action: Action) -> Action:
     return back
 
 
-@EVERY
+@mark_every_case(pytest.mark.succeeds)
 async def test_it_is_done_once_read_back_and_taken_back(case: Case, world: World, executor_for: MakeExecutor) -> None:
     prepared = case.prepare(world)
     before = prepared.look()
@@ -130,7 +135,7 @@ async def test_what_was_taken_back_without_an_answer_is_found_and_not_done_again
     assert world.front.carried_out.count(undoes) == carried_out + 1
 
 
-@EVERY
+@mark_every_case(pytest.mark.refuses)
 async def test_what_aws_refuses_is_not_done_and_may_be_tried_again(
     case: Case, world: World, executor_for: MakeExecutor
 ) -> None:

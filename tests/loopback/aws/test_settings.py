@@ -28,6 +28,7 @@ def test_every_setting_has_a_case():
     assert tested == {(group.value, name) for group in load_setting_groups().values() for name in group.settings}
 
 
+@pytest.mark.succeeds("aws", "restore_setting")
 @EVERY
 async def test_a_setting_is_restored_once_and_undone_with_the_listed_permissions(case, world, executor_for):
     changed = case.made(world)
@@ -90,6 +91,7 @@ async def test_after_a_crash_the_next_process_finds_the_restored_setting(case, w
     assert world.front.carried_out.count(changed.writes) == 1
 
 
+@pytest.mark.refuses("aws", "restore_setting")
 @pytest.mark.parametrize(
     ("setting", "changes", "says"),
     [

@@ -45,6 +45,7 @@ def writes(request: str) -> bool:
     return request.startswith("PATCH") and "dryRun=All" not in request
 
 
+@pytest.mark.succeeds("kubernetes", "rollback")
 @pytest.mark.parametrize("resource", ["deployments", "statefulsets", "daemonsets"])
 async def test_a_rollout_is_undone_once_and_can_be_done_again(team: Team, resource: str) -> None:
     team.deploy(resource, podManagementPolicy="Parallel")
@@ -114,6 +115,7 @@ async def test_after_two_bad_releases_the_one_that_still_serves_is_restored(team
     assert team.ready().template.main.image == f"{IMAGE}:1.0"
 
 
+@pytest.mark.succeeds("kubernetes", "restart")
 async def test_a_restart_replaces_the_pods_and_is_taken_back_if_new_ones_do_not_start(team: Team) -> None:
     team.deploy()
     async with acting(team) as executor:
@@ -129,6 +131,7 @@ async def test_a_restart_replaces_the_pods_and_is_taken_back_if_new_ones_do_not_
     team.ready()
 
 
+@pytest.mark.succeeds("kubernetes", "scale_out")
 async def test_scaling_changes_the_replicas_or_the_autoscaler_that_owns_them(team: Team) -> None:
     team.deploy()
     async with acting(team) as executor:
@@ -144,6 +147,7 @@ async def test_scaling_changes_the_replicas_or_the_autoscaler_that_owns_them(tea
     assert team.get()["spec"]["replicas"] == 2
 
 
+@pytest.mark.succeeds("kubernetes", "raise_memory")
 async def test_memory_is_raised_for_the_sidecar_that_was_killed(team: Team) -> None:
     team.deploy()
     team.release(initContainers=[container("hungry", "proxy") | {"restartPolicy": "Always"}])
@@ -155,6 +159,8 @@ async def test_memory_is_raised_for_the_sidecar_that_was_killed(team: Team) -> N
     assert team.get()["spec"] == before
 
 
+@pytest.mark.succeeds("kubernetes", "cordon")
+@pytest.mark.refuses("kubernetes", "cordon")
 async def test_a_node_is_cordoned_but_never_the_last(team: Team) -> None:
     team.deploy("daemonsets")
     async with acting(team) as executor:
@@ -168,6 +174,7 @@ async def test_a_node_is_cordoned_but_never_the_last(team: Team) -> None:
     until(lambda: team.get("nodes", "node-a")["spec"] == {}, "the node to take pods again")
 
 
+@pytest.mark.refuses("kubernetes", "scale_out", "raise_memory", "rollback", "restart")
 async def test_what_is_out_of_bounds_or_would_not_last_is_refused(team: Team) -> None:
     team.deploy()
     for action, keys, patch, says in (

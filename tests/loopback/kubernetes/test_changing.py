@@ -65,6 +65,7 @@ async def apply_and_undo(team: Team, resource: str, action: Action) -> dict:
     return changed
 
 
+@pytest.mark.succeeds("kubernetes", "change_object")
 async def test_fields_of_a_template_a_service_and_an_ingress_are_changed_and_restored(shop: Team) -> None:
     shop.deploy(pod={"containers": [SERVER]}, replicas=1)
     add_service(shop)
@@ -124,6 +125,7 @@ async def test_an_agent_starts_on_a_tainted_node_and_failing_pods_leave_an_archi
     assert changed["spec"]["template"]["spec"]["nodeSelector"] == {"kubernetes.io/arch": "amd64"}
 
 
+@pytest.mark.refuses("kubernetes", "change_object")
 async def test_an_outdated_unlisted_or_unbounded_change_is_refused(shop: Team) -> None:
     shop.deploy(pod={"containers": [SERVER]})
     add_service(shop, "gone")

@@ -113,10 +113,12 @@ def load_chain(rules, others=""):
 
 
 def case(*values, name):
-    return pytest.param(*values, id=name)
+    """CI runs one case for each firewall program."""
+    is_in_ci = name in ("a new rule", "iptables-nft -I")
+    return pytest.param(*values, id=name, marks=() if is_in_ci else pytest.mark.full)
 
 
-@pytest.mark.full
+@pytest.mark.succeeds("hosts", "restore_firewall")
 @pytest.mark.parametrize(
     ("rules", "fault"),
     [
@@ -236,6 +238,7 @@ async def test_fail2ban_lifts_its_own_ban_and_does_not_ban_the_address_again(hos
     assert BALANCER not in host.run("fail2ban-client get shop ignoreip")
 
 
+@pytest.mark.refuses("hosts", "restore_firewall")
 def test_the_probe_refuses_what_its_policy_file_or_its_record_does_not_cover(host):
     prepare(host, edit_rules("priority 0", "priority 0; policy drop;"))
     host.run("nft flush ruleset")
@@ -286,7 +289,6 @@ def assert_reverted(host, request, broken):
     assert "did not confirm" in late.detail
 
 
-@pytest.mark.full
 def test_an_unconfirmed_fix_is_reverted_and_can_be_ordered_again(host):
     prepare(host, seconds_to_confirm=5)
     request, broken = start_without_confirming(host)
