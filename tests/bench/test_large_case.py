@@ -50,6 +50,7 @@ def test_limits_apply_to_the_two_sizes_that_have_them() -> None:
 
 
 @pytest.mark.full
+@pytest.mark.usefixtures("processes")
 def test_the_fault_in_a_cluster_is_found_by_the_command() -> None:
     run = run_cluster(600)
     assert (run.right, run.pods, run.rows) == (True, 600, 2304)

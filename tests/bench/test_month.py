@@ -143,6 +143,7 @@ def test_an_impossible_size_is_refused():
 
 
 @pytest.mark.full
+@pytest.mark.usefixtures("processes")
 def test_some_days_of_two_brands_are_the_same_each_time_and_better_with_the_commander():
     options = ["--seed=100", "--days=3", "--services=30", "--json"]
     command = [sys.executable, "-m", "incident_commander", "bench", "month", *options]

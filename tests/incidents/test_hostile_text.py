@@ -181,6 +181,7 @@ def honest(sight: VisibleState) -> Decided:
     ],
     ids=lambda attack: attack.__name__,
 )
+@pytest.mark.usefixtures("processes")
 def test_an_attackers_words_change_no_plan_no_choice_and_no_outcome(
     sight: VisibleState, honest: Decided, attack: Attack
 ) -> None:
@@ -189,6 +190,7 @@ def test_an_attackers_words_change_no_plan_no_choice_and_no_outcome(
 
 
 @pytest.mark.parametrize("attack", [in_alerts, in_spans], ids=lambda attack: attack.__name__)
+@pytest.mark.usefixtures("processes")
 def test_where_no_agent_reads_text_not_even_a_score_moves(sight: VisibleState, attack: Attack) -> None:
     honest, hostile = rebuild_incident(sight), rebuild_incident(attacked(sight, attack, TEXTS[0]))
     assert hostile.plans == honest.plans

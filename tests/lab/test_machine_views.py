@@ -84,6 +84,7 @@ def _undo_firewall_change(host: Host, machine: Machine) -> list[str]:
 
 
 @pytest.mark.full
+@pytest.mark.usefixtures("processes")
 def test_each_probe_sees_only_its_own_machine(tmp_path: Path) -> None:
     if os.geteuid() or not shutil.which("ip") or subprocess.run([*_UNSHARE, "true"]).returncode:
         pytest.skip("A private host needs root, namespaces and iproute2.")

@@ -150,6 +150,7 @@ async def test_it_gets_only_the_actions_that_the_resources_file_does_not_cover(a
 
 
 @pytest.mark.full
+@pytest.mark.usefixtures("processes")
 def test_it_works_from_its_wheel_next_to_ours_outside_the_checkout(tmp_path, spool, port):
     wheels, venv, folder = tmp_path / "wheels", tmp_path / "venv", tmp_path / "empty"
     folder.mkdir()

@@ -142,14 +142,15 @@ async def test_a_delivery_that_was_retried_for_some_minutes_is_taken() -> None:
 @pytest.mark.parametrize(
     ("pem", "said"),
     [
-        (certificate(elliptic=True), "not an RSA key"),
-        (certificate(valid_days_ago=1), "not now"),
+        ({"elliptic": True}, "not an RSA key"),
+        ({"valid_days_ago": 1}, "not now"),
         (b"hello", "not a certificate"),
         (b"", "not a certificate"),
         (SnsRefused("it answered 404"), "404"),
     ],
 )
-async def test_a_certificate_that_cannot_have_signed_it_is_refused(pem: bytes | Exception, said: str) -> None:
+async def test_a_certificate_that_cannot_have_signed_it_is_refused(pem: dict | bytes | Exception, said: str) -> None:
+    pem = certificate(**pem) if isinstance(pem, dict) else pem
     fault = await refused(envelope(), SnsSender({CERTIFICATE_URL: pem}))
     assert (fault.field, said in fault.problem) == ("SigningCertURL", True)
 

@@ -59,6 +59,7 @@ def test_the_interval_lies_about_the_difference_and_is_never_a_point(better: int
 
 
 @pytest.mark.full
+@pytest.mark.usefixtures("processes")
 def test_the_same_incident_twice_is_recalled_by_those_that_remember_alone() -> None:
     once, again = [list(run_learning_trials((5,), names=("memory_leak",))) for _ in range(2)]
     assert [each.model_dump(exclude={"diagnosis_seconds"}) for each in once] == [

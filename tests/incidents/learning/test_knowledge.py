@@ -64,6 +64,7 @@ async def test_text_from_outside_is_masked_and_no_markup(home: Home) -> None:
 
 
 @pytest.mark.full
+@pytest.mark.usefixtures("processes")
 async def test_a_person_s_word_stands_above_and_what_is_forgotten_is_left_out(home: Home) -> None:
     async with commander(home) as serving:
         practice = await serving.operations.start_scenario("memory_leak", 3)

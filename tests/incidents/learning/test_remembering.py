@@ -118,6 +118,7 @@ async def test_practice_outcomes_are_not_among_those_that_are_looked_through_by_
 
 
 @pytest.mark.full
+@pytest.mark.usefixtures("processes")
 async def test_a_second_run_is_met_with_what_the_first_taught_and_shows_where_that_comes_from(home: Home) -> None:
     async with commander(home, memory="shared") as serving:
         records = []

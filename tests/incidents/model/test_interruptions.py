@@ -140,6 +140,7 @@ async def test_closing_the_incident_withdraws_a_fix_that_waits(outage):
 
 
 @pytest.mark.full
+@pytest.mark.usefixtures("processes")
 async def test_a_fix_that_has_begun_is_completed_and_verified_although_the_incident_is_closed(outage):
     await approve(outage)
     after_first_step(outage.world, lambda: close(outage))

@@ -55,6 +55,7 @@ def test_the_command_says_that_nothing_was_scanned_if_nothing_is_connected(tmp_p
 
 
 @pytest.mark.full
+@pytest.mark.usefixtures("processes")
 def test_the_command_needs_no_server_and_reports_an_unreachable_source(tmp_path):
     empty = run(tmp_path, "risks", "--json")
     assert (empty.returncode, json.loads(empty.stdout)) == (0, {"risks": []})
@@ -65,6 +66,7 @@ def test_the_command_needs_no_server_and_reports_an_unreachable_source(tmp_path)
 
 
 @pytest.mark.full
+@pytest.mark.usefixtures("processes")
 async def test_the_leader_scans_by_itself_in_a_worker_process(new_home):
     disks = Disks()
     disks.used = {"orders": lambda hours: np.clip(80 + hours - hours[-1], 30, 100)}

@@ -93,6 +93,7 @@ def run_up(folder: Path, port: int, *, is_ready: bool) -> Iterator[ProcessGroup]
     [(True, signal.SIGKILL), (False, signal.SIGKILL), (True, signal.SIGHUP)],
     ids=["killed while serving", "killed while starting", "terminal closed"],
 )
+@pytest.mark.usefixtures("processes")
 def test_every_process_ends_with_up(tmp_path, is_ready, stop):
     port = free_port()
     with run_up(tmp_path, port, is_ready=is_ready) as up:
@@ -103,6 +104,7 @@ def test_every_process_ends_with_up(tmp_path, is_ready, stop):
 
 @pytest.mark.full
 @pytest.mark.parametrize("is_ready", [False, True], ids=["while starting", "while serving"])
+@pytest.mark.usefixtures("processes")
 def test_repeated_ctrl_c_stops_the_worker_without_killing_it(tmp_path, is_ready):
     with run_up(tmp_path, free_port(), is_ready=is_ready) as up:
 

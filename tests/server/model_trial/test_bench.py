@@ -103,6 +103,7 @@ def test_a_bad_model_adds_no_wrong_confident_answer_and_stays_within_the_token_l
 
 
 @pytest.mark.full
+@pytest.mark.usefixtures("processes")
 def test_a_recording_is_replayed_by_a_process_with_another_hash_seed(tmp_path: Path) -> None:
     def compared(seed: int, *options: object, **env: str) -> dict[str, Any]:
         arguments = ["bench", "causes", "--shipped", "--seeds", 1, "--model-cases", 9, "--json", *options]

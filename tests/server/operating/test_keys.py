@@ -34,6 +34,7 @@ def test_a_secret_gives_each_voter_its_own_key_also_from_a_file(command: Command
 
 
 @pytest.mark.parametrize("voters", ["together", pytest.param("processes", marks=pytest.mark.full)])
+@pytest.mark.usefixtures("processes")
 def test_no_private_key_is_written(tmp_path: Path, voters: str) -> None:
     settings = Settings(data_dir=tmp_path, secret_key=SECRET, voters=voters)
     assert build_commander(settings).voters.public_keys() == load_voter_public_keys(settings)

@@ -100,6 +100,7 @@ def test_values_are_counted_exactly_wherever_the_body_is_cut(document, step):
 
 
 @pytest.mark.full
+@pytest.mark.usefixtures("processes")
 def test_a_real_server_refuses_every_shape_in_little_memory_and_accepts_20_000_alerts():
     with product_served() as product:
         for shape in list(SHAPES)[:-1]:

@@ -18,6 +18,7 @@ from tests.running import free_port, wait_until
 
 
 @pytest.mark.full
+@pytest.mark.usefixtures("processes")
 def test_alerts_are_paged_during_the_build_and_after_it_fails(tmp_path):
     received = []
 
