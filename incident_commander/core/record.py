@@ -5,7 +5,8 @@ Payloads, by event kind (`reason_codes.py` describes the fields that accompany a
 - `incident.status_changed`: `{from, to, reason}`, plus `began_at` if an alert reopened the incident, or
   `silenced_until` if a person closed it while alerts were firing;
   `stage.started`: `{stage, round}`;
-  `stage.finished`: `{stage, round, next, wall_ms, clock_seconds, gaps: [Gap], error}`; `agent.ran`: AgentRun
+  `stage.finished`: `{stage, round, next, wall_ms, clock_seconds, gaps: [Gap], error}`, plus `verdict: FixVerdict` after
+  a verification and `setback` if people were paged about the fix; `agent.ran`: AgentRun
 - `incident.taken` and `incident.released`: `{by, before, reason}`. `by` is the new assignee, or the previous assignee
   if the incident was released. If present, `seen` is the last event that the person was shown, and `silences` lists the
   active silences. `scope` is the part of the incident that was acknowledged, if it is not the whole, and `assigned`
@@ -362,6 +363,16 @@ class IncidentRecord:
         order = Order.model_validate(last.payload) if last and last.kind == "order.given" else None
         return order if order and now < order.expires_at else None
 
+    @property
+    def waiting_undo(self) -> Event | None:
+        """The event in which a person asked to undo the newest fix, until the undo's result has been reported."""
+        for event in reversed(self.events):
+            if event.kind == "stage.finished" and "setback" in event.payload:
+                break
+            if event.payload.get("reason_code") == "undo_requested":
+                return event
+        return None
+
     def is_following_order(self, now: datetime) -> bool:
         """Return whether the newest investigation has an order to run, so that it has nothing left to analyse."""
         return self.waiting_order(now) is not None or self.newest_investigation.latest("order.accepted") is not None
@@ -372,11 +383,11 @@ class IncidentRecord:
         return self.newest_investigation.stage_event("stage.finished", "communicate") is not None
 
     def is_acting(self, now: datetime) -> bool:
-        """Return whether an action has been ordered, is running, or is being verified."""
+        """Return whether an action or its undo has been ordered, is running, or is being verified."""
         newest = self.newest_investigation
         has_begun = newest.latest("order.accepted", "action.requested") is not None
         is_unfinished = has_begun and newest.stage_event("stage.started", "communicate") is None
-        return is_unfinished or self.waiting_order(now) is not None
+        return is_unfinished or self.waiting_order(now) is not None or self.waiting_undo is not None
 
     @property
     def hints(self) -> tuple[Hint, ...]:
@@ -489,8 +500,9 @@ class IncidentRecord:
 
     @property
     def check_outcomes(self) -> tuple[CheckOutcome, ...]:
-        """The outcomes of the checks, in the order in which they were evaluated."""
-        return tuple(CheckOutcome.model_validate(event.payload) for event in self.of_kind("check.judged"))
+        """The outcomes of the checks, in order. If a check was judged again, only its last outcome is listed."""
+        outcomes = (CheckOutcome.model_validate(event.payload) for event in self.of_kind("check.judged"))
+        return tuple({outcome.check: outcome for outcome in outcomes}.values())
 
     @property
     def receipt(self) -> Receipt | None:

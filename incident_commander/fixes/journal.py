@@ -72,6 +72,20 @@ class Progress(Value):
         return cls(state="done" if now == goal else "untouched" if now == start else "drifted", detail=detail)
 
 
+class OutsideChange(NamedTuple):
+    """A change that a person or a tool has made to what an action had set.
+
+    Attributes:
+        is_revert: Whether the state from before the action is back.
+        by: Who made the change, if the resource itself says so.
+    """
+
+    resource: str
+    detail: str
+    is_revert: bool
+    by: str = ""
+
+
 class RunningOperation(Protocol):
     """An operation whose goal has been computed. States are passed as JSON."""
 
@@ -201,6 +215,23 @@ class JournalExecutor(ABC):
             return not (await self._prepare(action, derive_idempotency_token(key), None)).dry_run
         except (OutOfBounds, CallFailed, OutcomeUnknown) as error:
             raise ActionFailed(str(error)) from error
+
+    async def find_outside_change(self, key: str) -> OutsideChange | None:
+        """Read whether somebody has changed what the action with this key has set. Raises OutcomeUnknown."""
+        known = await self._known(key)
+        try:
+            return await self._find_outside_change(known) if known else None
+        except (CallFailed, Impossible) as error:
+            raise OutcomeUnknown(str(error)) from error
+
+    async def _find_outside_change(self, execution: Execution) -> OutsideChange | None:
+        progress, now = await self._look(execution, self._task_of(execution))
+        if progress.state not in ("untouched", "drifted"):
+            return None
+        # An object or a parameter that has its old value again is not untouched, because it has a new version.
+        has_old_value = "value" in now and now["value"] == execution.start.get("value")
+        is_revert = progress.state == "untouched" or has_old_value
+        return OutsideChange(execution.resource, progress.detail, is_revert, str(now.get("writer", "")))
 
     async def _received(self, idempotency_key: str) -> Receipt | None:
         known = await self._known(idempotency_key)

@@ -7,7 +7,7 @@ from incident_commander.core.fixes.policy import FixPlace
 from incident_commander.core.ports import Listing
 from incident_commander.core.store import Database
 
-from .journal import UNDO, JournalExecutor
+from .journal import UNDO, JournalExecutor, OutsideChange
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,6 +44,10 @@ class RoutingExecutor:
         """Run the action on the right executor. The executor that began an action also continues it and undoes it."""
         executor = await self._that_began(idempotency_key) or self.choose_executor(action)
         return await executor.execute(action, idempotency_key)
+
+    async def find_outside_change(self, key: str) -> OutsideChange | None:
+        executor = await self._that_began(key)
+        return None if executor is None else await executor.find_outside_change(key)
 
     async def rehearse(self, action: Action, key: str) -> bool:
         return await self.choose_executor(action).rehearse(action, key)

@@ -13,7 +13,8 @@ RESPONSE_FAILED = "The automatic response stopped because of an internal error:"
 def determine_final_status(record: IncidentRecord) -> tuple[IncidentStatus, str]:
     """Return the final status of an incident whose alerts have all cleared, and the reason.
 
-    The status is `resolved` if the agents' last action passed its checks, and `closed` otherwise.
+    The status is `resolved` if the agents' last action passed its checks and no alert merely expired.
+    Otherwise, it is `closed`.
     """
     tried = list_attempts(record)
     expiries = (read_coded_reason(each.kind, each.payload).code for each in record.of_kind("alert.expired"))
@@ -22,6 +23,9 @@ def determine_final_status(record: IncidentRecord) -> tuple[IncidentStatus, str]
     if not tried:
         return "closed", "All alerts cleared before any action was taken."
     done = text.describe_actions(tried[-1].steps)
+    last_end = record.newest_fix.latest("alert.expired", "alert.resolved")
+    if last_end is not None and last_end.kind == "alert.expired":
+        return "closed", f"No alert is firing, but one only expired, so it is not known whether this worked: {done}."
     if tried[-1].proven:
         return "resolved", f"The fix worked: {done}. Its checks passed, and all alerts have cleared."
     return "closed", f"All alerts have cleared, but it is not confirmed that this action was the reason: {done}."

@@ -337,7 +337,7 @@ class Lifecycle:
             return await explain_settled_risk(self._database, record.incident)
         if order := record.waiting_order(datetime.now(UTC)):
             return order.announcement
-        if record.incident.status != "awaiting_approval":
+        if record.incident.status != "awaiting_approval" or record.waiting_undo:
             return "The incident no longer waits for this approval."
         async with self._database.read() as unit:
             if not record.incident.held_open and not await unit.alerts.any_firing(incident_id):
@@ -405,8 +405,11 @@ class Lifecycle:
         incident_id, stage = context.incident.id, context.stage
         if stage not in ("communicate", "learn") and await context.environment.is_shut_down():
             return await _close(self._database, context)
-        if _is_cancelled(context.record, stage):
-            return "stop"
+        if _is_before_action(context.record, stage):  # A started action is always completed.
+            if request := context.record.waiting_undo:
+                return await self._stages.undo_on_request(context, request)
+            if context.incident.traits.staffed and context.incident.ended_at is not None:
+                return "stop"
         if is_ordered and stage in _SKIPPED_FOR_ORDER:
             return "go_on"
         with measure_stage(self.tracer, incident_id, stage):
@@ -453,13 +456,8 @@ async def _close(database: Database, context: StageContext) -> Next:
     return "stop"
 
 
-def _is_cancelled(record: IncidentRecord, stage: Stage) -> bool:
-    """Return whether a person closed the incident before an action was requested.
-
-    A started action is always completed.
-    """
-    if not record.incident.traits.staffed or record.incident.ended_at is None:
-        return False
+def _is_before_action(record: IncidentRecord, stage: Stage) -> bool:
+    """Return whether the investigation has not requested an action yet, but may still do so."""
     not_begun = stage == "execute" and record.newest_investigation.latest("action.requested") is None
     return not_begun or stage in _BEFORE_ACTING
 

@@ -3,7 +3,7 @@ ledger.
 """
 
 import time
-from collections.abc import Awaitable, Callable, Collection
+from collections.abc import Awaitable, Callable, Collection, Iterable
 from datetime import datetime, timedelta
 from typing import Literal
 
@@ -66,6 +66,8 @@ class StageContext:
         reading: The telemetry that another worker read for the stage, or None if the leader reads it.
         error: Why the stage was skipped, or empty if it was not.
         quiet: Whether the stage's updates are recorded without being sent.
+        results: Further fields of the event `stage.finished`.
+        last_writes: Run in the transaction that finishes the stage, so they take effect exactly once.
     """
 
     def __init__(
@@ -88,6 +90,8 @@ class StageContext:
         self.reading: SharedReading | None = None
         self.error = ""
         self.quiet = False
+        self.results: dict[str, object] = {}
+        self.last_writes: list[Callable[[Unit], Awaitable[None]]] = []
         self._database = database
         self._drafted: list[NewEvent] = []
         self._counts: dict[str, int] = {}
@@ -180,8 +184,13 @@ class StageContext:
         if alerts := await self.alerts():
             return alerts
         async with self._database.read() as unit:
-            successor = (await read_incident_record(unit, self.incident.id)).coded_status_reason.successor
-            return tuple(await unit.alerts.of_incident(IncidentId(successor))) if successor else ()
+            present = await read_present_record(unit, self.incident.id)
+            return tuple(await unit.alerts.of_incident(present.incident.id))
+
+    async def has_ended(self) -> bool:
+        """Return whether the incident has ended by now. A merged incident goes on in the other one."""
+        async with self._database.read() as unit:
+            return (await read_present_record(unit, self.incident.id)).incident.ended_at is not None
 
     async def list_alerts_begun(self, services: Collection[ServiceName], start: datetime, end: datetime) -> list[Alert]:
         """Return the firing alerts of some services that began in a period, from all open incidents."""
@@ -203,12 +212,13 @@ class StageContext:
         async with self._database.read() as unit:
             return await unit.alerts.any_firing(self.incident.id)
 
-    async def flush(self, then: Callable[[Unit], Awaitable[None]] | None = None) -> None:
-        """Write the drafted events and call `then` in one transaction, and reload the record."""
-        async with self._database.write() as unit:
-            await self._write(unit, self.stage)
-            if then is not None:
-                await then(unit)
+    def note_gaps(self, gaps: Iterable[Gap]) -> None:
+        """Add to the telemetry that the stage could not read."""
+        self.gaps = tuple(dict.fromkeys((*self.gaps, *gaps)))
+
+    async def flush(self) -> None:
+        """Write the drafted events in one transaction and reload the record."""
+        await self._flush(self.stage)
         self.record = await load_record(self._database, self.incident.id)
 
     async def begin(self) -> None:
@@ -227,20 +237,21 @@ class StageContext:
         if charged := self.environment.stage_seconds.get(self.stage):
             await self.environment.clock.advance_to(self.began_at + timedelta(seconds=charged))
         now = await self.environment.clock.now()
-        await self.note(
-            "stage.finished",
-            "response",
-            {
-                "stage": self.stage,
-                "round": self.round,
-                "next": following,
-                "wall_ms": round((time.perf_counter() - self._wall_start) * 1000, 3),
-                "clock_seconds": (now - self.began_at).total_seconds(),
-                "gaps": [gap.model_dump(mode="json") for gap in self.gaps],
-                "error": self.error,
-            },
-        )
-        await self._flush(stage=None)
+        finished = {
+            "stage": self.stage,
+            "round": self.round,
+            "next": following,
+            "wall_ms": round((time.perf_counter() - self._wall_start) * 1000, 3),
+            "clock_seconds": (now - self.began_at).total_seconds(),
+            "gaps": [gap.model_dump(mode="json") for gap in self.gaps],
+            "error": self.error,
+        }
+        async with self._database.write() as unit:
+            for write in self.last_writes:
+                await self._write(unit, self.stage)
+                await write(unit)
+            await self.note("stage.finished", "response", finished | self.results, at=now)
+            await self._write(unit, stage=None)
 
     async def _write(self, unit: Unit, stage: Stage | None) -> tuple[Incident, list[Event]]:
         incident = await unit.incidents.get(self.incident.id)
@@ -323,6 +334,14 @@ async def load_record(database: Database, incident_id: IncidentId) -> IncidentRe
 async def read_incident_record(unit: Unit, incident_id: IncidentId) -> IncidentRecord:
     """Read an incident with all its events in an open transaction. Raises UnknownIncident."""
     return IncidentRecord(await unit.incidents.get(incident_id), await unit.ledger.of_incident(incident_id))
+
+
+async def read_present_record(unit: Unit, incident_id: IncidentId) -> IncidentRecord:
+    """Read an incident or, if it was merged, the incident that has its alerts now."""
+    record = await read_incident_record(unit, incident_id)
+    while successor := record.coded_status_reason.successor:
+        record = await read_incident_record(unit, IncidentId(successor))
+    return record
 
 
 def _as_json(payload: dict[str, object]) -> JsonObject:

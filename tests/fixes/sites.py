@@ -247,7 +247,7 @@ class _MemoryEntry:
             if key != without and run == incident.practice_run and (past.at > since or past.incident_id == incident.id)
         )
 
-    async def read_trust(self, action: ActionName, world: World) -> TrustState:
+    async def read_trust(self, action: ActionName, world: World, services=()) -> TrustState:
         return TrustState(level=self._pages.trust.get((action, world), "auto"), reason="as the test says")
 
     async def model_opinion(self, incident: Incident) -> None:

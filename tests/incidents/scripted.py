@@ -235,10 +235,11 @@ class ScriptedIncident:
         """What the ledger says."""
         return await load_record(self.database, INCIDENT)
 
-    async def trusted(self, action: ActionName) -> TrustLevel:
-        """How far a class of actions is trusted in real incidents."""
+    async def trusted(self, action: ActionName, service: ServiceName = ORDERS) -> TrustLevel:
+        """How far a class of actions is trusted on a service in real incidents."""
         rows = await self._stages().trust.rows()
-        return next(row.level for row in rows if (row.action, row.world) == (action, "live"))
+        row = next(row for row in rows if (row.action, row.world) == (action, "live"))
+        return row.services.get(service, row).level
 
     async def timeline(self) -> list[TimelineRow]:
         """What a person reads."""

@@ -1,10 +1,13 @@
 """Lists the actions that were applied in an incident, with the results of their checks."""
 
-from dataclasses import dataclass, replace
+from collections.abc import Iterator
+from dataclasses import dataclass
 
+from ..event import Event
 from ..record import IncidentRecord
-from .plan import Action, CheckOutcome, Receipt
+from .plan import Action, Receipt
 from .steps import get_first_key
+from .verdict import FixVerdict, find_verdict
 
 
 @dataclass(frozen=True, slots=True)
@@ -12,15 +15,17 @@ class Attempt:
     """An action that was applied, and the result of its checks.
 
     Attributes:
-        unmet: The reason for the first check failure, or an empty string if no check failed.
-        proven: Whether every check passed and the action was not rolled back.
+        unmet: Why the fix has not passed its verification, or an empty string if nothing says so.
+        proven: Whether it has passed, and was not rolled back.
         earlier_steps: The actions that were applied before it, as steps of the same fix.
+        has_failed: Whether `unmet` is a measured failure.
     """
 
     action: Action
     unmet: str
     proven: bool
     earlier_steps: tuple[Action, ...] = ()
+    has_failed: bool = False
 
     @property
     def steps(self) -> tuple[Action, ...]:
@@ -30,22 +35,22 @@ class Attempt:
 
 def list_attempts(record: IncidentRecord) -> tuple[Attempt, ...]:
     """Return every action that was applied in an incident, oldest first. The steps of one fix share its result."""
-    finished: list[Attempt] = []
-    current: list[Attempt] = []
+    runs: list[list[Event]] = [[]]
     for event in record.events:
-        if event.kind == "action.received" and (receipt := Receipt.model_validate(event.payload)).applied:
-            if get_first_key(receipt.idempotency_key) == receipt.idempotency_key:
-                finished += current
-                current = []
-            earlier = tuple(attempt.action for attempt in current)
-            current.append(Attempt(receipt.action, unmet="", proven=False, earlier_steps=earlier))
-        elif event.kind == "check.judged" and current:
-            outcome = CheckOutcome.model_validate(event.payload)
-            unmet = current[-1].unmet or ("" if outcome.met else outcome.reason)
-            current = [replace(attempt, unmet=unmet, proven=not unmet) for attempt in current]
-        elif event.kind == "rollback.requested":
-            current = [replace(attempt, proven=False) for attempt in current]
-    return (*finished, *current)
+        key = str(event.payload.get("idempotency_key"))
+        if event.kind == "action.received" and get_first_key(key) == key:
+            runs.append([])
+        runs[-1].append(event)
+    return tuple(attempt for run in runs for attempt in _list_steps(IncidentRecord(record.incident, tuple(run))))
+
+
+def _list_steps(run: IncidentRecord) -> Iterator[Attempt]:
+    receipts = (Receipt.model_validate(event.payload) for event in run.of_kind("action.received"))
+    actions = tuple(receipt.action for receipt in receipts if receipt.applied)
+    verdict = find_verdict(run) or FixVerdict(result="unknown")
+    is_proven = verdict.result == "passed" and run.latest("rollback.requested") is None
+    for position, action in enumerate(actions):
+        yield Attempt(action, verdict.reason, is_proven, actions[:position], has_failed=verdict.result == "failed")
 
 
 def list_received_steps(record: IncidentRecord) -> tuple[Action, ...]:

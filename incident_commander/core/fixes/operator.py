@@ -4,9 +4,9 @@ from typing import Literal
 
 from pydantic import Field
 
-from ..base import IncidentId, UtcDatetime, Value
+from ..base import IncidentId, ServiceName, UtcDatetime, Value
 from ..traits import World
-from .plan import ActionName, TrustLevel
+from .plan import TRUST_LEVEL_WORDS, ActionName, TrustLevel
 
 WORLDS: tuple[World, ...] = ("live", "practice")
 Cause = Literal["agreed", "promoted", "disagreed", "demoted", "set"]
@@ -55,6 +55,14 @@ class TrustChange(Value):
     at: UtcDatetime
 
 
+class ServiceTrust(Value):
+    """The trust level of a class of actions on one service. `TrustRow` describes the fields."""
+
+    level: TrustLevel
+    agreements: int
+    reason: str
+
+
 class TrustRow(Value):
     """The trust level of one class of actions in the live or the demo environment.
 
@@ -64,6 +72,7 @@ class TrustRow(Value):
             reaches `needed`.
         reason: The reason for the current level.
         history: The changes, newest first.
+        services: The services on which the level is lower, because a fix has failed or is unverified there.
     """
 
     action: ActionName
@@ -74,3 +83,11 @@ class TrustRow(Value):
     needed: int
     reason: str
     history: tuple[TrustChange, ...] = ()
+    services: dict[ServiceName, ServiceTrust] = {}
+
+    def describe_services(self) -> list[str]:
+        """Say on which services the level is lower, and why."""
+        return [
+            f"On {service}, the level is {TRUST_LEVEL_WORDS[trust.level]}. {trust.reason}"
+            for service, trust in self.services.items()
+        ]

@@ -340,6 +340,11 @@ class Plan(Value):
         return tuple(dict.fromkeys(action.listed_target for action in self.actions))
 
     @property
+    def service_names(self) -> tuple[ServiceName, ...]:
+        """The services that the fix changes, by their listed names and by their present ones."""
+        return tuple(dict.fromkeys((*self.listed_targets, *(action.target for action in self.actions))))
+
+    @property
     def digest(self) -> Digest:
         """The SHA-256 hash of the plan's canonical JSON.
 

@@ -9,12 +9,13 @@ from typing import Literal
 from ..event import PAGER, Event
 from ..record import IncidentRecord
 
-Setback = Literal["failed", "unverified", "undone", "down_after_undo", "reverted"]
+Setback = Literal["failed", "unverified", "undone", "undo_failed", "down_after_undo", "reverted"]
 
 _TITLES = {
     "failed": "the fix failed",
     "unverified": "the fix could not be verified",
     "undone": "the fix was undone",
+    "undo_failed": "the fix could not be undone",
     "down_after_undo": "down after the fix was undone",
     "reverted": "the fix was reverted",
 }

@@ -17,7 +17,7 @@ from .investigation import ModelInvestigation
 ProposalState = Literal["not_requested", "requested", "expired", "denied", "approved", "held", "failed", "rolled_back"]
 """What has become of a proposal.
 
-`expired` means that the request ended without an answer. `approved` means that the action has no result yet, or never
+`expired` means that the request ended without an answer. `approved` means that the action has no known result, or never
 started. `held` means that the action passed its checks. `failed` means that it was refused, was not fully applied, or
 failed its checks without being rolled back.
 """
@@ -120,4 +120,6 @@ def _result(run: IncidentRecord) -> ProposalState:
         return "failed"
     if not tried or run.stage_event("stage.finished", "verify") is None:
         return "approved"
-    return "held" if tried[0].proven else "failed"
+    if tried[0].proven:
+        return "held"
+    return "failed" if tried[0].has_failed else "approved"

@@ -15,7 +15,7 @@ from .model import Story
 from .next_step import choose_next_step
 
 STORY_EVENTS: tuple[EventKind, ...] = (
-    "incident.status_changed", "round.opened", "stage.finished",
+    "incident.status_changed", "incident.released", "round.opened", "stage.finished",
     "diagnosis.made", "model.started", "model.finished", "cause.labelled", "label.withdrawn",
     "plans.proposed", "plan.edited", "quorum.reached", "quorum.failed", "proposal.refused", "authorisation.decided",
     "approval.requested", "approval.answered", "order.given", "order.accepted", "checks.registered", "check.judged",

@@ -6,6 +6,8 @@ from ..event import Event
 from ..fixes.approval_options import list_shown_options
 from ..fixes.attempts import list_attempts
 from ..fixes.plan import Check, Plan
+from ..fixes.setbacks import find_last_setback
+from ..fixes.verdict import is_decisive
 from ..record import IncidentRecord
 from ..texts import wording as text
 from ..texts.proposal_texts import describe_fix_options
@@ -26,6 +28,10 @@ _SUMMARIES: dict[FixState, str] = {
     "failed": "This fix failed: {fix}.",
     "unproven": "It is not known whether this fix worked: {fix}.",
 }
+_SUMMARIES_WITHOUT_FAILURE: dict[FixState, str] = {
+    "undoing": "This fix is being undone: {fix}.",
+    "undone": "This fix is no longer in place: {fix}.",
+}
 _CLOSURES = {"false_alarm": " as a false alarm", "duplicate": " as a duplicate"}
 
 
@@ -37,7 +43,7 @@ def build_fix(record: IncidentRecord, run: FixRun | None, cause: StoryCause) -> 
     if fix.approved_by:
         summary = f"{summary} {fix.approved_by} approved it."
     earlier = _describe_earlier_fixes(current.before if current else record)
-    return fix.updated({"label": FIX_LABELS[fix.state], "summary": summary, "earlier": tuple(earlier)})
+    return fix.updated({"label": fix.label or FIX_LABELS[fix.state], "summary": summary, "earlier": tuple(earlier)})
 
 
 def _choose_fix(record: IncidentRecord, run: FixRun | None, cause: StoryCause) -> StoryFix:
@@ -93,16 +99,18 @@ def _build_from_run(run: FixRun) -> StoryFix:
     fix = _add_approval(_name_fix(run.state, run.plan), find_approval(run))
     if run.was_dry_run:
         return fix.updated({"reason": _explain_result(run), "remedy_place": "fixes"})
+    if not run.has_failed and (summary := _SUMMARIES_WITHOUT_FAILURE.get(run.state)):
+        label = "Fix reverted" if run.verdict.was_reverted else ""
+        fix = fix.updated({"summary": summary.format(fix=fix.description), "label": label})
     return fix.updated({"reason": _explain_result(run), "checks": tuple(_list_checks(run))})
 
 
 def _explain_result(run: FixRun) -> str:
     """Return why a fix is being undone, or why it did not end the incident."""
     if run.state == "undoing":
-        return read_status_reason(run.since.of_kind("rollback.requested")[0])
-    if run.state == "fixed" or run.ending is None:
-        return ""
-    return read_status_reason(run.ending)
+        return read_status_reason(run.since.waiting_undo or run.since.of_kind("rollback.requested")[0])
+    result = find_last_setback(run.since) or run.ending
+    return "" if run.state == "fixed" or result is None else read_status_reason(result)
 
 
 def _list_checks(run: FixRun) -> Iterator[StoryCheck]:
@@ -110,12 +118,17 @@ def _list_checks(run: FixRun) -> Iterator[StoryCheck]:
     checks = {check.content_digest(): check for check in run.before.checks or run.plan.checks}
     # An alert that the fix has caused is judged without having been registered.
     checks |= {key: outcome.check for key, outcome in results.items()}
+    is_waiting = run.state in ("running", "recovering")
     for key, check in checks.items():
         condition = _describe_goal(check)
-        if key in results:
-            yield StoryCheck(condition=condition, state="passed" if results[key].met else "failed")
+        outcome, decides = results.get(key), is_decisive(check, tuple(checks.values()))
+        if outcome and outcome.met:
+            yield StoryCheck(condition=condition, state="passed")
+        elif not decides or (outcome and run.verdict.result == "passed"):
+            yield StoryCheck(condition=condition, state="skipped", is_optional=True)
+        elif outcome and outcome.seen:
+            yield StoryCheck(condition=condition, state="failed")
         else:
-            is_waiting = run.state in ("running", "recovering")
             yield StoryCheck(condition=condition, state="waiting" if is_waiting else "skipped")
 
 
@@ -158,7 +171,9 @@ def _describe_earlier_fixes(record: IncidentRecord) -> Iterator[str]:
         if following is not None and following.earlier_steps:
             continue  # A fix is described once, with its last step.
         fix = text.describe_actions(attempt.steps)
-        if attempt.unmet:
+        if attempt.has_failed:
             yield f"An earlier fix did not work: {fix}."
+        elif attempt.unmet:
+            yield f"An earlier fix could not be verified: {fix}."
         else:
             yield f"An earlier fix was applied, but the problem remained or came back: {fix}."

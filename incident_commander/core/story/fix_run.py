@@ -5,7 +5,8 @@ from functools import cached_property
 
 from ..base import Digest
 from ..event import Event
-from ..fixes.plan import Plan, Receipt
+from ..fixes.plan import Action, Plan, Receipt
+from ..fixes.verdict import FixVerdict, find_verdict
 from ..record import IncidentRecord
 from .model import FixState
 
@@ -32,6 +33,8 @@ class FixRun:
     @property
     def is_active(self) -> bool:
         """Whether the fix is still being applied, checked or undone."""
+        if self.since.waiting_undo is not None:
+            return True
         if self.ending is not None or self.since.incident.ended_at is not None:
             return False
         # An incident that fails again for the same reason keeps its status, so no event reports that result.
@@ -45,7 +48,44 @@ class FixRun:
     @property
     def is_verified(self) -> bool:
         """Whether the fix passed its checks, and the alerts then cleared."""
-        return self._has_passed_checks and self.since.incident.status == "resolved"
+        return self.verdict.result == "passed" and not self.has_failed and self.since.incident.status == "resolved"
+
+    @cached_property
+    def verdict(self) -> FixVerdict:
+        """The result of the verification, which is unknown if there has been none."""
+        return find_verdict(self.since) or FixVerdict(result="unknown")
+
+    @property
+    def is_undone(self) -> bool:
+        """Whether every step that was applied has been rolled back."""
+        receipts = self.since.of_kind("rollback.received")
+        undone_steps = {str(event.payload["idempotency_key"]) for event in receipts if event.payload["applied"]}
+        return 0 < self.applied_steps == len(undone_steps)
+
+    @property
+    def undos(self) -> tuple[Action, ...]:
+        """The actions that could still undo the applied steps. An undo that has reached its target is not repeated."""
+        received = [Receipt.model_validate(event.payload).action for event in self.since.of_kind("rollback.received")]
+        undos = map(self.before.undo_of, reversed(self.plan.all_steps[: self.applied_steps]))
+        return tuple(undo for undo in undos if undo and undo not in received)
+
+    @property
+    def may_be_undone(self) -> bool:
+        """Whether a person is offered the undo, because the fix is still in place after a page about it."""
+        was_reported = any("setback" in event.payload for event in self.since.of_kind("stage.finished"))
+        is_in_place = self.state in ("failed", "unproven") and bool(self.undos)
+        return was_reported and is_in_place and self.since.incident.traits.staffed
+
+    @property
+    def may_run_again(self) -> bool:
+        """Whether a person is offered the same fix again. One with several steps cannot be ordered."""
+        is_gone = self.is_undone or self.verdict.was_reverted
+        return is_gone and not self.plan.steps and self.since.incident.traits.staffed
+
+    @property
+    def has_unknown_step(self) -> bool:
+        """Whether a step may or may not have been applied."""
+        return bool(self.since.latest("action.unknown")) or any(step.ended == "unknown" for step in self._receipts)
 
     @property
     def state(self) -> FixState:
@@ -54,12 +94,11 @@ class FixRun:
             return self._determine_active_state()
         if self.is_verified:
             return "fixed"
-        undone_steps = sum(bool(event.payload["applied"]) for event in self.since.of_kind("rollback.received"))
-        if self.applied_steps and undone_steps == self.applied_steps:
+        if self.is_undone or self.verdict.was_reverted:
             return "undone"
         if self.was_dry_run:
             return "blocked"
-        return "failed" if self._has_failed else "unproven"
+        return "failed" if self.has_failed else "unproven"
 
     @property
     def was_dry_run(self) -> bool:
@@ -67,7 +106,7 @@ class FixRun:
         return any(receipt.ended == "dry_run" for receipt in self._receipts)
 
     def _determine_active_state(self) -> FixState:
-        if self.since.latest("rollback.requested"):
+        if self.since.latest("rollback.requested") or self.since.waiting_undo:
             return "undoing"
         return "recovering" if self.applied_steps == len(self.plan.actions) else "running"
 
@@ -76,23 +115,28 @@ class FixRun:
         return tuple(Receipt.model_validate(event.payload) for event in self.since.of_kind("action.received"))
 
     @property
-    def _has_passed_checks(self) -> bool:
-        outcomes = self.since.check_outcomes
-        return bool(outcomes) and all(outcome.met for outcome in outcomes) and not self._has_failed
-
-    @property
-    def _has_failed(self) -> bool:
-        if self.since.latest("action.refused", "rollback.requested"):
-            return True
-        if any(receipt.ended in ("refused", "half_done") for receipt in self._receipts):
-            return True
-        return any(outcome.seen and not outcome.met for outcome in self.since.check_outcomes)
+    def has_failed(self) -> bool:
+        """Whether a step could not be applied, or the verification has measured a failure."""
+        is_incomplete = any(receipt.ended in ("refused", "half_done") for receipt in self._receipts)
+        return is_incomplete or bool(self.since.latest("action.refused")) or self.verdict.result == "failed"
 
 
 def find_newest_run(record: IncidentRecord) -> FixRun | None:
-    """Return the newest run of a fix, or None if no fix has run since the incident was opened or last reopened."""
+    """Return the newest run of a fix, or None if no fix has run since the incident was opened or last reopened.
+
+    A fix that was still being verified or undone when the incident reopened belongs to the new occurrence too.
+    """
+    run, reopened = find_last_run(record), record.reopened
+    if run is None or reopened is None:
+        return run
+    results = run.since.of_kind("check.judged", "rollback.requested")
+    return run if any(event.sequence > reopened.sequence for event in (run.request, *results)) else None
+
+
+def find_last_run(record: IncidentRecord) -> FixRun | None:
+    """Return the last run of a fix, even if the incident was reopened since."""
     starts = [event for event in record.of_kind("action.requested") if "step" not in event.payload]
-    if not starts or (record.reopened is not None and record.reopened.sequence > starts[-1].sequence):
+    if not starts:
         return None
     request = starts[-1]
     before = IncidentRecord(record.incident, tuple(e for e in record.events if e.sequence < request.sequence))

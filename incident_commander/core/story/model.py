@@ -73,10 +73,15 @@ class StoryCause(Value):
 
 
 class StoryCheck(Value):
-    """A condition that shows whether a fix has worked. It is `skipped` if the fix ended before it was decided."""
+    """A condition that shows whether a fix has worked.
+
+    It is `skipped` if it had no data, or if the fix ended before it was decided. So is an expectation that is not met,
+    but does not decide the result. That one `is_optional`.
+    """
 
     condition: str
     state: Literal["waiting", "passed", "failed", "skipped"]
+    is_optional: bool = False
 
 
 class StoryFix(Value):

@@ -1,6 +1,7 @@
 """Chooses the one thing that a person should do about an incident."""
 
 from ..alert import DECLARED_SOURCE, URGENT
+from ..fixes.setbacks import find_last_setback, find_unanswered_setback
 from ..record import IncidentRecord
 from ..texts.diagnosis_texts import CHECK_THE_ALERT
 from ..texts.drift import find_drift_warning
@@ -12,6 +13,10 @@ from .model import IN_PROGRESS, StoryCause, StoryFix, StoryStep
 MAX_STEP_CHARACTERS = 1200
 """A limit for absurd input only. A next step that is cut short cannot be followed."""
 _FIND_ANOTHER_FIX = "Check the evidence, and look for another fix."
+_AFTER_UNDO = {
+    "down_after_undo": "Bring the service back: run the fix again, or repair it by hand.",
+    "reverted": "Find out why the fix was reverted. If a tool did it, change its source before you run the fix again.",
+}
 
 
 def choose_next_step(record: IncidentRecord, cause: StoryCause, fix: StoryFix) -> StoryStep:
@@ -29,7 +34,7 @@ def choose_next_step(record: IncidentRecord, cause: StoryCause, fix: StoryFix) -
         return StoryStep(kind="act", text=add_full_stop(advice))
     if incident.severity in URGENT and not incident.taken_by and incident.traits.staffed:
         return StoryStep(kind="acknowledge", text="Acknowledge the incident so that it is not escalated further.")
-    if fix.state == "recovering" and {check.state for check in fix.checks} == {"passed"}:
+    if fix.state == "recovering" and {check.state for check in fix.checks if not check.is_optional} == {"passed"}:
         return StoryStep(kind="wait", text="The checks have passed. Wait for the alerts to clear.")
     if fix.state in IN_PROGRESS:
         return StoryStep(kind="wait", text="Wait for the result. Nothing is needed from you now.")
@@ -38,6 +43,8 @@ def choose_next_step(record: IncidentRecord, cause: StoryCause, fix: StoryFix) -
 
 def _choose_after_end(record: IncidentRecord, fix: StoryFix) -> StoryStep:
     incident = record.incident
+    if find_unanswered_setback(record):
+        return StoryStep(kind="act", text="Check whether the service is healthy, and reopen the incident if it is not.")
     if incident.silenced_until:
         return StoryStep(kind="act", text="Check that the alerts stop firing. If they do not, the incident reopens.")
     if incident.status == "escalated":
@@ -50,6 +57,9 @@ def _choose_after_end(record: IncidentRecord, fix: StoryFix) -> StoryStep:
 def _advise_person(record: IncidentRecord, cause: StoryCause, fix: StoryFix) -> str:
     if record.incident.risk:
         return record.incident.risk.advice
+    setback = find_last_setback(record.newest_fix)
+    if setback and fix.state == "undone" and (advice := _AFTER_UNDO.get(str(setback.payload["setback"]))):
+        return advice
     if fix.state == "unproven":
         return "Check whether the service has recovered, and resolve the incident if it has."
     if fix.state == "failed" and not any(check.state == "failed" for check in fix.checks):

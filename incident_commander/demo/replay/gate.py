@@ -1,11 +1,11 @@
 """Simulates the demo company's policy gate, to find out which plans it would let through after a repeated vote."""
 
-from collections.abc import AsyncIterator, Mapping
+from collections.abc import AsyncIterator, Collection, Mapping
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from datetime import datetime
 
-from incident_commander.core.base import Digest, IncidentId
+from incident_commander.core.base import Digest, IncidentId, ServiceName
 from incident_commander.core.fixes.ballot import Certificate
 from incident_commander.core.fixes.manual import Order
 from incident_commander.core.fixes.operator import KillSwitch
@@ -152,7 +152,7 @@ class _Register:
     async def history(self, incident: Incident, since: datetime, without: str) -> tuple[PastAction, ...]:
         return ()
 
-    async def read_trust(self, action: ActionName, world: World) -> TrustState:
+    async def read_trust(self, action: ActionName, world: World, services: Collection[ServiceName] = ()) -> TrustState:
         return TrustState(level=self.trust[action], reason="where this class begins")
 
     async def model_opinion(self, incident: Incident) -> None: ...

@@ -117,7 +117,8 @@ class _Example:
     def decide_now(self) -> Authorisation:
         situation = self._situation
         circumstances = replace(self._circumstances, history=situation.history)
-        trust = situation.trust[self._name]
+        row = situation.trust[self._name]
+        trust = row.services.get(self._action.target) or row
         facts = GateFacts(TrustState(level=trust.level, reason=trust.reason), situation.in_trial_mode)
         return self._decide(situation.written, circumstances, facts)
 

@@ -297,7 +297,8 @@ class Gate:
             return _apply_catalogue(by_policy, plan, circumstances, self._catalogue, chooser)
         world = incident.traits.world
         facts = GateFacts(
-            await entry.read_trust(plan.action.name, world), world == "live" and await entry.in_trial_mode(now)
+            await entry.read_trust(plan.action.name, world, plan.service_names),
+            world == "live" and await entry.in_trial_mode(now),
         )
         return restrict_policy_decision(by_policy, incident, plan, circumstances, self._catalogue, facts)
 

@@ -1,6 +1,6 @@
 """Stores the trust level of each class of actions, and records every level change in the ledger."""
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from datetime import UTC, datetime
 from typing import get_args
 from uuid import uuid4
@@ -9,9 +9,9 @@ from pydantic import (
     ValidationError,
 )
 
-from incident_commander.core.base import Digest
+from incident_commander.core.base import Digest, ServiceName
 from incident_commander.core.event import INSTALLATION, NewEvent
-from incident_commander.core.fixes.operator import WORLDS, Cause, TrustChange, TrustRow
+from incident_commander.core.fixes.operator import WORLDS, Cause, ServiceTrust, TrustChange, TrustRow
 from incident_commander.core.fixes.plan import TRUST_LEVELS, ActionName, TrustLevel
 from incident_commander.core.incident import Incident
 from incident_commander.core.store import Unit
@@ -29,12 +29,15 @@ from .trust import (
     explain_trust_cap,
     get_highest_trust_level,
 )
+from .unverified import list_unverified_limits
 
 SHOWN_CHANGES = 1000
 """The number of recent trust changes that are read to build the history of each class of actions."""
 
 
 _TRUST = KeyFamily("trust/{}/{}", TrustState)
+_LOWERED = KeyFamily("service-trust/{}/{}", dict[ServiceName, TrustState])
+"""The services on which an action has failed, each with the level that the action has there at most."""
 
 
 class Ladder:
@@ -48,13 +51,27 @@ class Ladder:
         self._rules = rules
         self._catalogue = catalogue
 
-    async def read_trust(self, unit: Unit, action: ActionName, world: World) -> TrustState:
-        """Return the trust level of a class of actions, or the lowest level if the stored value cannot be read."""
+    async def read_trust(
+        self, unit: Unit, action: ActionName, world: World, services: Collection[ServiceName] = ()
+    ) -> TrustState:
+        """Return the trust level of a class of actions, or the lowest level if the stored value cannot be read.
+
+        Args:
+            services: The services that a fix would change. The lowest level among them applies.
+        """
         try:
             stored = await unit.values.get(_TRUST.of(world, action))
+            limits = await self._list_limits(unit, action, world) if services else {}
         except ValidationError:
             return TrustState(level="observe", reason="The stored trust level cannot be read. Set it again.")
-        return stored or TrustState(level=self.get_default_level(action, world), reason=DEFAULT_LEVEL)
+        standing = stored or TrustState(level=self.get_default_level(action, world), reason=DEFAULT_LEVEL)
+        return min((standing, *(limits[service] for service in services if service in limits)), key=_rank)
+
+    async def _list_limits(self, unit: Unit, action: ActionName, world: World) -> dict[ServiceName, TrustState]:
+        """Return the highest level on each service where the action has failed, or where any fix is unverified."""
+        unverified = await list_unverified_limits(unit) if world == "live" else {}
+        lowered = await unit.values.get(_LOWERED.of(world, action)) or {}
+        return unverified | {service: limit for service, limit in lowered.items() if limit.level != "auto"}
 
     def get_default_level(self, action: ActionName, world: World) -> TrustLevel:
         """Return the level at which a class of actions starts."""
@@ -69,19 +86,35 @@ class Ladder:
             )
 
     async def record_success(
-        self, unit: Unit, incident: Incident, plan: Digest, action: ActionName, how: Agreement, by: str, reason: str
+        self,
+        unit: Unit,
+        incident: Incident,
+        plan: Digest,
+        action: ActionName,
+        how: Agreement,
+        by: str,
+        reason: str,
+        services: Collection[ServiceName] = (),
     ) -> TrustChange | None:
         """Count a plan's confirmed success towards a higher trust level, and return the resulting change.
 
         Return None if this kind of success does not count at the current level, or if the plan was already counted.
+        If the level was lowered on the plan's `services`, the success counts towards raising it there.
         """
-        rules = self._rules[incident.traits.world]
-        before = await self.read_trust(unit, action, incident.traits.world)
+        world = incident.traits.world
+        rules, standing = self._rules[world], await self.read_trust(unit, action, world)
+        lowered = await unit.values.get(_LOWERED.of(world, action)) or {}
+        own = {service: lowered[service] for service in services if service in lowered}
+        before = min((standing, *own.values()), key=_rank)
         if how not in rules.counted or before.level not in COUNTS_AT[how]:
             return None
         after = before.apply_success(rules, get_highest_trust_level(action, self._catalogue))
-        cause: Cause = "agreed" if after.level == before.level else "promoted"
-        return await self._record_once(unit, incident, plan, action, cause, before, after, by, reason)
+        if before is standing:
+            cause: Cause = "agreed" if after.level == before.level else "promoted"
+            return await self._record_once(unit, incident, plan, action, cause, before, after, by, reason)
+        if change := await self._record_once(unit, incident, plan, action, "agreed", standing, standing, by, reason):
+            await unit.values.put(_LOWERED.of(world, action), lowered | dict.fromkeys(own, after))
+        return change
 
     async def record_rejection(
         self, unit: Unit, incident: Incident, plan: Digest, action: ActionName, by: str, reason: str
@@ -96,19 +129,30 @@ class Ladder:
         )
 
     async def record_failure(
-        self, unit: Unit, incident: Incident, plan: Digest, action: ActionName, reason: str
+        self,
+        unit: Unit,
+        incident: Incident,
+        plan: Digest,
+        action: ActionName,
+        reason: str,
+        services: Collection[ServiceName] = (),
+        *,
+        did_harm: bool = False,
     ) -> TrustChange:
-        """Lower the trust level of a class of actions because an action made things worse or must be undone.
+        """Lower an action's level on the services where it has failed. Harm also takes `auto` from it everywhere.
 
-        The level is lowered only once for each plan.
+        Each plan counts once. The result has the levels of the action as a whole.
         """
-        key = f"trust/{incident.id}/{plan}/failed"
+        key = f"trust/{incident.id}/{plan}/{action}/failed"
         recorded = await unit.ledger.get(key)
         if recorded is not None:
             return TrustChange.model_validate(recorded.payload)
         world = incident.traits.world
+        limit = TrustState(level=self._rules[world].demoted_to, reason=reason)
+        lowered = await unit.values.get(_LOWERED.of(world, action)) or {}
+        await unit.values.put(_LOWERED.of(world, action), lowered | dict.fromkeys(services, limit))
         before = await self.read_trust(unit, action, world)
-        after = before.apply_failure(self._rules[world], reason)
+        after = before.lower_to("approve" if did_harm else before.level, reason)
         cause: Cause = "disagreed" if after.level == before.level else "demoted"
         change = _change(action, world, cause, before, after, "verification", reason, incident)
         await self._store(unit, key, after, change)
@@ -117,7 +161,7 @@ class Ladder:
     async def put(
         self, unit: Unit, action: ActionName, world: World, level: TrustLevel, by: str, reason: str
     ) -> TrustChange:
-        """Set the trust level of a class of actions manually.
+        """Set the trust level of a class of actions manually. Unless that lowers it, it applies to every service.
 
         Raises:
             BeyondTrust: The level is `auto`, but actions of this class cannot be undone.
@@ -128,6 +172,8 @@ class Ladder:
         self.require_possible_level(action, level)
         before = await self.read_trust(unit, action, world)
         after = TrustState(level=level, reason=f"The level was set by {by.strip()}: {reason.strip()}")
+        if _rank(after) >= _rank(before):
+            await unit.values.delete(_LOWERED.of(world, action))
         change = _change(action, world, "set", before, after, by.strip(), reason.strip(), None)
         await self._store(unit, f"trust/set/{world}/{action}/{uuid4().hex}", after, change)
         return change
@@ -161,6 +207,8 @@ class Ladder:
         for world in WORLDS:
             for action in get_args(ActionName):
                 standing = await self.read_trust(unit, action, world)
+                limits = await self._list_limits(unit, action, world)
+                lower = {service: limit for service, limit in limits.items() if _rank(limit) < _rank(standing)}
                 rows.append(
                     TrustRow(
                         action=action,
@@ -171,6 +219,7 @@ class Ladder:
                         needed=self._rules[world].agreements,
                         reason=standing.reason,
                         history=tuple(c for c in changes if (c.action, c.world) == (action, world)),
+                        services={service: ServiceTrust(**dict(limit)) for service, limit in lower.items()},
                     )
                 )
         return tuple(rows)
@@ -208,6 +257,10 @@ class Ladder:
                 payload=change.model_dump(mode="json"),
             )
         )
+
+
+def _rank(state: TrustState) -> int:
+    return TRUST_LEVELS.index(state.level)
 
 
 def _change(

@@ -3,14 +3,14 @@
 They share one transaction, so that two workers cannot both use the same round of voting or both pass a rate limit.
 """
 
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Collection
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from datetime import datetime
 from typing import Protocol
 
 from pydantic import BaseModel
 
-from incident_commander.core.base import Digest, IncidentId
+from incident_commander.core.base import Digest, IncidentId, ServiceName
 from incident_commander.core.fixes.ballot import FIRST_ROUND, Certificate, Round
 from incident_commander.core.fixes.manual import Order
 from incident_commander.core.fixes.operator import KillSwitch
@@ -62,8 +62,8 @@ class GateTransaction(Protocol):
         Demo actions and live actions have separate histories.
         """
 
-    async def read_trust(self, action: ActionName, world: World) -> TrustState:
-        """Return the trust level of a class of actions."""
+    async def read_trust(self, action: ActionName, world: World, services: Collection[ServiceName] = ()) -> TrustState:
+        """Return the trust level of a class of actions on some services."""
 
     async def model_opinion(self, incident: Incident) -> ModelOpinion | None:
         """Return a language model's current opinion about an incident, or None if it has none."""
@@ -151,8 +151,8 @@ class _StoredEntry:
     async def history(self, incident: Incident, since: datetime, without: str) -> tuple[PastAction, ...]:
         return await self._unit.passages.history(incident.practice_run, incident.id, since, without=without)
 
-    async def read_trust(self, action: ActionName, world: World) -> TrustState:
-        return await self._ladder.read_trust(self._unit, action, world)
+    async def read_trust(self, action: ActionName, world: World, services: Collection[ServiceName] = ()) -> TrustState:
+        return await self._ladder.read_trust(self._unit, action, world, services)
 
     async def model_opinion(self, incident: Incident) -> ModelOpinion | None:
         return (await load_model_opinions(self._unit, [incident])).get(incident.id)

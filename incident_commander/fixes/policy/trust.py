@@ -52,7 +52,7 @@ class TrustRules(Value):
     Attributes:
         agreements: The number of agreements (confirmed successes) that raise the level by one step.
         counted: The kinds of agreement that count.
-        demoted_to: The highest level that a class keeps after one of its actions made things worse or was undone.
+        demoted_to: The highest level that a class keeps on a service after a measured failure there.
         start: The initial level of each class. It is `approve` for classes that the file does not list.
     """
 
@@ -128,7 +128,11 @@ class TrustState(Value):
 
         The level is lowered, and the count of successes is reset.
         """
-        lower = min(self.level, rules.demoted_to, key=TRUST_LEVELS.index)
+        return self.lower_to(rules.demoted_to, why)
+
+    def lower_to(self, highest: TrustLevel, why: str) -> "TrustState":
+        """Return the state with at most a certain level, and without its count of successes."""
+        lower = min(self.level, highest, key=TRUST_LEVELS.index)
         if lower == self.level:
             return self.reset_successes()
         return TrustState(level=lower, reason=f"The level was lowered from {self._word}. {why}")

@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from datetime import datetime
 
 from incident_commander.core.fixes.plan import Check, CheckOutcome, Registered
+from incident_commander.core.fixes.verdict import is_decisive
 from incident_commander.core.kubernetes import ClusterState
 from incident_commander.core.telemetry import MetricSeries
 
@@ -41,7 +42,7 @@ def has_already_recovered(
             return has_workload_recovered(check, clusters, now)
         return _metric_has_recovered(check, by_name.get((check.service, check.metric)), now)
 
-    recovery_checks = [check for check in checks if not check.guard]
+    recovery_checks = [check for check in checks if not check.guard and is_decisive(check, checks)]
     return bool(recovery_checks) and all(has_recovered(check) for check in recovery_checks)
 
 
@@ -58,10 +59,10 @@ def judge_checks(
 
     A check passes as soon as its condition has held continuously for `hold_seconds`, and fails if its deadline passes
     first. A safety check (guard) fails as soon as it has been violated for `hold_seconds`. It passes once its deadline
-    has passed and all other checks are decided.
+    has passed and all decisive checks are decided.
 
-    A check fails if its metric has no samples. The only exception is the alert's own metric, because the alert stops
-    firing when that metric disappears. Safety checks still need samples in that case.
+    The present state counts, however late `now` is. Without current samples, the outcome is not `seen`, unless the
+    source shows that the service has vanished. That is a failure without an `observed` value.
 
     Args:
         read_error: The reason why metrics or clusters cannot be read, or an empty string if they can.
@@ -74,13 +75,19 @@ def judge_checks(
         if entry.check.workload:
             return WorkloadWatch(entry, clusters, completed_at=action_completed_at, now=now, read_error=read_error)
         metric = by_name.get((entry.check.service, entry.check.metric))
-        return MetricWatch(entry, metric, completed_at=action_completed_at, now=now, read_error=read_error)
+        return MetricWatch(
+            entry, metric, completed_at=action_completed_at, now=now, read_error=read_error, others=series
+        )
 
     watches = [watch_of(entry) for entry in registered]
     recoveries = {
         watch: of_risk if watch.check.risk else watch.judge_recovery() for watch in watches if not watch.check.guard
     }
-    is_recovery_pending = None in recoveries.values()
+    if any(outcome and outcome.met and not outcome.check.units for outcome in recoveries.values()):
+        for watch in (watch for watch in recoveries if isinstance(watch, MetricWatch)):
+            recoveries[watch] = watch.judge_after_other_recovery() or recoveries[watch]
+    checks = [watch.check for watch in watches]
+    is_recovery_pending = any(is_decisive(watch.check, checks) and not recoveries[watch] for watch in recoveries)
     return tuple(
         watch.judge_guard(is_recovery_pending=is_recovery_pending) if watch.check.guard else recoveries[watch]
         for watch in watches

@@ -88,6 +88,11 @@ def compute_guard_threshold(series: MetricSeries, before: float) -> float:
     return float(f"{min(tolerated, full_scale):.4g}")
 
 
+def is_total_failure(series: MetricSeries) -> bool:
+    """Return whether a metric is an error ratio whose last sample says that nearly every request fails."""
+    return _is_error_ratio(series) and series.values[-1] >= (1 - _TOLERATED_ERROR_RISE) * _compute_full_scale(series)
+
+
 def _compute_full_scale(series: MetricSeries) -> float:
     """Return the value that an error ratio has if every request fails."""
     _, values = clean_series(series.timestamps, series.values)

@@ -1,6 +1,6 @@
 """Evaluates one check against the samples of its metric."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from datetime import datetime, timedelta
 
 from incident_commander.core.fixes.plan import Check, CheckOutcome, Registered
@@ -8,7 +8,13 @@ from incident_commander.core.telemetry import MetricSeries, convert_epoch_to_utc
 from incident_commander.core.texts.wording import check_subject, format_duration
 from incident_commander.diagnosis.words import format_rounded_amount
 
-from .samples import extend_period_for_samples, select_samples_between
+from .samples import (
+    MIN_SAMPLES,
+    compute_current_value,
+    extend_period_for_samples,
+    is_down_signal,
+    select_samples_between,
+)
 
 _MAX_GAP_SECONDS = 120.0
 """After a longer gap between samples, it is unknown whether a condition held. A few missed scrapes are tolerated."""
@@ -19,6 +25,7 @@ class MetricWatch:
 
     Args:
         read_error: The reason why metrics cannot be read, or an empty string if they can.
+        others: All the series that were read, which show whether a service without data has vanished.
     """
 
     def __init__(
@@ -29,6 +36,7 @@ class MetricWatch:
         completed_at: datetime,
         now: datetime,
         read_error: str,
+        others: Sequence[MetricSeries] = (),
     ) -> None:
         self.check = check = registered.check
         self._before = registered.before
@@ -38,6 +46,7 @@ class MetricWatch:
         self._deadline = completed_at + timedelta(seconds=check.deadline_seconds)
         self._now = now
         self._read_error = read_error
+        self._others = others
         self._max_gap_seconds = extend_period_for_samples(series, _MAX_GAP_SECONDS)
         self._samples = select_samples_between(series, *self._watched_period())
         self._metric = check_subject(check)
@@ -48,14 +57,14 @@ class MetricWatch:
         state_on_host = "true" if self.check.goal else "running"
         state = state_on_host if self.check.units else self._limit
         goal = f"{state} for {format_duration(self.check.hold_seconds)}"
-        if self._has_held(lambda value: satisfies_check(self.check, value)):
+        if self._holds(lambda value: satisfies_check(self.check, value)):
             return self._outcome(True, f"{self._metric} stayed {goal}.")
-        if self._alert_metric_has_disappeared():
-            return self._outcome(True, f"{self._metric} has disappeared, so its rule no longer fires.")
         if self._now < self._deadline:
             return None
-        if reason := self._missing_data(self._deadline):
-            return self._outcome(False, reason, has_data=False)
+        if reason := self._missing_data():
+            return self._judge_missing_data(reason)
+        if self._is_recovering():
+            return None
         last = (
             ""
             if self.check.units
@@ -63,9 +72,20 @@ class MetricWatch:
         )
         return self._outcome(False, f"{self._metric} did not stay {goal} by {self._deadline:%H:%M:%S} UTC.{last}")
 
+    def judge_after_other_recovery(self) -> CheckOutcome | None:
+        """Pass the check of an alert whose signal has disappeared, once another measurement shows the recovery.
+
+        The series of errors, or of a replaced pod, often ends with the problem. That alone proves nothing.
+        """
+        silent_since = self._samples[-1].at if self._samples else self._completed_at.timestamp()
+        is_silent = self._series is not None and self._now.timestamp() - silent_since > self._max_gap_seconds
+        if not self.check.alert or self._read_error or not is_silent:
+            return None
+        return self._outcome(True, f"{self._metric} has disappeared, and another check has measured the recovery.")
+
     def judge_guard(self, *, is_recovery_pending: bool) -> CheckOutcome | None:
         """Evaluate a metric that must not get worse. Keep watching it while a recovery check is undecided."""
-        if self._has_held(lambda value: not satisfies_check(self.check, value)):
+        if self._holds(lambda value: not satisfies_check(self.check, value)):
             before = (
                 ""
                 if self._before is None
@@ -74,18 +94,32 @@ class MetricWatch:
             return self._outcome(False, f"{self._metric} got worse and did not stay {self._limit}.{before}")
         if is_recovery_pending or self._now < self._deadline:
             return None
-        if reason := self._missing_data(self._now):
+        if reason := self._missing_data():
             return self._outcome(False, reason, has_data=False)
+        if self._has_held(lambda value: not satisfies_check(self.check, value)):
+            return self._outcome(True, f"{self._metric} was worse for a while, but is {self._limit} again.")
         return self._outcome(True, f"{self._metric} stayed {self._limit} throughout.")
 
     def _watched_period(self) -> tuple[float, float]:
         """Return the start and end of the period whose samples count, in seconds since the epoch."""
-        start = self._completed_at.timestamp()
-        if not self.check.guard:
-            return start, min(self._now, self._deadline).timestamp()
         # A rate covers the time before the action for as long as it looks back, and the action did not cause that.
-        lookback = self._series.reach if self._series is not None else 0.0
-        return start + lookback, self._now.timestamp()
+        lookback = self._series.reach if self._series is not None and self.check.guard else 0.0
+        return self._completed_at.timestamp() + lookback, self._now.timestamp()
+
+    def _holds(self, condition: Callable[[float], bool]) -> bool:
+        """Return whether a condition has held, and is true of the present too."""
+        is_current = compute_current_value(self._series, self._now) is not None
+        return is_current and self._has_held(condition) and condition(self._samples[-1].value)
+
+    def _is_recovering(self) -> bool:
+        """Return whether the metric is healthy at its deadline, and needs a little more time to show that it stays so.
+
+        That happens after a gap in the data. A metric that keeps flapping gets this time only once.
+        """
+        period = self.check.hold_seconds + self._max_gap_seconds
+        is_first_chance = (self._now - self._deadline).total_seconds() < period
+        recent = [sample for sample in self._samples if self._now.timestamp() - sample.at <= period]
+        return all(satisfies_check(self.check, sample.value) for sample in (recent[-1:] if is_first_chance else recent))
 
     def _has_held(self, condition: Callable[[float], bool]) -> bool:
         """Return whether the samples met a condition for `hold_seconds` without an interruption or a long gap."""
@@ -102,20 +136,34 @@ class MetricWatch:
             previous = at
         return False
 
-    def _alert_metric_has_disappeared(self) -> bool:
-        series = self._series
-        if not self.check.alert or self._read_error or series is None or not series.timestamps.size:
-            return False
-        silent_since = max(float(series.timestamps[-1]), self._completed_at.timestamp())
-        return self._now.timestamp() - silent_since > self._max_gap_seconds
+    def _judge_missing_data(self, reason: str) -> CheckOutcome:
+        if self._read_error or self._before is None or not self._has_service_vanished():
+            return self._outcome(False, reason, has_data=False)
+        vanished = f"The service {self.check.service} has stopped reporting since the fix, although its source answers."
+        return self._outcome(False, vanished).updated({"observed": None})
 
-    def _missing_data(self, end: datetime) -> str:
-        """Explain why the metric has no data up to `end`, or return an empty string if it has data."""
+    def _has_service_vanished(self) -> bool:
+        """Return whether the source has current data, in which the service has no sign of life."""
+        metrics = [series for series in self._others if not (self.check.alert and series is self._series)]
+        own = [series for series in metrics if series.service == self.check.service]
+        if self.check.alert and not own:
+            return False  # Only the alert's signal is known, and it may come from an exporter that has stopped.
+        recently = self._now.timestamp() - self._max_gap_seconds, self._now.timestamp()
+        if reporting := [series for series in own if select_samples_between(series, *recently)]:
+            return all(is_down_signal(series) for series in reporting)
+        if self._samples and satisfies_check(self.check, self._samples[-1].value):
+            return False  # A function that has worked off its queue has no data either.
+        sources = {series.source for series in own or metrics}
+        peers = (series for series in metrics if series.source in sources)
+        return any(len(select_samples_between(series, *recently)) >= MIN_SAMPLES for series in peers)
+
+    def _missing_data(self) -> str:
+        """Explain why the metric has no current data, or return an empty string if it has."""
         because = f": {self._read_error}" if self._read_error else ""
         if not self._samples:
             return f"{self._metric} has no data since the action{because}."
         last = self._samples[-1].at
-        if end.timestamp() - last <= self._max_gap_seconds:
+        if self._now.timestamp() - last <= self._max_gap_seconds:
             return ""
         return f"{self._metric} has no data since {convert_epoch_to_utc(last):%H:%M:%S} UTC{because}."
 

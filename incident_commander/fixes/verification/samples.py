@@ -10,6 +10,8 @@ from incident_commander.diagnosis.anomalies.deviations import clean_series
 
 MIN_SAMPLES = 3
 """The minimum number of samples before a deadline. Deadlines are extended for metrics that are sampled rarely."""
+UP_OR_DOWN_METRICS = frozenset(("probe_success_ratio", "probe_success", "instances"))
+"""The metrics of blackbox checks and of Prometheus's `up`. With several targets, they are not just 0 or 1."""
 _MIN_SAMPLES_FOR_INTERVAL = 8
 """With fewer samples, gaps could be mistaken for the sampling interval, so the interval is not estimated."""
 _MAX_SAMPLE_AGE_SECONDS = 300.0
@@ -54,3 +56,8 @@ def extend_period_for_samples(series: MetricSeries | None, seconds: float) -> fl
         return seconds
     interval = float(np.median(np.diff(series.timestamps)))
     return max(seconds, MIN_SAMPLES * interval)
+
+
+def is_down_signal(series: MetricSeries) -> bool:
+    """Return whether a metric's last sample says that no instance of its service answers."""
+    return series.metric in UP_OR_DOWN_METRICS and series.values[-1:].tolist() == [0]

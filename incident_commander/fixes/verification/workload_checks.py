@@ -11,7 +11,7 @@ from datetime import datetime, timedelta
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Defect
 from incident_commander.core.fixes.plan import Check, CheckOutcome, Registered, WatchedWorkload
-from incident_commander.core.kubernetes import ClusterState, Pod
+from incident_commander.core.kubernetes import ClusterState, Pod, Workload
 from incident_commander.core.texts.wording import format_count, format_duration
 
 from ..actions.platform_fixes import list_platform_fixes
@@ -104,6 +104,7 @@ class WorkloadWatch:
         self.check = registered.check
         self._before = registered.before
         self._target = _target(self.check, clusters)
+        self._is_deleted = self._target is None and _is_deleted(self.check, clusters)
         self._completed_at = completed_at
         self._now = now
         self._deadline = completed_at + timedelta(seconds=self.check.deadline_seconds)
@@ -140,8 +141,10 @@ class WorkloadWatch:
 
     def _missing_workload(self) -> CheckOutcome:
         name = self.check.workload.name if self.check.workload else self.check.service
+        if self._is_deleted:
+            return self._outcome(False, f"{name} no longer exists.")
         because = f": {self._read_error}" if self._read_error else ""
-        return self._outcome(False, f"{name} no longer exists or cannot be read{because}.")
+        return self._outcome(False, f"{name} cannot be read{because}.")
 
     def _outcome(self, met: bool, reason: str) -> CheckOutcome:
         target = self._target
@@ -152,7 +155,7 @@ class WorkloadWatch:
             judged_at=self._now,
             reason=reason,
             before=self._before,
-            seen=target is not None,
+            seen=target is not None or self._is_deleted,
         )
 
 
@@ -175,6 +178,17 @@ def _target(check: Check, clusters: Sequence[ClusterState]) -> RunningWorkload |
     needed_kinds = {Pod.kind, watched.defective.partition(" ")[0] or Pod.kind}
     complete_kinds = {kind for kind, namespace in target.state.complete if namespace in ("", target.workload.namespace)}
     return target if needed_kinds <= complete_kinds else None
+
+
+def _is_deleted(check: Check, clusters: Sequence[ClusterState]) -> bool:
+    """Return whether the cluster has listed all workloads like the watched one, and it is not among them."""
+    watched = check.workload
+    state = next((state for state in clusters if watched and state.name == watched.cluster), None)
+    if watched is None or state is None:
+        return False
+    kind, _, path = watched.name.partition(" ")
+    is_listed = not state.complete.isdisjoint(((kind, ""), (kind, watched.namespace)))
+    return is_listed and all((found.kind, found.path) != (kind, path) for found in state.of(Workload))
 
 
 def _remaining_problem(check: Check, target: RunningWorkload, now: datetime) -> str:

@@ -70,7 +70,9 @@ async def collect_backtest_evidence(unit: Unit, report: BacktestReport, world: W
     """Return the results for each type of action that the agents would have run."""
     counted_before = [each.window for each in await list_backtest_confirmations(unit) if each.world == world]
     changes = (TrustChange.model_validate(each.payload) for each in await unit.ledger.of_kinds(("trust.changed",)))
-    demoted = {each.action: each.at for each in changes if (each.world, each.cause) == (world, "demoted")}
+    # A failed verification lowers the level on one service only, but outdates earlier successes just the same.
+    failures = (change for change in changes if change.cause == "demoted" or change.by == "verification")
+    demoted = {change.action: change.at for change in failures if change.world == world}
     rows: dict[ActionName, list[EvaluatedEpisode]] = {}
     for row in report.rows:
         if row.episode.action is not None:

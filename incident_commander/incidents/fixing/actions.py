@@ -11,9 +11,10 @@ from incident_commander.core.event import EventKind
 from incident_commander.core.fixes.ballot import Certificate
 from incident_commander.core.fixes.manual import Order
 from incident_commander.core.fixes.plan import ApprovalAnswer, Ended, Plan, Receipt
-from incident_commander.core.fixes.steps import build_step_key, get_first_key
+from incident_commander.core.fixes.steps import build_step_key
 from incident_commander.core.ports import ActionFailed, OutcomeUnknown
-from incident_commander.core.texts.wording import add_full_stop, join_sentences
+from incident_commander.core.story.fix_run import FixRun
+from incident_commander.core.texts.wording import add_full_stop
 from incident_commander.fixes.catalogue import OutOfBounds
 from incident_commander.fixes.journal import UNDO
 from incident_commander.fixes.policy.gate import Disputed, Gate, GateRefused
@@ -81,7 +82,7 @@ async def run_plan_action(
     idempotency_key: str,
     approval: ApprovalAnswer | None,
 ) -> Acted:
-    """Run a plan's steps in order. If one fails, skip the rest, and roll back those that ran.
+    """Run a plan's steps in order. If one fails, skip the rest.
 
     The caller has recorded the request of the first step, whose key is `idempotency_key`.
     """
@@ -95,8 +96,7 @@ async def run_plan_action(
         )
         if not acted.done and plan.steps:
             failure = f"The fix stopped at step {position + 1} of {len(plan.steps)}. {acted.said}"
-            undone = await _roll_back_steps(context, gate, plan, certificate, idempotency_key, failure, position)
-            return Acted(done=False, said=join_sentences(failure, undone), was_dry_run=acted.was_dry_run)
+            return Acted(done=False, said=failure, was_dry_run=acted.was_dry_run)
         if not acted.done:
             return acted
     return Acted(done=True, said=_SAID["action"]["applied"])
@@ -115,36 +115,16 @@ async def _execute_step(
     return await gate.execute(plan, certificate, context.incident, site, key, approval=approval, position=position)
 
 
-async def roll_back_action(
-    context: StageContext,
-    gate: Gate,
-    plan: Plan,
-    certificate: Certificate | Order,
-    idempotency_key: str,
-    because: str,
-) -> str:
-    """Roll back a plan's steps in reverse order, as far as that is possible. Return a description of the outcome.
+async def roll_back_run(context: StageContext, gate: Gate, run: FixRun, because: str) -> str:
+    """Roll back the applied steps of a fix in reverse order, as far as that is possible. Describe the outcome.
 
     Args:
-        idempotency_key: The key under which any of the steps ran.
         because: The reason, for the timeline.
     """
-    first_key = get_first_key(idempotency_key)
-    return await _roll_back_steps(context, gate, plan, certificate, first_key, because, len(plan.all_steps))
-
-
-async def _roll_back_steps(
-    context: StageContext,
-    gate: Gate,
-    plan: Plan,
-    certificate: Certificate | Order,
-    first_key: str,
-    because: str,
-    count: int,
-) -> str:
-    """Roll back the first `count` steps, starting with the last of them."""
+    plan, first_key, tally = run.plan, str(run.request.payload["idempotency_key"]), run.before.tally
+    certificate = run.before.order or (tally.certificate if tally else None)
     outcomes = []
-    for position in reversed(range(count)):
+    for position in reversed(range(run.applied_steps)):
         undo, key = plan.all_steps[position].undo, build_step_key(first_key, position) + UNDO
         if undo is None:
             said = "This action cannot be rolled back."

@@ -67,8 +67,9 @@ def list_new_actions(plan: Plan) -> list[Action]:
 def _explain_earlier_failure(action: Action, record: IncidentRecord) -> str:
     for attempt in list_attempts(record):
         if attempt.unmet and is_same_step(attempt.action, action):
+            result = "did not help" if attempt.has_failed else "has no verified result"
             return (
-                f"This action was already tried and did not help: {text.describe_action(action)}. "
+                f"This action was already tried and {result}: {text.describe_action(action)}. "
                 f"{text.format_clause_as_sentence(attempt.unmet)}"
             )
         raised = get_action_kind(attempt.action).counts_as_release and attempt.action.target == action.target

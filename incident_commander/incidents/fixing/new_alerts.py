@@ -1,6 +1,6 @@
 """Adds a safety check for an alert that a fix has caused. Such an alert cannot be known when the plan is made."""
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from datetime import datetime
 from functools import partial
 
@@ -24,14 +24,12 @@ class NewAlertWatch:
 
     Attributes:
         has_suspect: Whether the last look found a signal that was healthy before the fix, and is unhealthy now.
-        harm: The failed safety check, once the fix has clearly caused an alert.
     """
 
     def __init__(
         self, context: StageContext, plan: Plan, receipt: Receipt, is_sender_authenticated: Callable[[Alert], bool]
     ) -> None:
         self.has_suspect = False
-        self.harm: CheckOutcome | None = None
         self._context = context
         self._plan = plan
         self._receipt = receipt
@@ -45,13 +43,12 @@ class NewAlertWatch:
             return None
         window = Window(start=context.incident.began_at - LOOKBACK, end=now)
         signals = await read_alert_signals(context.environment.rules, alerts, window, ())
-        self._note_gaps(signals.gaps)
+        self._context.note_gaps(signals.gaps)
         for signal in signals:
             if guard := verification.build_new_alert_guard(signal, self._receipt):
                 self.has_suspect = True
                 if outcome := verification.judge_new_alert_guard(guard, signal, self._receipt, now):
                     await self._record_failure(guard, outcome)
-                    self.harm = outcome
                     return outcome
         return None
 
@@ -82,17 +79,14 @@ class NewAlertWatch:
         for source in self._context.environment.rules:
             if isinstance(source, FiringsPort):
                 firings += await read_or(gaps, partial(source.firings, window), ())
-        self._note_gaps(gaps)
+        self._context.note_gaps(gaps)
         return firings
-
-    def _note_gaps(self, gaps: Iterable[Gap]) -> None:
-        self._context.gaps = tuple(dict.fromkeys((*self._context.gaps, *gaps)))
 
     async def _list_exposed_services(self) -> set[ServiceName]:
         """Return all names of the fix's targets and of their direct and indirect callers."""
         gaps: list[Gap] = []
         topology = await read_or(gaps, self._context.environment.topology.topology, Topology())
-        self._note_gaps(gaps)
+        self._context.note_gaps(gaps)
         callers = {callee: frozenset(topology.callers(callee)) for _, callee in topology.calls}
         targets = {action.target for action in self._plan.actions}
         exposed = targets.union(*(find_reachable_services(target, callers) for target in targets))

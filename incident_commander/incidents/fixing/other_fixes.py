@@ -12,6 +12,7 @@ from incident_commander.core.base import IncidentId, ServiceName
 from incident_commander.core.event import Event, EventKind
 from incident_commander.core.fixes.approval_options import list_open_options
 from incident_commander.core.fixes.plan import Action, Plan, is_same_fix
+from incident_commander.core.fixes.verdict import is_decisive
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit
 from incident_commander.diagnosis.call_graph import find_reachable_services
@@ -122,8 +123,9 @@ def _is_among(action: Action, others: Sequence[Action]) -> bool:
 def _is_unjudged(fix: FixInProgress) -> bool:
     """Return whether a fix may run and has not passed its checks. One that has failed counts until it is undone."""
     newest = fix.record.newest_investigation
-    passed_count = sum(outcome.met for outcome in newest.check_outcomes)
-    has_passed = newest.chosen == fix.plan and 0 < len(newest.checks) <= passed_count
+    passed = {outcome.check for outcome in newest.check_outcomes if outcome.met}
+    decisive = {check for check in newest.checks if is_decisive(check, newest.checks)}
+    has_passed = newest.chosen == fix.plan and bool(decisive) and decisive <= passed
     return fix.is_permitted and not has_passed
 
 

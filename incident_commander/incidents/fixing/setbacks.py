@@ -2,7 +2,7 @@
 
 from functools import partial
 
-from incident_commander.core.base import IncidentId, JsonObject
+from incident_commander.core.base import JsonObject
 from incident_commander.core.event import PAGER, EventKind, NewEvent
 from incident_commander.core.fixes.approval_options import find_model_option
 from incident_commander.core.fixes.setbacks import Setback as Setback
@@ -11,20 +11,20 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit
 from incident_commander.core.texts.wording import join_sentences
 
-from ..stage_context import StageContext, read_incident_record
+from ..stage_context import StageContext, read_present_record
 from .logged_reason import quote_logged_reason
 
 _KEEP_ENDED: tuple[Setback, ...] = ("unverified", "reverted")
 """The setbacks that do not reopen an incident, because they do not show that its problem is back."""
 
 
-async def report_fix_setback(context: StageContext, setback: Setback, reason: str) -> None:
+async def report_fix_setback(context: StageContext, setback: Setback, reason: str, *, holds_open: bool = False) -> None:
     """Escalate the incident, end its acknowledgement and its snooze, and have people paged as for a new alert.
 
-    This flushes the context. A stage reports each kind of setback once, however often it is repeated. If no alert is
-    firing, the incident stays open until a person or another fix ends it. A merged incident's setback goes to the
-    incident that has its alerts.
+    This takes effect when the stage finishes. With `holds_open`, or if no alert is firing, the incident stays open
+    until a person or another fix ends it. A merged incident's setback goes to the incident that has its alerts.
     """
+    context.results["setback"] = setback
     if not context.incident.traits.staffed:
         await context.set_status("escalated", reason)
         if context.incident.risk is not None:  # The risk's notices page for this event.
@@ -32,21 +32,11 @@ async def report_fix_setback(context: StageContext, setback: Setback, reason: st
         return
     if setback in ("failed", "down_after_undo"):
         reason = join_sentences(reason, await quote_logged_reason(context, reason))
-    await context.flush(partial(_record_setback, context, setback, reason))
+    context.last_writes.append(partial(_record_setback, context, setback, reason, holds_open))
 
 
-def has_reported_setback(context: StageContext, setback: Setback) -> bool:
-    """Return whether the stage reported this setback on its own incident before it was interrupted."""
-    return context.has_noted("incident.released", setback)
-
-
-async def _record_setback(context: StageContext, setback: Setback, reason: str, unit: Unit) -> None:
-    record = await read_incident_record(unit, context.incident.id)
-    key = context.build_key("incident.released", setback)
-    while key not in record.keys and (successor := record.coded_status_reason.successor):
-        record = await read_incident_record(unit, IncidentId(successor))
-    if key in record.keys:
-        return
+async def _record_setback(context: StageContext, setback: Setback, reason: str, holds_open: bool, unit: Unit) -> None:
+    record = await read_present_record(unit, context.incident.id)
     incident, now = record.incident, await context.environment.clock.now()
 
     async def append(kind: EventKind, actor: str, payload: JsonObject) -> None:
@@ -64,7 +54,8 @@ async def _record_setback(context: StageContext, setback: Setback, reason: str, 
 
     if incident.ended_at is None or setback not in _KEEP_ENDED:
         status = "awaiting_approval" if _has_other_request(context, record) else "escalated"
-        opened = incident.reopened(held_open=incident.held_open or not await unit.alerts.any_firing(incident.id))
+        is_held = holds_open or incident.held_open or not await unit.alerts.any_firing(incident.id)
+        opened = incident.reopened(held_open=is_held)
         await unit.incidents.update(opened.updated({"status": status, "taken_by": "", "snoozed_until": None}))
         if status == "escalated":
             change: JsonObject = {"from": incident.status, "to": status, **CodedReason().fields()}

@@ -48,21 +48,31 @@ class TrustStore:
                 "approved_and_verified",
                 approval.by,
                 f"The action was approved unchanged and passed its checks in {record.incident.id}.",
+                plan.service_names,
             )
 
-    async def record_failure(self, incident: Incident, plan: Plan, reason: str) -> str:
-        """Lower the trust level of an action that failed its checks.
+    async def record_failure(
+        self, incident: Incident, plan: Plan, reason: str, *, did_harm: bool = False, is_by_agents: bool = True
+    ) -> str:
+        """Lower the trust in a fix after a measured failure. Return a description of the change, or an empty string.
 
-        Return a description of the change, or an empty string.
+        A fix that the agents did not choose says nothing about their judgement, so it counts only if it did harm.
         """
-        if plan.action is None:
-            return ""
+        sentences = []
         async with self._database.write() as unit:
-            change = await self._ladder.record_failure(unit, incident, plan.digest, plan.action.name, reason)
-        if change.before == change.after:
-            return ""
-        consequence = "needs an approval" if change.after == "approve" else "is only recommended"
-        return f"From now on, this kind of fix {consequence}. An admin can change that under Allowed fixes."
+            for action in plan.actions if is_by_agents or did_harm else ():
+                services = {action.target, action.listed_target} if is_by_agents else ()
+                change = await self._ladder.record_failure(
+                    unit, incident, plan.digest, action.name, reason, services, did_harm=did_harm
+                )
+                there = await self._ladder.read_trust(unit, action.name, change.world, services)
+                if there.level != change.after:
+                    consequence = "needs an approval" if there.level == "approve" else "is only recommended"
+                    sentences.append(f"From now on, this kind of fix {consequence} for {action.target}.")
+                if change.after != change.before:
+                    sentences.append("This kind of fix no longer runs automatically on any service.")
+        remedy = "An admin can change that under Allowed fixes."
+        return " ".join((*dict.fromkeys(sentences), remedy)) if sentences else ""
 
     async def report(self, incident_id: IncidentId, right: bool, by: str, reason: str) -> TrustChange | None:
         """Record whether a person considers a plan at the Observe or Advise trust level to have been right.
@@ -89,7 +99,9 @@ class TrustStore:
         incident, name = record.incident, plan.action.name
         async with self._database.write() as unit:
             if right:
-                return await self._ladder.record_success(unit, incident, plan.digest, name, "reported", by, reason)
+                return await self._ladder.record_success(
+                    unit, incident, plan.digest, name, "reported", by, reason, plan.service_names
+                )
             return await self._ladder.record_rejection(unit, incident, plan.digest, name, by, reason)
 
     async def rows(self) -> tuple[TrustRow, ...]:

@@ -3,31 +3,35 @@
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Sequence
-from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from functools import partial
 
 from incident_commander.core.alert import Alert
 from incident_commander.core.event import AgentRun
 from incident_commander.core.fixes.plan import Check, CheckOutcome, Plan, Receipt
-from incident_commander.core.kubernetes import ClusterState
-from incident_commander.core.ports import read_or
-from incident_commander.core.telemetry import Gap, MetricSeries, Window
+from incident_commander.core.fixes.verdict import FixVerdict, is_decisive
+from incident_commander.core.telemetry import MetricSeries
 from incident_commander.core.texts.wording import check_subject, format_clause_as_sentence
 from incident_commander.fixes import verification
+from incident_commander.fixes.journal import OutsideChange
+from incident_commander.fixes.verification.verdicts import decide_verdict, has_vanished
 
-from ..collecting.alert_signals import reread_alert_signal
-from ..collecting.observe import LOOKBACK
 from ..risks.checks import judge_risk
 from ..stage_context import StageContext
+from .check_data import read_check_data
 from .new_alerts import NewAlertWatch, note_registered_checks
+from .reverts import build_reverted_verdict, find_outside_change
 
 POLL = timedelta(seconds=15)
 """How often metrics and clusters are read, on the incident's clock. This matches the usual scrape interval."""
 CLOCK_TOLERANCE = timedelta(minutes=5)
-"""How far the system clock may be set back during verification.
+"""How far the system clock may be set back during verification. Beyond that, the result is unknown."""
+MIN_INTERRUPTION = timedelta(minutes=1)
+"""A watch that begins longer than this after the action was interrupted."""
+SETTLING_TIME = timedelta(minutes=2)
+"""How much longer than its `hold_seconds` a check must be unmet after an interruption, or after it has passed.
 
-If it is set back further, the checks count as unverified, so that a possibly harmful action is rolled back.
+The service and the monitoring may have restarted together with this server, and one spike is not a relapse.
 """
 ALERTS_CLEAR_WITHIN = timedelta(minutes=15)
 """How long alerts may keep firing after all checks have passed.
@@ -46,14 +50,15 @@ async def register_checks(context: StageContext, plan: Plan) -> str:
     if context.findings.registered_for(plan.digest):
         return ""
     now = await context.environment.clock.now()
-    series, clusters, gap = await _read(
-        context, plan.checks, Window(start=context.incident.began_at - LOOKBACK, end=now)
-    )
+    series, clusters, gap = await read_check_data(context, plan.checks, now)
     registered = verification.record_check_baselines(plan.checks, series, now, clusters)
     if all(each.check.guard for each in registered):
         return "No check could show whether the action works."
-    unseen = next((each.check for each in registered if each.before is None and not each.check.risk), None)
-    if unseen is not None:
+    unread = (entry.check for entry in registered if entry.before is None and not entry.check.risk)
+    unseen = next((check for check in unread if is_decisive(check, plan.checks)), None)
+    # A service that an undo has taken down may have no data, and a person must be able to bring it back.
+    is_repeated_by_person = context.record.order is not None and context.record.registered_for(plan.digest)
+    if unseen is not None and not is_repeated_by_person:
         missing = f"{check_subject(unseen)} has no recent data, so the result could not be checked."
         return f"{missing} {format_clause_as_sentence(gap)}".rstrip()
     is_risk = context.incident.risk is not None
@@ -64,159 +69,118 @@ async def register_checks(context: StageContext, plan: Plan) -> str:
     return ""
 
 
-def explain_failed_checks(outcomes: Sequence[CheckOutcome]) -> str:
-    """Return why an action is rolled back, for the timeline, or an empty string if all its checks passed."""
-    unmet = [outcome for outcome in outcomes if not outcome.met]
-    worse = [outcome for outcome in unmet if outcome.check.guard and outcome.seen]
-    if worse:
-        return f"A safety check failed. {worse[0].reason}"
-    failed = [outcome for outcome in unmet if outcome.seen]
-    if failed:
-        return f"The fix did not work. {failed[0].reason}"
-    return f"The fix could not be verified. {unmet[0].reason}" if unmet else ""
+class FixWatch:
+    """Watches an applied fix until there is a verdict, and records each outcome of a check immediately.
 
-
-async def watch_checks(context: StageContext, receipt: Receipt, new_alerts: NewAlertWatch) -> tuple[CheckOutcome, ...]:
-    """Evaluate the registered checks and record each result immediately. Stop at the first failure.
-
-    The confidence of the verification run is the share of checks whose metric could be read.
+    A watch that is started again judges the present state. Of what it had recorded, it keeps only the harm of a new
+    alert and the state of a risk, because those are not read again.
     """
-    checks = [entry.check for entry in context.findings.registered]
-    started_at, computing_seconds = datetime.now(UTC), 0.0
-    decided = {checks.index(outcome.check): outcome for outcome in context.findings.check_outcomes}
-    while True:
-        look = await _judge_now(context, receipt, first_outcome=decided.get(0))
-        computing_seconds += look.computing_seconds
-        await _note_new_outcomes(context, look.outcomes, decided)
-        outcomes = tuple(decided.values())
-        if not all(outcome.met for outcome in outcomes):
-            break
-        await context.flush()  # The last results are shown at once too, because the alerts may take long to clear.
-        if len(outcomes) == len(checks):
-            break
-        if harm := await new_alerts.find_harm(look.at):
-            return (*outcomes, harm)
-        # A forecast may need an hour of data, and its source may charge for each query.
-        pause = max(POLL, (look.at - receipt.completed_at) / 10) if checks[0].risk else POLL
-        await context.environment.clock.advance_to(look.at + pause)
-    await _note_run(context, outcomes, look.series, started_at, computing_seconds)
-    return outcomes
 
+    def __init__(self, context: StageContext, plan: Plan, receipt: Receipt, new_alerts: NewAlertWatch) -> None:
+        self._context = context
+        self._plan = plan
+        self._receipt = receipt
+        self._new_alerts = new_alerts
+        self._registered = context.findings.registered
+        self._checks = [entry.check for entry in self._registered]
+        recorded = {outcome.check: outcome for outcome in context.findings.check_outcomes}
+        self._outcomes = {check: recorded[check] for check in recorded if check.risk or (check.guard and check.alert)}
+        self._last_good_at: dict[Check, datetime] = {}
+        self._passed_at: datetime | None = None
+        self._change: OutsideChange | None = None
+        self._series: Sequence[MetricSeries] = ()
+        self._computing_seconds = 0.0
 
-async def _note_new_outcomes(
-    context: StageContext, outcomes: Sequence[CheckOutcome | None], decided: dict[int, CheckOutcome]
-) -> None:
-    for index, outcome in enumerate(outcomes):
-        if outcome is not None and index not in decided:
-            decided[index] = outcome
-            await context.note("check.judged", "verification", outcome, name=str(index))
-
-
-@dataclass(frozen=True, slots=True)
-class _Look:
-    """One evaluation of all checks. The outcome of a check that is not decided yet is None."""
-
-    at: datetime
-    series: Sequence[MetricSeries]
-    outcomes: Sequence[CheckOutcome | None]
-    computing_seconds: float
-
-
-async def _judge_now(context: StageContext, receipt: Receipt, first_outcome: CheckOutcome | None) -> _Look:
-    registered = context.findings.registered
-    checks = [entry.check for entry in registered]
-    now = await context.environment.clock.now()
-    if now >= receipt.completed_at - CLOCK_TOLERANCE:
-        window = Window(start=context.incident.began_at - LOOKBACK, end=now)
-        series, clusters, gap = await _read(context, checks, window)
-    else:
-        series, clusters, gap = (), (), "the clock was set back"
-        now = receipt.completed_at + timedelta(days=1)  # past every deadline
-    of_risk = None
-    if checks[0].risk:
-        of_risk = first_outcome or await judge_risk(context, checks[0], receipt, now)
-    start = time.perf_counter()
-    judge = partial(verification.judge_checks, registered, series, receipt.completed_at, now, gap, clusters, of_risk)
-    outcomes = await asyncio.to_thread(judge) if clusters else judge()  # a large cluster takes seconds
-    return _Look(now, series, outcomes, time.perf_counter() - start)
-
-
-async def _note_run(
-    context: StageContext,
-    outcomes: Sequence[CheckOutcome],
-    series: Sequence[MetricSeries],
-    started_at: datetime,
-    computing_seconds: float,
-) -> None:
-    seen = [outcome.seen for outcome in outcomes]
-    run = AgentRun(
-        agent="verification",
-        stage=context.stage,
-        started_at=started_at,
-        duration_ms=round(computing_seconds * 1000, 3),
-        inputs={
-            "metric series": len(series),
-            "metric points": sum(len(metric.values) for metric in series),
-            "checks": len(context.findings.registered),
-        },
-        confidence=sum(seen) / len(seen) if seen else None,
-    )
-    await context.note("agent.ran", "verification", run)
-
-
-async def wait_for_alerts_to_clear(
-    context: StageContext, expire: Callable[[], Awaitable[None]], new_alerts: NewAlertWatch
-) -> bool:
-    """Wait for all the incident's alerts to clear, and for the verdict on any alert that the fix may have caused.
-
-    Return False if any is still firing after `ALERTS_CLEAR_WITHIN`, or as soon as `new_alerts` has found harm.
-    """
-    clock = context.environment.clock
-    latest = await clock.now() + ALERTS_CLEAR_WITHIN
-    while True:
-        await expire()
+    async def wait_for_verdict(self, expire: Callable[[], Awaitable[None]]) -> FixVerdict:
+        """Return the verdict. That of a fix that has passed waits up to `ALERTS_CLEAR_WITHIN` for its alerts."""
+        clock, started_at = self._context.environment.clock, datetime.now(UTC)
         now = await clock.now()
-        if await new_alerts.find_harm(now):
+        if now - self._receipt.completed_at > MIN_INTERRUPTION:
+            self._last_good_at = dict.fromkeys(self._checks, now)
+        while (verdict := await self._look(now, expire)) is None:
+            # A forecast may need an hour of data, and its source may charge for each query.
+            pause = max(POLL, (now - self._receipt.completed_at) / 10) if self._checks[0].risk else POLL
+            await clock.advance_to(now + pause)
+            now = await clock.now()
+        await self._note_run(started_at)
+        return verdict
+
+    async def _look(self, now: datetime, expire: Callable[[], Awaitable[None]]) -> FixVerdict | None:
+        if now < self._receipt.completed_at - CLOCK_TOLERANCE:
+            return FixVerdict(result="unknown", reason="The fix could not be verified, because the clock was set back.")
+        await expire()
+        await self._judge_checks(now)
+        if harm := await self._new_alerts.find_harm(now):
+            self._outcomes[harm.check] = harm
+        verdict = decide_verdict(self._checks, self._outcomes, await self._list_alerts_to_end())
+        earlier_change, self._change = self._change, await find_outside_change(self._context, self._plan, self._receipt)
+        if self._change and self._is_overwritten(self._change, verdict):
+            # It must be seen twice, because AWS may answer with the old value for a few seconds after a change.
+            return await build_reverted_verdict(self._context, self._change, self._receipt) if earlier_change else None
+        if verdict is None or verdict.result != "passed" or self._context.incident.risk is not None:
+            return verdict
+        self._passed_at = self._passed_at or now
+        is_waiting = self._new_alerts.has_suspect or await self._context.firing()
+        return None if is_waiting and now - self._passed_at < ALERTS_CLEAR_WITHIN else verdict
+
+    async def _list_alerts_to_end(self) -> list[Alert]:
+        """Return the incident's alerts, without those that had ended before the fix began."""
+        alerts, began = await self._context.list_watched_alerts(), self._receipt.received_at
+        return [alert for alert in alerts if alert.status == "firing" or (alert.ends_at or began) >= began]
+
+    def _is_overwritten(self, change: OutsideChange, verdict: FixVerdict | None) -> bool:
+        """Return whether a change ends the verification. After one by an autoscaler, say, the fix can still pass."""
+        has_missed = verdict is not None and verdict.result != "passed"
+        return change.is_revert or (has_missed and not any(map(has_vanished, self._outcomes.values())))
+
+    async def _judge_checks(self, now: datetime) -> None:
+        context, first = self._context, self._checks[0]
+        self._series, clusters, gap = await read_check_data(context, self._checks, now)
+        of_risk = None
+        if first.risk:
+            of_risk = self._outcomes.get(first) or await judge_risk(context, first, self._receipt, now)
+        start = time.perf_counter()
+        facts = self._series, self._receipt.completed_at, now, gap, clusters, of_risk
+        judge = partial(verification.judge_checks, self._registered, *facts)
+        outcomes = await asyncio.to_thread(judge) if clusters else judge()  # a large cluster takes seconds
+        self._computing_seconds += time.perf_counter() - start
+        recorded = {(outcome.check, outcome.met, outcome.seen) for outcome in context.findings.check_outcomes}
+        for index, outcome in enumerate(outcomes):
+            if outcome is None or not self._counts(outcome):
+                continue
+            self._outcomes[outcome.check] = outcome
+            if outcome.met:
+                self._last_good_at[outcome.check] = now
+            if (outcome.check, outcome.met, outcome.seen) not in recorded:
+                await context.note("check.judged", "verification", outcome, name=f"{index}/{now.timestamp():.0f}")
+                await context.flush()
+
+    def _counts(self, outcome: CheckOutcome) -> bool:
+        """Return whether an outcome replaces what is known about its check.
+
+        A metric or a host that has passed can still fail, if the problem comes back and lasts. A guard cannot, and
+        neither can a workload, whose pods change for many reasons.
+        """
+        check, earlier = outcome.check, self._outcomes.get(outcome.check)
+        if earlier and earlier.seen and (check.guard or not outcome.seen or (check.workload and earlier.met)):
             return False
-        is_clear = not await context.firing()
-        is_in_time = latest - ALERTS_CLEAR_WITHIN - CLOCK_TOLERANCE <= now < latest
-        if (is_clear and not new_alerts.has_suspect) or not is_in_time:
-            return is_clear
-        await clock.advance_to(now + POLL)
+        if outcome.met or check not in self._last_good_at:
+            return True
+        return outcome.judged_at - self._last_good_at[check] >= SETTLING_TIME + timedelta(seconds=check.hold_seconds)
 
-
-def explain_still_open(alerts: Sequence[Alert]) -> str:
-    """Explain why an incident stays open although the checks of its fix have passed."""
-    if {each.is_declared for each in alerts if each.status == "firing"} == {True}:
-        return "The checks passed. A person declared this incident, so it stays open until somebody resolves it."
-    return "The checks passed, but alerts are still firing."
-
-
-async def _read(
-    context: StageContext, checks: Sequence[Check], window: Window
-) -> tuple[tuple[MetricSeries, ...], tuple[ClusterState, ...], str]:
-    """Return the series and clusters for the checks, and the reason if a source returned incomplete data."""
-    found: tuple[MetricSeries, ...] = ()
-    clusters: tuple[ClusterState, ...] = ()
-    gaps: list[Gap] = []
-    if not all(check.workload or check.units for check in checks):
-        found = await read_or(gaps, partial(context.environment.metrics.metrics, window), ())
-    for port in context.environment.clusters if any(check.workload for check in checks) else ():
-        clusters += await read_or(gaps, port.cluster, ())
-    found += await _host_states(context, checks, gaps)
-    for key in (check.alert for check in checks if check.alert):
-        alerts = await context.list_watched_alerts()
-        read = await reread_alert_signal(context.environment.rules, alerts, key, window, found)
-        # If the server no longer lists the rule, the signal comes from the alert's link, which must verify nothing.
-        found = (*found, *(each.series for each in read if each.is_trusted and each.series is not None))
-        gaps += read.gaps
-    context.gaps = tuple(dict.fromkeys((*context.gaps, *gaps)))
-    return found, clusters, "; ".join(f"{gap.reason}; {gap.remedy}" for gap in gaps)
-
-
-async def _host_states(context: StageContext, checks: Sequence[Check], gaps: list[Gap]) -> tuple[MetricSeries, ...]:
-    port = context.environment.host_services
-    if port is None:
-        return ()
-    read = [await read_or(gaps, partial(port.running, check), None) for check in checks if check.units]
-    return tuple(series for series in read if series is not None)
+    async def _note_run(self, started_at: datetime) -> None:
+        """Record the agent's run. Its confidence is the share of checks whose data could be read."""
+        seen = [outcome.seen for outcome in self._outcomes.values()]
+        run = AgentRun(
+            agent="verification",
+            stage=self._context.stage,
+            started_at=started_at,
+            duration_ms=round(self._computing_seconds * 1000, 3),
+            inputs={
+                "metric series": len(self._series),
+                "metric points": sum(len(metric.values) for metric in self._series),
+                "checks": len(self._context.findings.registered),
+            },
+            confidence=sum(seen) / len(seen) if seen else None,
+        )
+        await self._context.note("agent.ran", "verification", run)

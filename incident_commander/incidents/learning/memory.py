@@ -31,6 +31,7 @@ from incident_commander.core.diagnosis.stated_faults import build_stated_faults
 from incident_commander.core.event import INSTALLATION, EventKind, NewEvent
 from incident_commander.core.fixes.operator import WORLDS
 from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.fixes.verdict import find_verdict
 from incident_commander.core.llm.requests import Outcome
 from incident_commander.core.ports import MemoryPort
 from incident_commander.core.privacy.concealment import conceal_memory
@@ -299,9 +300,9 @@ def _lead_with_known_fault(diagnosis: Diagnosis | None) -> Hypothesis | None:
 def _proof(record: IncidentRecord) -> Proof:
     """Return `proven`, `refuted` or `open`, depending on whether the fix is known to have worked.
 
-    A failed check refutes the fix, unless the check's metric could not be read.
+    Only a measured failure refutes it.
     """
-    if any(outcome.seen and not outcome.met for outcome in record.newest_fix.check_outcomes):
+    if (verdict := find_verdict(record.newest_fix)) and verdict.result == "failed":
         return "refuted"
     return "proven" if record.incident.status == "resolved" else "open"
 

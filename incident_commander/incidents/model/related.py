@@ -13,7 +13,8 @@ from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.event import Event, NewEvent
 from incident_commander.core.fixes.approval_options import list_shown_options
 from incident_commander.core.fixes.manual import Order
-from incident_commander.core.fixes.plan import Action, Receipt
+from incident_commander.core.fixes.plan import Action, CheckOutcome, Receipt
+from incident_commander.core.fixes.verdict import read_event_verdict
 from incident_commander.core.incident import Incident
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database, Unit
@@ -161,11 +162,15 @@ def _describe_outcome(requested: Event, later: list[Event], check_count: int) ->
 
 def _describe_verification(later: list[Event], check_count: int) -> str:
     """Say in a clause how the checks of a fix have turned out, given the events that followed its start."""
-    passed_count = 0
+    outcomes = []
     for event in later:
-        if event.kind == "checks.registered":  # They belong to the next fix.
+        if event.kind == "action.requested" and "step" not in event.payload:  # The next fix begins.
             break
-        if event.kind == "check.judged" and not event.payload["met"]:
-            return "failed its verification"
-        passed_count += event.kind == "check.judged"
+        if verdict := read_event_verdict(event):
+            return "could not be verified" if verdict.result == "unknown" else f"{verdict.result} its verification"
+        if event.kind == "check.judged":
+            outcomes.append(CheckOutcome.model_validate(event.payload))
+    if any(outcome.seen and not outcome.met for outcome in outcomes):
+        return "failed its verification"
+    passed_count = sum(outcome.met for outcome in outcomes)
     return "passed its verification" if 0 < check_count <= passed_count else "has not been verified yet"

@@ -15,6 +15,7 @@ from incident_commander.core.ports import Environment, Environments
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.manual_changes import NotPossible, record_manual_change, require_open_real_incident
+from incident_commander.core.story.fix_run import find_plan
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.unseen_changes import find_unseen_warnings
 from incident_commander.fixes.actions.kind import get_action_kind
@@ -130,7 +131,7 @@ def runs_on_hosts(action: Action, environment: Environment) -> bool:
 
 
 def _proposed_plan(record: IncidentRecord, digest: Digest, environment: Environment) -> Plan:
-    plan = record.plan(digest)
+    plan = find_plan(record, digest)
     if plan is None or plan.action is None:
         raise NotPossible("this incident has no proposed action with this plan digest")
     if plan.steps:

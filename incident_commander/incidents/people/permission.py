@@ -23,6 +23,7 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit, UnknownIncident
 from incident_commander.core.store.drills import LATEST_DRILL
 from incident_commander.core.store.repositories.risks import read_open_risk
+from incident_commander.core.story.fix_run import find_plan
 from incident_commander.oncall.silences import list_silences
 
 RUNS_BURST, RUNS_SECONDS = 30, 10
@@ -157,7 +158,7 @@ async def _find_plan(unit: Unit, incident_id: str, digest: Digest) -> Plan | Non
     if drill is not None and drill.id == incident_id:
         return drill.plan
     incident = await _incident(unit, incident_id)
-    return IncidentRecord(incident, await unit.ledger.of_incident(incident.id)).plan(digest)
+    return find_plan(IncidentRecord(incident, await unit.ledger.of_incident(incident.id)), digest)
 
 
 async def _incident(unit: Unit, written: str) -> Incident:

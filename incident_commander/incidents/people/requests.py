@@ -66,6 +66,13 @@ class HintAsked(Value):
     withdraw: bool = False
 
 
+class UndoAsked(Value):
+    """The fix to undo, identified by the digest of its plan."""
+
+    plan: Line
+    reason: Reason
+
+
 class OrderAsked(Value):
     """The action to run: either a proposed plan, identified by its digest, or a catalogue action and its target.
 

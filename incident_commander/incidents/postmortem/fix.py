@@ -94,6 +94,7 @@ def _action_result(event: Event) -> str:
 def _checks(outcomes: Sequence[CheckOutcome]) -> str:
     if not outcomes:
         return ""
+    outcomes = list({outcome.check: outcome for outcome in outcomes}.values())  # A check can be judged again.
     passed = f" {sum(each.met for each in outcomes)} of {text.format_count(len(outcomes), 'check')} passed."
     failed = next((each for each in outcomes if not each.met), None)
     return f"{passed} {escape_markdown_sentence(update_stored_wording(failed.reason), 100)}" if failed else passed

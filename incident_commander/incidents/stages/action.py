@@ -1,22 +1,22 @@
-"""Runs a fix, verifies it, and rolls it back if it fails."""
+"""Runs a fix, verifies it, and undoes it after a measured failure or at a person's request."""
 
+from functools import partial
+
+from incident_commander.core.event import Event
 from incident_commander.core.fixes.ballot import Certificate
 from incident_commander.core.fixes.manual import Order
 from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.fixes.verdict import FixVerdict
 from incident_commander.core.story.approval import find_unused_approval
+from incident_commander.fixes.policy.unverified import clear_unverified
 
-from ..fixing.actions import roll_back_action, run_plan_action
+from ..fixing.actions import Acted, run_plan_action
 from ..fixing.approvals import find_earlier_approval
 from ..fixing.new_alerts import NewAlertWatch
 from ..fixing.outdated_approvals import explain_outdated_approval
-from ..fixing.setbacks import has_reported_setback, report_fix_setback
-from ..fixing.verification import (
-    explain_failed_checks,
-    explain_still_open,
-    register_checks,
-    wait_for_alerts_to_clear,
-    watch_checks,
-)
+from ..fixing.setbacks import report_fix_setback
+from ..fixing.undo import handle_failed_fix, keep_fix, read_last_run, undo_fix
+from ..fixing.verification import FixWatch, register_checks
 from ..model.blocked_fixes import refuse_without_executor
 from ..stage_context import Next, StageContext
 from .base import BaseStages, escalate_incident, get_decided_plan
@@ -27,8 +27,6 @@ class ActionStages(BaseStages):
 
     async def execute(self, context: StageContext) -> Next:
         """Register the checks, then run the action once, through the gate."""
-        if has_reported_setback(context, "failed"):
-            return "stop"
         plan, certificate = get_decided_plan(context)
         key = f"{context.incident.id}/{certificate.round}/{plan.digest[:16]}"
         # The configuration may have changed since the decision. A fix that has started is completed.
@@ -60,39 +58,74 @@ class ActionStages(BaseStages):
         if acted.disputed and context.environment.traits.followed_up:  # the next investigation asks for approval
             await context.note("investigation.requested", "response", {"reason": "The action now needs approval."})
             return "stop"
-        report = escalate_incident if acted.was_dry_run else _report_failure
-        return await report(context, acted.said)
+        return await self._stop_incomplete_fix(context, acted)
+
+    async def _stop_incomplete_fix(self, context: StageContext, acted: Acted) -> Next:
+        """Report a step that was not applied. The steps before it are undone, unless it may have worked after all."""
+        run = await read_last_run(context)
+        if run.has_unknown_step:
+            await keep_fix(context, "unverified", acted.said)
+        elif acted.was_dry_run and not run.applied_steps:
+            await escalate_incident(context, acted.said)
+        else:
+            await handle_failed_fix(context, self.gate, acted.said)
+        return "stop"
 
     async def verify(self, context: StageContext) -> Next:
-        """Watch the registered checks. If one fails, roll back; if all pass, wait for the alerts to clear."""
-        receipt = context.findings.receipt
-        if receipt is None:
-            raise LookupError(f"incident {context.incident.id!r} has no receipt to verify")
-        (plan, certificate), key = get_decided_plan(context), receipt.idempotency_key
-        new_alerts = NewAlertWatch(context, plan, receipt, self.is_sender_authenticated)
-        unproven = explain_failed_checks(await watch_checks(context, receipt, new_alerts))
-        is_clear = False
-        if not unproven and context.incident.risk is None:
-            is_clear = await wait_for_alerts_to_clear(context, self.expire, new_alerts)
-            unproven = explain_failed_checks([new_alerts.harm]) if new_alerts.harm else ""
-        if unproven:
-            # Before the rollback, which may take long: no other action of this class may run meanwhile.
-            lost = ""
-            if not isinstance(certificate, Order) and context.incident.risk is None:
-                lost = await self.trust.record_failure(
-                    context.incident, plan, (f"The action failed in {context.incident.id}. {unproven}")
-                )
-            undone = await roll_back_action(context, self.gate, plan, certificate, key, unproven)
-            told = " ".join(part for part in (unproven, undone, lost) if part)
-            await context.set_status("escalated", told)
-        elif context.incident.risk is not None:
-            await context.set_status("resolved", "The fix worked. The risk is gone, and no safety check failed.")
-        elif is_clear:
-            reason = "The fix worked. Its checks passed, and all alerts have cleared."
-            await context.set_status("resolved", reason, when_clear=True)
+        """Watch the registered checks, and act on the verdict. Only a measured failure undoes the fix."""
+        plan, proof = get_decided_plan(context)
+        context.results["verdict"] = verdict = await self._judge_fix(context, plan)
+        if verdict.result == "passed":
+            await _accept_fix(context, plan)
+        elif verdict.was_reverted:
+            await report_fix_setback(context, "reverted", verdict.reason)
+        elif verdict.result == "unknown":
+            await keep_fix(context, "unverified", verdict.reason)
         else:
-            await context.set_status("escalated", explain_still_open(await context.alerts()))
+            # Before the undo, which may take long: the same action must not run again meanwhile.
+            lost_trust = await self.trust.record_failure(
+                context.incident,
+                plan,
+                f"The action failed in {context.incident.id}. {verdict.reason}",
+                did_harm=verdict.did_harm,
+                is_by_agents=not isinstance(proof, Order) and context.incident.risk is None,
+            )
+            await handle_failed_fix(context, self.gate, verdict.reason, lost_trust)
         return "go_on"
+
+    async def _judge_fix(self, context: StageContext, plan: Plan) -> FixVerdict:
+        findings = context.findings
+        if (receipt := findings.receipt) is None:
+            raise LookupError(f"incident {context.incident.id!r} has no receipt to verify")
+        if undo := findings.latest("rollback.requested"):  # The data no longer shows the effect of the fix.
+            did_harm = any(found.check.guard and found.seen and not found.met for found in findings.check_outcomes)
+            return FixVerdict(result="failed", reason=str(undo.payload["reason"]), did_harm=did_harm)
+        new_alerts = NewAlertWatch(context, plan, receipt, self.is_sender_authenticated)
+        return await FixWatch(context, plan, receipt, new_alerts).wait_for_verdict(self.expire)
+
+    async def undo_on_request(self, context: StageContext, request: Event) -> Next:
+        """Undo the last fix because a person has asked for that. This takes the place of any stage before an action."""
+        await undo_fix(context, self.gate, str(request.payload["reason"]))
+        return "stop"
+
+
+async def _accept_fix(context: StageContext, plan: Plan) -> None:
+    """Resolve the incident of a fix that has passed, unless an alert still fires."""
+    if context.incident.traits.world == "live":
+        context.last_writes.append(partial(clear_unverified, services=plan.service_names))
+    alerts = await context.alerts()
+    firing = [alert for alert in alerts if alert.status == "firing"]
+    if context.incident.risk is not None:
+        await context.set_status("resolved", "The fix worked. The risk is gone, and no safety check failed.")
+    elif not firing:
+        has_expired = any(alert.status == "expired" for alert in alerts)
+        ending = "no alert is firing" if has_expired else "all alerts have cleared"
+        await context.set_status("resolved", f"The fix worked. Its checks passed, and {ending}.", when_clear=True)
+    elif all(alert.is_declared for alert in firing):
+        reason = "The checks passed. A person declared this incident, so it stays open until somebody resolves it."
+        await context.set_status("escalated", reason)
+    elif not await context.has_ended():
+        await report_fix_setback(context, "unverified", "The checks passed, but alerts are still firing.")
 
 
 async def _report_failure(context: StageContext, reason: str) -> Next:

@@ -261,11 +261,12 @@ def _argument(field: ArgumentField) -> ArgumentRow:
 
 
 def _cell(row: TrustRow) -> TrustCell:
+    reason = "" if row.reason == DEFAULT_LEVEL else text.format_clause_as_sentence(row.reason)
     return TrustCell(
         level=row.level,
         highest=row.highest,
         agreements=_progress(row),
-        reason="" if row.reason == DEFAULT_LEVEL else text.format_clause_as_sentence(row.reason),
+        reason=text.join_sentences(reason, *row.describe_services()),
     )
 
 

@@ -177,25 +177,43 @@ async def test_what_nothing_takes_back_stays_at_approve_after_any_number_of_agre
                 await ladder().put(unit, "restart", "live", "auto", "ana", "it always works")
 
 
-async def test_one_failure_demotes_at_once_even_for_a_plan_that_was_agreed_to(home: Home) -> None:
+async def levels(unit):
+    return [(await ladder().read_trust(unit, "scale_out", "live", [name])).level for name in ("shop", "blog")]
+
+
+@pytest.mark.parametrize(("did_harm", "elsewhere"), [(False, "auto"), (True, "approve")])
+async def test_a_failure_demotes_on_its_service_and_only_harm_costs_auto_elsewhere(home, did_harm, elsewhere):
     async with opened(home) as database:
         await agree(database, 1)
         async with database.write() as unit:
-            change = await ladder("approve").record_failure(
-                unit, incident(), Digest("plan-1"), "scale_out", "errors rose"
+            await ladder().put(unit, "scale_out", "live", "auto", "ana", "it works")
+            failure = unit, incident(), Digest("plan-1"), "scale_out", "errors rose", ["shop"]
+            change = await ladder().record_failure(*failure, did_harm=did_harm)
+            assert (change.before, change.after) == ("auto", elsewhere)
+            assert await levels(unit) == ["advise", elsewhere]
+            await ladder().put(unit, "scale_out", "live", "auto", "ana", "it was repaired")
+            assert await ladder().record_failure(*failure, did_harm=did_harm) == change
+            assert await levels(unit) == ["auto", "auto"]
+
+
+async def test_a_service_earns_its_level_back_and_a_lower_level_for_all_does_not_raise_it(home):
+    async with opened(home) as database, database.write() as unit:
+        await ladder().record_failure(unit, incident(), Digest("plan"), "scale_out", "errors rose", ["shop"])
+        await ladder().put(unit, "scale_out", "live", "approve", "ana", "to be careful")
+        assert await levels(unit) == ["advise", "approve"]
+        for number in range(5):
+            await ladder().record_success(
+                unit, incident(), f"p{number}", "scale_out", "reported", "ana", "ok", ["shop"]
             )
-            again = await ladder("approve").record_failure(
-                unit, incident(), Digest("plan-1"), "scale_out", "errors rose"
-            )
-        assert (change.cause, change.before, change.after) == ("demoted", "approve", "advise")
-        assert again == change
-        assert await level(database, ladder("approve")) == "advise"
+        assert await levels(unit) == ["approve", "approve"]
 
 
 async def test_the_two_worlds_are_counted_apart(home: Home) -> None:
     async with opened(home) as database:
         async with database.write() as unit:
-            await ladder().record_failure(unit, incident(practice=True), Digest("p"), "scale_out", "errors rose")
+            await ladder().record_failure(
+                unit, incident(practice=True), Digest("p"), "scale_out", "errors rose", did_harm=True
+            )
         assert await level(database, ladder()) == "auto"
 
 

@@ -85,9 +85,10 @@ def test_a_rate_may_lag_by_its_range_and_then_must_have_recovered() -> None:
     assert judged(ALERT, [0.4] * 80, 1200) is False
 
 
-def test_a_signal_that_disappears_passes_unless_the_source_cannot_be_read() -> None:
+def test_a_signal_that_disappears_does_not_pass_by_itself() -> None:
     assert judged(ALERT, [0.4], 60) is None
-    assert judged(ALERT, [0.4], 180) is True
+    assert judged(ALERT, [0.4], 180) is None
+    assert judged(ALERT, [0.4], 1200) is False
     assert judged(ALERT, [0.4], 1200, read_error="Prometheus is down") is False
 
 

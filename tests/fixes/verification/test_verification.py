@@ -60,11 +60,11 @@ def test_a_deadline_that_passes_is_unmet_with_the_last_value() -> None:
     assert "by 10:07:00" in outcome.reason
 
 
-def test_what_comes_after_the_deadline_does_not_count() -> None:
+def test_a_late_look_judges_the_present_state() -> None:
     values = [400.0] * 28 + [50.0] * 20
     outcome = judged(CHECK, [samples(values)], 700)
-    assert outcome is not None
-    assert not outcome.met
+    assert outcome.met
+    assert not judged(CHECK, [samples(values[::-1])], 700).met
 
 
 def test_samples_from_before_the_action_do_not_count() -> None:

@@ -61,6 +61,15 @@ async def test_what_is_as_before_already_is_taken_back_without_a_call(world: Wor
     assert "events:EnableRule" not in world.front.calls
 
 
+async def test_a_revert_is_told_from_another_change(world: World, executor_for: MakeExecutor) -> None:
+    executor = executor_for(parameter(world).resources)
+    await executor.execute(action("raise_pool", factor=2.0), KEY)
+    assert await executor.find_outside_change(KEY) is None
+    for value, is_revert in (("45", False), ("10", True)):
+        world.client("ssm").put_parameter(Name=f"/{world.name}/pool", Value=value, Type="String", Overwrite=True)
+        assert (await executor.find_outside_change(KEY)).is_revert == is_revert
+
+
 async def test_a_factor_is_taken_back_to_the_very_number_before(world: World, executor_for: MakeExecutor) -> None:
     prepared = parameter(world)
     executor, raised = executor_for(prepared.resources), action("raise_pool", factor=1.25)

@@ -296,3 +296,15 @@ async def test_the_resources_file_takes_precedence_and_the_rest_goes_to_the_clus
         assert await executor.received("k/undo") is None
         assert (await executor.execute(CATALOGUE.undo(CORDON), "k/undo")).applied
         await executor.close()
+
+
+async def test_a_reverted_rollback_is_noticed_with_its_author(team: Team) -> None:
+    team.deploy()
+    team.release(containers=[container("panic-4f2a91c")])
+    async with acting(team) as executor:
+        await executor.execute(CATALOGUE.action("rollback", "checkout", {"reference": "4f2a91c" + 33 * "0"}), "k")
+        assert await executor.find_outside_change("k") is None
+        image = f"*={IMAGE}:panic-4f2a91c"
+        team.plane.kubectl("-n", team.namespace, "set", "image", "deployment/checkout", image, "--field-manager=argocd")
+        change = await executor.find_outside_change("k")
+        assert (change.is_revert, change.by) == (True, "argocd")

@@ -21,8 +21,12 @@ ESCALATED = ["ben: CRITICAL, the fix failed, not acknowledged"]
 async def report(shop, setback="failed", round=1, incident=None):
     shop.clock.at += shop.now.resolution
     record = await load_record(shop.database, (incident or await shop.incident("Errors")).id)
-    context = StageContext(shop.database, SimpleNamespace(clock=shop.clock), record, "verify", shop.now, round)
-    await report_fix_setback(context, setback, REASON)
+    context = StageContext(
+        shop.database, SimpleNamespace(clock=shop.clock, stage_seconds={}), record, "verify", shop.now, round
+    )
+    if not record.stage_event("stage.finished", "verify", round):  # A stage that has finished is not run again.
+        await report_fix_setback(context, setback, REASON)
+        await context.finish("go_on")
     return await shop.settle()
 
 

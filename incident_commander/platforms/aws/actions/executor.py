@@ -17,7 +17,15 @@ from incident_commander.core.ports import ActionFailed, Clock, OutcomeUnknown
 from incident_commander.core.privacy.webhook_urls import hide_earlier_webhook_urls
 from incident_commander.core.store import Database
 from incident_commander.fixes.catalogue import Catalogue
-from incident_commander.fixes.journal import POLL, TRACE_WITHIN, UNDO, JournalExecutor, Prepared, RunningOperation
+from incident_commander.fixes.journal import (
+    POLL,
+    TRACE_WITHIN,
+    UNDO,
+    JournalExecutor,
+    OutsideChange,
+    Prepared,
+    RunningOperation,
+)
 
 from .operation import AwsOperation, Impossible, Task
 from .operations.systems import Automation
@@ -221,6 +229,12 @@ class AwsExecutor(JournalExecutor):
         return (
             AwsFixes().list_actions()[action.name].create_operation(action, AwsTarget(resource, aws, self._catalogue))
         )
+
+    async def _find_outside_change(self, execution: Execution) -> OutsideChange | None:
+        await self.listing.load()
+        if isinstance(self._find_changed(execution), RunbookWebhook | Automation):
+            return None  # These report on a run, which they may forget, and not on what it has set.
+        return await super()._find_outside_change(execution)
 
     def _task_of(self, execution: Execution) -> Task:
         """Return the operation for a started execution, using the resource that the execution recorded."""

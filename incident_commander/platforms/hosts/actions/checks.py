@@ -11,18 +11,19 @@ from incident_commander.core.telemetry import MetricSeries, Observations
 from incident_commander.diagnosis.anomalies.deviations import find_significant_deviations
 from incident_commander.fixes.actions.platform_action import FixContext
 from incident_commander.fixes.catalogue import ActionSpec
-from incident_commander.fixes.verification.alert_check import build_alert_check
 from incident_commander.fixes.verification.guards import MAX_GUARDS, build_error_guards
 from incident_commander.fixes.verification.recovery_checks import build_any_symptom_check, build_recovery_checks
-from incident_commander.fixes.verification.samples import compute_current_value, extend_period_for_samples
+from incident_commander.fixes.verification.samples import (
+    UP_OR_DOWN_METRICS,
+    compute_current_value,
+    extend_period_for_samples,
+)
 from incident_commander.fixes.verification.timing import HOLD_SECONDS
 
 MAX_START_SECONDS = 180.0
 """The time for a service to run and to answer probes. The action has already waited for its start command."""
 _MIN_RUNNING = 0.5
 """The threshold for a series that is 1 while a service runs, and 0 otherwise."""
-_UP_OR_DOWN_METRICS = frozenset(("probe_success_ratio", "probe_success", "instances"))
-"""The metrics of blackbox checks and of Prometheus's `up`. With several targets, they are not just 0 or 1."""
 
 
 def build_host_action_checks(
@@ -62,9 +63,7 @@ def build_host_goal_checks(
 
 
 def _symptom_checks(services: tuple[ServiceName, ...], spec: ActionSpec, telemetry: Observations) -> list[Check]:
-    """Return the check of the alert's own signal or, if there is none, those of the abnormal metrics."""
-    if of_alert := build_alert_check(services, spec, telemetry):
-        return [of_alert]
+    """Return the check of the alert's own signal, and those of the abnormal metrics."""
     now = telemetry.window.end
     deviations = [
         each for each in find_significant_deviations(telemetry) if compute_current_value(each.series, now) is not None
@@ -89,7 +88,7 @@ def _up_or_down_series(check: Check, telemetry: Observations) -> MetricSeries | 
     if check.alert:
         series = next(each.series for each in telemetry.alerts if each.key == check.alert)
         return series if series is not None and np.isin(series.values, (0, 1)).all() else None
-    if check.metric not in _UP_OR_DOWN_METRICS:
+    if check.metric not in UP_OR_DOWN_METRICS:
         return None
     own = (each for each in telemetry.metrics if (each.service, each.metric) == (check.service, check.metric))
     return next(own, None)

@@ -15,6 +15,7 @@ from incident_commander.fixes.catalogue import Catalogue
 from incident_commander.fixes.journal import (
     POLL,
     JournalExecutor,
+    OutsideChange,
     Prepared,
     Progress,
     RunningOperation,
@@ -28,6 +29,8 @@ from ..client.hosts_file import HostsFile
 from ..fixes import HostFixes
 from ..places import build_host_place, build_live_name, name_step_subject, predict_host_place
 from .operation import HostRollout, Statuses
+from .outside_changes import list_outside_changes
+from .states import HISTORY
 
 _PREFIX = "host "
 
@@ -124,6 +127,15 @@ class HostExecutor(JournalExecutor):
             f"To run it for real, add {action.name!r} to 'live' in IC_HOSTS_FILE"
         )
         return Prepared(_resource_of(action), task, start, {}, "" if is_live else dry_run)
+
+    async def _find_outside_change(self, execution: Execution) -> OutsideChange | None:
+        """Read the hosts' reports, because a probe's status of an action stays the same once the action is done."""
+        changes: list[OutsideChange] = []
+        for step, host in zip(execution.action.hosts, await self._task_of(execution).hosts(), strict=True):
+            age = await self._clock.now() - execution.begun_at
+            report = await host.probe.report(execution.begun_at - HISTORY)  # The host's clock may be behind.
+            changes += list_outside_changes(step, report, report.now - age)
+        return changes[-1] if changes else None
 
     def _task_of(self, execution: Execution) -> HostRollout:
         return self._create_rollout(execution.action)

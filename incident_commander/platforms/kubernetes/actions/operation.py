@@ -6,7 +6,7 @@ from abc import ABC, abstractmethod
 from dataclasses import dataclass
 from typing import Generic, TypeVar
 
-from pydantic import JsonValue
+from pydantic import Field, JsonValue
 
 from incident_commander.core.base import JsonObject, Value
 from incident_commander.core.fixes.plan import Action
@@ -60,6 +60,7 @@ class ObjectState(Value):
         said: A description of the value.
         marked: Whether the object has this action's annotation.
         progress: The controller's progress in applying the value.
+        writer: The field manager of the last change that was not ours, such as `argocd-controller`.
     """
 
     uid: str
@@ -67,6 +68,7 @@ class ObjectState(Value):
     said: str
     marked: bool = False
     progress: Progress | None = None
+    writer: str = Field(default="", exclude_if=lambda name: not name)
 
 
 class KubernetesOperation(ABC, Generic[T]):
@@ -134,7 +136,12 @@ class KubernetesOperation(ABC, Generic[T]):
         value, said = self.read(found)
         marked = found.metadata.annotations.get(MARK) == token
         state = ObjectState(
-            uid=found.metadata.uid, value=value, said=said, marked=marked, progress=await self.progress(found)
+            uid=found.metadata.uid,
+            value=value,
+            said=said,
+            marked=marked,
+            progress=await self.progress(found),
+            writer=_name_last_writer(found),
         )
         return state.model_dump(mode="json")
 
@@ -200,3 +207,14 @@ class KubernetesOperation(ABC, Generic[T]):
 
 def _build_patch_step(path: str, value: JsonValue) -> JsonObject:
     return {"op": "remove", "path": path} if value is None else {"op": "add", "path": path, "value": value}
+
+
+def _name_last_writer(found: Object) -> str:
+    """Return who has changed a workload's specification since our own change, or an empty string."""
+    entries = found.metadata.managed_fields if isinstance(found, Workload) else ()
+    if any(entry.subresource == "scale" and entry.time is None for entry in entries):
+        return ""  # Scaling has no time, so the order of the changes is unknown.
+    ours = [entry for entry in entries if entry.manager == FIELD_MANAGER]
+    others = [entry for entry in entries if entry.manager != FIELD_MANAGER and "f:spec" in entry.fields_v1]
+    last = max((*others, *ours), key=lambda entry: entry.time or found.created, default=None)
+    return last.manager if last and last in others else ""

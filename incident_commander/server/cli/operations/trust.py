@@ -46,6 +46,8 @@ def show(
     for row in rows:
         counted = "" if row.level == row.highest else f"{row.agreements}/{row.needed}"
         typer.echo(f"{row.world:9} {row.action:19} {row.level:8} {counted:5} {row.reason}")
+        for sentence in row.describe_services():
+            typer.echo(f"{'':10}{sentence}")
         for change in row.history if history else ():
             typer.echo(f"{'':10}{change.at:%Y-%m-%d %H:%M:%S} {_said(change)}")
 

@@ -14,6 +14,7 @@ from incident_commander.core.store import Database
 from incident_commander.core.store.manual_changes import NotPossible
 from incident_commander.incidents.people import edits, requests
 from incident_commander.incidents.people.hints import record_hint
+from incident_commander.incidents.people.undoing import request_undo
 from incident_commander.incidents.stage_context import load_record
 from incident_commander.oncall.silenced import check_legacy_silence
 from incident_commander.oncall.silences import (
@@ -89,6 +90,16 @@ def build_people_router(services: ApiServices) -> APIRouter:
     async def order(incident_id: IncidentKey, request: Request, operator: Acting) -> Order:
         asked = await read_as(requests.OrderAsked, request)
         return await services.operations.orders.give(IncidentId(incident_id), operator.name, asked)
+
+    @router.post(
+        f"{_INCIDENT}/undo",
+        status_code=202,
+        summary="Undo a fix that was left in place without having been verified",
+        openapi_extra=build_model_body_schema(requests.UndoAsked),
+    )
+    async def undo(incident_id: IncidentKey, request: Request, operator: Acting) -> Incident:
+        asked = await read_as(requests.UndoAsked, request)
+        return await request_undo(services.operations.orders, IncidentId(incident_id), operator.name, asked)
 
     @router.post("/api/risks/{risk_id}/fix", status_code=202, tags=["risks"], summary="Start the fix of a risk")
     async def fix(risk_id: str, operator: Acting) -> Incident:

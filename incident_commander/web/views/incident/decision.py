@@ -356,6 +356,9 @@ def _describe_rollback(fix: IncidentRecord) -> dict[str, str]:
     return {"rollback": str(newest.payload["reason"]), "rollback_state": said}
 
 
+_CHECK_STATES = {"met": "Passed", "unmet": "Failed", "pending": "Pending"}
+
+
 def check_rows(record: IncidentRecord) -> tuple[CheckRow, ...]:
     """Return the registered checks, with their results so far."""
     outcomes = {outcome.check.content_digest(): outcome for outcome in record.newest_fix.check_outcomes}
@@ -379,7 +382,7 @@ def _check(check: Check, outcome: CheckOutcome | None) -> CheckRow:
     return CheckRow(
         text=text.describe_check_condition(check),
         state=state,
-        state_text={"met": "Passed", "unmet": "Failed", "pending": "Pending"}[state],
+        state_text="Unknown" if outcome and not outcome.seen else _CHECK_STATES[state],
         observed=observed,
         reason=outcome.reason if outcome else "",
         guard=check.guard,

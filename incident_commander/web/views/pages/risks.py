@@ -37,7 +37,7 @@ REST_FACTOR = 20
 """The risks are read again only after the duration of the previous read, multiplied by this factor."""
 _DEFECT_DUE = timedelta(days=1)
 """A defect has no time of failure. It is listed as if it were due after this time."""
-_RESULTS = {"verifying": "Being verified", "verified": "Verified", "failed": "Did not work"}
+_RESULTS = {"verifying": "Being verified", "verified": "Verified", "failed": "Failed or not verified"}
 _STEPS = 120
 
 

@@ -189,3 +189,17 @@ async def test_the_check_of_a_restart_reads_whether_the_service_runs(site, tmp_p
     async with executor_in(tmp_path) as executor:
         assert (await executor.execute(plan.action, KEY)).applied
     assert (await states.running(check)).values[[0, -1]].tolist() == [0, 1]
+
+
+async def test_a_restored_file_that_somebody_changes_back_is_noticed(site, tmp_path):
+    host, _ = site
+    host.run("touch /run/go")
+    action = (await planned(host, "restore_file")).action
+    async with executor_in(tmp_path) as executor:
+        receipt = await executor.execute(action, KEY)
+        assert (receipt.ended, await executor.find_outside_change(KEY)) == ("applied", None)
+        # The probe takes a change within a second of its action for its own.
+        wait_until(lambda: datetime.now(UTC) > receipt.completed_at + timedelta(seconds=2))
+        host.write(APP_CONFIGURATION, BAD, 0o600)
+        host.sample()
+        assert (await executor.find_outside_change(KEY)).detail == f"{APP_CONFIGURATION} was changed again"

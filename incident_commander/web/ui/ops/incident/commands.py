@@ -30,6 +30,7 @@ from incident_commander.incidents.people.assignment import (
 from incident_commander.incidents.people.hints import record_hint
 from incident_commander.incidents.people.permission import parse_incident_reference
 from incident_commander.incidents.people.responders import ResponderAsked, add_responder
+from incident_commander.incidents.people.undoing import request_undo
 from incident_commander.oncall.decisions.entitlement import Entitlement
 from incident_commander.oncall.decisions.teams import Responder, Share, load_responder_share
 from incident_commander.oncall.silences import SilenceAsked, end_silence, set_silence
@@ -136,6 +137,9 @@ async def run_incident_command(
         case "order" | "plan":
             order = await operations.orders.give(key, by, _order(form))
             return Done(f"The action will run next: {text.describe_plan(order.plan)}.")
+        case "undo-fix":
+            await request_undo(operations.orders, key, by, requests.UndoAsked(plan=form["plan"], reason=form["reason"]))
+            return Done("The fix is being undone. The service is checked afterwards.")
         case "confirm-cause" | "correct-cause" | "withdraw-label" | "reset-weights":
             return await _teach(operations, key, by, form)
         case "merge" | "move":

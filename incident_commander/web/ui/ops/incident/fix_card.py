@@ -17,7 +17,7 @@ from .approvals import render_approval_options
 from .file_diffs import DiffsState, render_changed_files, render_diff_loader
 from .firing import render_alert_links
 from .manual_fix import render_manual_fix
-from .people import IS_OPEN
+from .people import IS_OPEN, IS_REAL
 
 _TONE_ICONS = {"working": "loader-circle", "attention": "circle-alert", "good": "circle-check", "bad": "circle-x"}
 _CHECK_ICONS = {"passed": "circle-check", "failed": "circle-x", "waiting": "circle-dashed", "skipped": "circle-minus"}
@@ -61,6 +61,7 @@ def _render_request() -> rx.Component:
         render_approval_options(),
         rx.cond(has_choice, rx.el.p(LiveState.fix.next_step, class_name="fix-choice")),
         _render_earlier_fixes(),
+        _render_last_fix_offer(),
     )
 
 
@@ -108,9 +109,20 @@ def _render_next_step() -> rx.Component:
         rx.cond(LiveState.overview.assignment != "", rx.el.p(LiveState.overview.assignment)),
         rx.el.p(rx.cond(fix.successor != "", successor, rx.el.span(fix.next_step))),
         rx.cond(IS_OPEN & fix.may_order, rx.el.div(run, class_name="buttons")),
+        _render_last_fix_offer(),
         rx.cond(fix.needs_person, render_alert_links(LiveState.overview.links)),
         id="next-step",
         data_needs_person=fix.needs_person,
+    )
+
+
+def _render_last_fix_offer() -> rx.Component:
+    last = LiveState.fix.last
+    undo = render_dialog_button("Undo the last fix", "undo-fix", "secondary", plan=last.plan, shown=last.undo)
+    again = render_dialog_button("Run the last fix again", "plan", "secondary", plan=last.plan, shown=last.again)
+    return rx.fragment(
+        rx.cond(IS_REAL & (last.undo != ""), rx.el.div(undo, class_name="buttons")),
+        rx.cond(IS_OPEN & (last.again != ""), rx.el.div(again, class_name="buttons")),
     )
 
 

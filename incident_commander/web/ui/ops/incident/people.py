@@ -252,6 +252,16 @@ def render_command_dialogs() -> rx.Component:
             ),
             render_dialog("order", "Run a fix", render_no_actions_message()),
         ),
+        render_command_dialog(
+            "undo-fix",
+            "Undo the last fix",
+            render_prefilled_field("plan"),
+            render_text_area("What will run", "shown", rows=3, read_only=True),
+            render_muted_text("This may bring the problem back. The people on call are paged with the result."),
+            render_reason_field(),
+            button="Undo the fix",
+            right="approve",
+        ),
         _postmortem(
             "postmortem", "internal", "Save the postmortem", "Markdown (leave it empty to restore the generated text)"
         ),

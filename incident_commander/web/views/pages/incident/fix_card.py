@@ -6,8 +6,8 @@ from incident_commander.core.base import Digest, Value
 from incident_commander.core.fixes.ballot import VOTERS
 from incident_commander.core.fixes.plan import Plan
 from incident_commander.core.record import IncidentRecord
-from incident_commander.core.story import FixState, Story, StoryCheck, StoryFix
-from incident_commander.core.story.fix_run import find_plan
+from incident_commander.core.story import IN_PROGRESS, FixState, Story, StoryCheck, StoryFix
+from incident_commander.core.story.fix_run import find_last_run, find_plan
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.model_texts import FIX_DECLINED, format_opinion_phrase
 from incident_commander.core.texts.proposal_texts import REVISED, describe_irreversibility
@@ -66,6 +66,14 @@ class FixOption(ApprovalRow):
     more_warnings: str
 
 
+class LastFixOffer(Value):
+    """What a person can do about the last fix that ran. `undo` and `again` are empty if they are not offered."""
+
+    plan: str = ""
+    undo: str = ""
+    again: str = ""
+
+
 class FixCard(Value):
     """The story's fix and next step, with what a person needs to fix the problem by hand.
 
@@ -87,6 +95,7 @@ class FixCard(Value):
     reason: str = ""
     remedy: Remedy = Remedy()
     may_order: bool = False
+    last: LastFixOffer = LastFixOffer()
     approved_by: Verbatim = ""
     approved_at: str = ""
     checks: tuple[StoryCheck, ...] = ()
@@ -117,6 +126,7 @@ def build_fix_card(data: IncidentData, story: Story) -> FixCard:
         reason=fix.reason,
         remedy=find_remedy(data, story),
         may_order=_may_order(record, fix),
+        last=_build_offer(record, fix),
         approved_by=fix.approved_by,
         approved_at=format_local_time(approved_at, "%H:%M") if approved_at else "",
         checks=_list_checks(fix),
@@ -180,8 +190,23 @@ def _list_steps(plan: Plan | None, description: str) -> tuple[FixStepRow, ...]:
 
 
 def _list_checks(fix: StoryFix) -> tuple[StoryCheck, ...]:
-    checks = tuple(check.updated({"condition": _CHECK_WORDS[check.state] + check.condition}) for check in fix.checks)
+    checks = tuple(map(_add_result, fix.checks))
     return (_FIRST_CHECKS[fix.state], *checks) if fix.state in _FIRST_CHECKS else checks
+
+
+def _add_result(check: StoryCheck) -> StoryCheck:
+    words = "Expected, but not required: " if check.is_optional else _CHECK_WORDS[check.state]
+    return check.updated({"condition": words + check.condition})
+
+
+def _build_offer(record: IncidentRecord, fix: StoryFix) -> LastFixOffer:
+    if fix.state in IN_PROGRESS or (run := find_last_run(record)) is None:
+        return LastFixOffer()
+    return LastFixOffer(
+        plan=run.plan.digest,
+        undo=text.describe_actions(run.undos) if run.may_be_undone else "",
+        again=text.describe_plan(run.plan) if run.may_run_again and record.incident.ended_at is None else "",
+    )
 
 
 def _may_order(record: IncidentRecord, fix: StoryFix) -> bool:

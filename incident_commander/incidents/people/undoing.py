@@ -1,0 +1,46 @@
+"""Accepts a person's request to undo a fix that was left in place. The next stage of the response carries it out."""
+
+from incident_commander.core.base import IncidentId, JsonObject
+from incident_commander.core.fixes.plan import ApprovalAnswer
+from incident_commander.core.incident import Incident
+from incident_commander.core.reason_codes import CodedReason
+from incident_commander.core.store.manual_changes import NotPossible, record_manual_change, require_real_incident
+from incident_commander.core.story.fix_run import find_last_run
+from incident_commander.core.texts.wording import add_full_stop, join_with_and
+from incident_commander.fixes.policy.kill_switch import describe_kill_switch_block, read_kill_switch
+
+from ..stage_context import read_incident_record
+from .orders import Orders
+from .requests import UndoAsked
+
+
+async def request_undo(orders: Orders, incident_id: IncidentId, by: str, asked: UndoAsked) -> Incident:
+    """Record the request, reopen the incident if it has ended, and withdraw any request for approval.
+
+    Raises:
+        UnknownIncident: There is no such incident.
+        NotPossible: The fix has no undo on offer, the person may not approve it, or nothing may run now.
+    """
+    now = orders.database.now()
+    async with orders.database.write(urgent=True) as unit:
+        incident = await require_real_incident(unit, incident_id)
+        record = await read_incident_record(unit, incident_id)
+        if record.is_acting(now):
+            raise NotPossible("another action is pending, running or being verified; wait for its result")
+        run = find_last_run(record)
+        if run is None or run.plan.digest != asked.plan or not run.may_be_undone:
+            raise NotPossible("only the incident's last fix can be undone, if it is still in place and is not verified")
+        if (decided := run.before.authorisation) and decided.approvers and by not in decided.approvers:
+            raise NotPossible(f"the policy lets only {join_with_and(decided.approvers)} decide about this fix")
+        if stopped := describe_kill_switch_block(await read_kill_switch(unit)):
+            raise NotPossible(f"{stopped}, so no fix can be undone")
+        reopened = incident.reopened(held_open=True)
+        await unit.incidents.update(reopened)
+        reason = add_full_stop(f"{by} asked to undo the fix: {asked.reason}")
+        change: JsonObject = {"from": incident.status, "to": "open", "reason": reason}
+        change |= CodedReason("undo_requested").fields()
+        await record_manual_change(unit, incident_id, "incident.status_changed", by, change)
+        await record_manual_change(unit, incident_id, "investigation.requested", "response", {"reason": reason})
+    if incident.status == "awaiting_approval":
+        await orders.answer(incident_id, ApprovalAnswer(answer="expired", by=by, reason=reason, answered_at=now))
+    return reopened
