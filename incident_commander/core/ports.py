@@ -22,7 +22,7 @@ from .event import Update
 from .extensions.choice import PluginChoice
 from .files.sections import SECTIONS, SectionName
 from .fixes.ballot import Voter
-from .fixes.plan import Action, ApprovalAnswer, Authorisation, Check, Plan, Receipt
+from .fixes.plan import Action, ApprovalAnswer, Authorisation, Check, Plan, Receipt, TouchedService
 from .fixes.policy import Circumstances, Notice
 from .fixes.runbooks import ServiceRunbook
 from .fixes.voter_faults import VoterFault
@@ -378,6 +378,9 @@ class Listing(Protocol):
 
     async def refresh(self) -> None:
         """Load the resources that any worker has discovered."""
+
+    def list_sharers(self, action: Action) -> list[TouchedService]:
+        """Return the other services for which the resource of an action is listed."""
 
     def would_miss(self, action: Action, fix: DefectFix) -> bool:
         """Return whether the action would change a different resource than the one that the fix is for."""

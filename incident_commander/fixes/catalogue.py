@@ -230,6 +230,8 @@ class Catalogue(Value):
         for key, spec in self.actions[name].arguments.items():
             if key not in given and not isinstance(spec, TextArgument) and spec.default is not None:
                 given[key] = spec.default
+        if "also_touches" in given:
+            raise OutOfBounds(f"the services that {name} touches cannot be chosen; leave out 'also_touches'")
         action = Action(name=name, target=target, arguments=given)
         self.check(action)
         return action

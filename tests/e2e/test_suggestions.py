@@ -165,11 +165,13 @@ def test_a_suggestion_is_followed_live_and_its_action_runs_as_a_persons_order(in
     server.act("PUT", "/api/kill-switch", stop).raise_for_status()
     dialog = press(page, "Restart orders")
     expect(dialog.get_by_label("Reason")).to_have_value("The model suggested an unknown fault in orders.")
-    press(page, "Run action")
+    press(page, "Review fix")
     expect(dialog.get_by_role("alert")).to_contain_text("kill switch")
     assert received == []
     server.act("PUT", "/api/kill-switch", stop | {"on": False}).raise_for_status()
-    press(page, "Run action")
+    press(page, "Review fix")
+    page.get_by_label("I have read what this fix will do").check()
+    press(page, "Run fix")
     expect(dialog).to_have_count(0)
     expect(suggested.get_by_role("button", name="Restart orders")).to_have_count(0)
     assert [each["service"] for each in wait_until(lambda: received, 120, "the restart")] == ["orders"]

@@ -87,6 +87,20 @@ def release_shop(host, code=SHOP):
     """)
 
 
+def share_release(host, code=SHOP):
+    """Release shop as `release_shop` does, while the service payments runs from the same link."""
+    section = POLICY.partition("[host]")[0].replace("shop", "payments")
+    host.run(f"echo '{section}' >>/etc/incident-commander/probe.ini")
+    restart = RESTART_SHOP.replace("shop.", "payments.").replace("/run/runs", "/run/payments-runs")
+    host.write("/usr/local/bin/restart-payments", restart, 0o755)
+    for number, content in ((1, SHOP), (2, code)):
+        host.write(f"/srv/shop/releases/{number}/shop.py", content)
+        host.write(f"/srv/shop/releases/{number}/payments.py", SHOP.replace("shop", "payments").replace("8080", "8081"))
+    for number in (1, 2):
+        host.run(f"ln -sfn releases/{number} /srv/shop/current; restart-shop; restart-payments; {PROBE} sample")
+    host.run("rm /run/runs /run/payments-runs")
+
+
 def file_request(host, operation, path=FILE, **fields):
     inodes = {file.path: file.inode for file in report_of(host).runaway_files}
     undo = {"is_undo": False} if operation == "move_file" else {}

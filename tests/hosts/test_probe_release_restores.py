@@ -4,10 +4,11 @@ import pytest
 
 from incident_commander.platforms.hosts.client.client import ProbeFailed
 
+from . import probe_requests
 from .container_host import RUN_OPTIONS, prepare_podman, start_docker
 from .private_host import PROBE, private_host, require_programs
 from .probe_requests import action, perform, report_of, service_in, start
-from .runaway_host import SHOP, release_shop, runaway_host
+from .runaway_host import POLICY, SHOP, release_shop, runaway_host, share_release
 from .systemd_host import systemd_host
 
 pytestmark = pytest.mark.usefixtures("external_programs")
@@ -33,6 +34,49 @@ def test_a_link_goes_back_and_forward_again_and_keeps_its_owner():
         report = report_of(host)
         assert [release.is_by_probe for release in report.releases] == [False, True, True]
         assert service_in(report, "shop").allows == ("restart",), "a server of version 0.5 knows no other name"
+
+
+def test_an_undo_returns_to_the_release_that_runs_and_fails_if_neither_does():
+    with runaway_host() as host:
+        release_shop(host, "raise SystemExit(1)")
+        (release,) = report_of(host).releases
+        assert perform(host, restoring(release)).state == "done"
+
+        assert perform(host, restoring(release, is_undo=True)).state == "reverted"
+        assert host.run(RUNNING_RELEASE) == "1\napp\n"
+        host.write("/srv/shop/releases/1/shop.py", "raise SystemExit(1)")
+        assert perform(host, restoring(release, is_undo=True)).state == "failed"
+
+
+def test_a_shared_release_touches_only_the_services_that_the_request_names():
+    with runaway_host() as host:
+        share_release(host)
+        (release,) = [release for release in report_of(host).releases if release.subject == "shop"]
+
+        with pytest.raises(ProbeFailed, match="would also affect payments"):
+            start(host, restoring(release) | {"others": {}})
+        assert perform(host, restoring(release) | {"others": {"payments": False}}).state == "done"
+        assert perform(host, restoring(release, is_undo=True)).state == "done"
+        assert not host.run("cat /run/payments-runs", check=False)
+        # A server of version 0.6 names nobody, and has told its approver that both are restarted.
+        assert "shop and payments were restarted" in perform(host, restoring(release)).detail
+
+
+def test_a_shared_file_needs_all_its_services_named_and_its_undo_fails_if_nothing_runs():
+    path = "/etc/shop/shop.conf"
+    policy = POLICY.replace("allow = restart,", f"files = {path}\nallow = restore_file,")
+    with runaway_host(f"{policy}[service payments]\nfiles = {path}\n") as host:
+        host.write(path, "workers = 2\n")
+        release_shop(host)
+        host.write(path, "workers = 3\n")
+        change = probe_requests.last_change(report_of(host), path)
+        request = probe_requests.restoring(change, service="shop")
+
+        with pytest.raises(ProbeFailed, match="would also affect payments"):
+            start(host, request | {"others": {}})
+        assert perform(host, request | {"others": {"payments": False}}).state == "done"
+        host.write("/srv/shop/current/shop.py", "raise SystemExit(1)")
+        assert perform(host, probe_requests.undoing(change) | {"service": "shop"}).state == "failed"
 
 
 def test_a_previous_release_that_does_not_start_is_taken_out_again():

@@ -2,7 +2,7 @@
 
 from typing import Literal, Self
 
-from pydantic import Field, model_validator
+from pydantic import Field, SerializerFunctionWrapHandler, TypeAdapter, model_serializer, model_validator
 
 from ..base import Digest, ServiceName, UtcDatetime, Value
 from ..diagnosis.findings import DefectFix, FaultKind
@@ -140,6 +140,37 @@ class HostStep(Value):
     file: FileVersions | None = Field(default=None, exclude_if=lambda file: file is None)
     runbook: str = Field(default="", exclude_if=lambda name: not name)
 
+    @property
+    def is_undo(self) -> bool:
+        """Whether the step reverses an earlier one. The undo of a runbook is an ordinary runbook."""
+        return any(part.is_undo for part in (self.subject, self.firewall, self.limit, self.file) if part)
+
+
+class TouchedService(Value):
+    """A service that an action changes too, because it shares something with the action's target.
+
+    Attributes:
+        shared: What the two share, such as a path or a resource.
+        is_restarted: Whether the action can restart it.
+        host, unit: For an action on hosts, its host and its name there.
+    """
+
+    service: ServiceName
+    shared: str
+    is_restarted: bool = False
+    host: str = ""
+    unit: str = ""
+
+    @property
+    def warning(self) -> str:
+        """The sentence that tells an approver about it."""
+        name = f"{self.unit} on {self.host}" if self.host else self.service
+        effect = "can also restart" if self.is_restarted else "also affects"
+        return f"This fix {effect} {name}, which uses {self.shared}."
+
+
+_TOUCHED_SERVICES = TypeAdapter(tuple[TouchedService, ...])
+
 
 class Action(Value):
     """An action from the catalogue, with its target service and arguments.
@@ -150,6 +181,8 @@ class Action(Value):
         listed_as: The former name of the target, if the resources file or a plugin lists its resource under that name.
         hosts: The steps of an action on Linux hosts, in the order in which they run. Empty for any other action.
         runbook: Set if the action runs a runbook that an admin has described.
+        also_touches: What the action changes besides its target. It is stored as JSON among the `arguments`, so that
+            a worker of version 0.6 can read the plan and page for it, but refuses to run it.
     """
 
     name: ActionName
@@ -158,6 +191,28 @@ class Action(Value):
     listed_as: ServiceName | None = Field(default=None, exclude_if=lambda name: name is None)
     hosts: tuple[HostStep, ...] = Field(default=(), exclude_if=lambda steps: not steps)
     runbook: RunbookTerms | None = Field(default=None, exclude_if=lambda terms: terms is None)
+    also_touches: tuple[TouchedService, ...] = Field(default=(), exclude=True)
+
+    @model_validator(mode="before")
+    @classmethod
+    def _read_touched_services(cls, stored: object) -> object:
+        match stored:
+            case {"arguments": {"also_touches": str(touched), **arguments}}:
+                return {**stored, "arguments": arguments, "also_touches": _TOUCHED_SERVICES.validate_json(touched)}
+        return stored
+
+    @model_serializer(mode="wrap")  # A return type would replace the class's schema in the API.
+    def _store_touched_services(self, serialise: SerializerFunctionWrapHandler):  # type: ignore[no-untyped-def]
+        stored = serialise(self)
+        if self.also_touches:
+            touched = _TOUCHED_SERVICES.dump_json(self.also_touches, exclude_defaults=True).decode()
+            stored["arguments"] = {**self.arguments, "also_touches": touched}
+        return stored
+
+    @property
+    def other_services(self) -> tuple[TouchedService, ...]:
+        """The entries of `also_touches` that are not further units of the target itself."""
+        return tuple(other for other in self.also_touches if other.service != self.target)
 
     @property
     def host_names(self) -> tuple[str, ...]:
@@ -336,8 +391,10 @@ class Plan(Value):
 
     @property
     def listed_targets(self) -> tuple[ServiceName, ...]:
-        """The services for each of which an approver needs the role."""
-        return tuple(dict.fromkeys(action.listed_target for action in self.actions))
+        """Every service that the plan touches, its targets first. An approver needs the role for each of them."""
+        targets = [action.listed_target for action in self.actions]
+        targets += (other.service for action in self.actions for other in action.other_services)
+        return tuple(dict.fromkeys(targets))
 
     @property
     def service_names(self) -> tuple[ServiceName, ...]:

@@ -94,10 +94,13 @@ class ActionStatus(ProbeAnswer):
 
     Attributes:
         state: `unknown` means that the host never started it, and `ready` answers a dry run. After `reverted`, the
-            host's files are as they were before. After `failed` and `interrupted`, they may not be.
+            host's files are as they were before. After `failed` and `interrupted`, they may not be. An undo has
+            `failed` if its service runs with neither version.
+        accepts_others: Whether a request can name the other services that it may touch, as from version 0.7.
         awaits_confirmation: Whether the running action has made its change, and reverts it unless it is confirmed.
     """
 
     state: Literal["unknown", "ready", "running", "done", "reverted", "failed", "interrupted"]
     awaits_confirmation: bool = Field(default=False, exclude_if=lambda awaits: not awaits)
+    accepts_others: bool = Field(default=False, exclude_if=lambda accepts: not accepts)
     detail: SecretFreeText = ""

@@ -119,6 +119,7 @@ class HostRelease(ProbeEvent):
         before, now: The versions, such as a link's target, a checksum, an image's ID or a package's version.
         previous_commit, commit: The Git commits of the code before and after, if they are known.
         id, restore: The probe's name for the release, and whether it can be undone. An older probe gives neither.
+        shared_with: The other services that use it. A probe of version 0.6 does not give them.
     """
 
     form: Literal["link", "code", "image", "package"]
@@ -129,6 +130,7 @@ class HostRelease(ProbeEvent):
     commit: Name = ""
     id: OptionalName = ""
     restore: Permit | None = Field(default=None, exclude_if=lambda permit: permit is None)
+    shared_with: tuple[Name, ...] = Field(default=(), max_length=MAX_ITEMS, exclude_if=lambda names: not names)
 
     def reference_on(self, host: str) -> str:
         """Return the `reference` of the Change that describes this release."""

@@ -54,6 +54,7 @@ class ConfiguredLimit(Reported):
         value, maximum: Its number, and how far the host would raise that.
         unit, unit_bytes: The suffix of the number and, for memory, the size of that unit.
         needs_restart: Whether a reload is impossible, or would not apply a new value.
+        shared_with: The other services that list its file. A probe of version 0.6 does not give them.
     """
 
     path: Name
@@ -64,6 +65,7 @@ class ConfiguredLimit(Reported):
     unit: Name = ""
     unit_bytes: Count = 0
     needs_restart: bool = False
+    shared_with: tuple[Name, ...] = Field(default=(), max_length=MAX_ITEMS, exclude_if=lambda names: not names)
 
 
 class HostService(Reported):

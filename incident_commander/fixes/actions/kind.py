@@ -138,6 +138,10 @@ class ActionKind(ActionClass):
         """Return why an action that waits for approval no longer fits its target, or an empty string if it does."""
         return ""
 
+    def find_unnamed_loss(self, ordered: Action, resolved: Action) -> dict[str, Argument]:
+        """If an order would destroy a file or a process that it does not name, return the arguments that name it."""
+        return {}
+
     def build_action(
         self, target: ServiceName, defect: Defect | None, cure: DefectFix | None, catalogue: Catalogue
     ) -> Action:

@@ -225,11 +225,12 @@ def explain_missing_approval(decided: Authorisation, approval: ApprovalAnswer | 
 def covers_plan(approval: ApprovalAnswer, plan: Plan) -> bool:
     """Return whether an approval is for this plan, or for its class of actions.
 
-    A plan for hosts needs its own approval, and so does an action that an admin had to turn on.
+    A plan for hosts needs its own approval, and so does an action that an admin had to turn on, or that
+    touches other services.
     """
     if approval.plan == plan.digest:
         return True
-    if plan.action is None or plan.steps or plan.action.runbook:
+    if plan.action is None or plan.steps or plan.action.runbook or plan.action.other_services:
         return False
     if find_action_class(plan.action.name, plan.action.hosts).has_fixed_steps:
         return False

@@ -48,7 +48,7 @@ def _without_hosts(plan: Plan, action: Action) -> Plan:
     """Return a plan without its hosts and their check, because AWS may replace the instances."""
     checks = tuple(check for check in plan.checks if not check.units)
     rationale = f"{action.name.capitalize()} {action.target}."
-    bare = action.updated({"hosts": ()})
+    bare = action.updated({"hosts": (), "also_touches": ()})
     return plan.updated({"action": bare, "checks": checks, "warnings": (), "rationale": rationale})
 
 

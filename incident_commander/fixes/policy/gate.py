@@ -365,7 +365,9 @@ def _check_bounds(catalogue: Catalogue, plan: Plan, action: Action, topology: To
     if catalogue[action.name].cure_only and (
         plan.cure is None
         or plan.action
-        != catalogue.build_restore_action(action.target, plan.cure).updated({"listed_as": action.listed_as})
+        != catalogue.build_restore_action(action.target, plan.cure).updated(
+            {"listed_as": action.listed_as, "also_touches": action.also_touches}
+        )
     ):
         raise OutOfBounds(f"{action.name} runs only with the values that the diagnosis found")
 

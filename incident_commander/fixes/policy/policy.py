@@ -1,13 +1,14 @@
 """Decides whether a plan may run on its target now, and who may approve it. Plans are refused by default."""
 
 from collections.abc import Iterable, Sequence
+from dataclasses import replace
 from datetime import datetime
 from typing import Self
 
 from pydantic import Field, model_validator
 
-from incident_commander.core.base import Value
-from incident_commander.core.fixes.plan import Action, ActionName, Authorisation, Plan
+from incident_commander.core.base import ServiceName, Value
+from incident_commander.core.fixes.plan import Action, ActionName, Authorisation, HostStep, Plan, TouchedService
 from incident_commander.core.fixes.policy import FIX_LEVEL_WORDS, FIX_LEVELS, Circumstances, FixLevel, FixPlace, Notice
 from incident_commander.core.incident import Incident
 from incident_commander.core.telemetry import Topology
@@ -32,6 +33,7 @@ class FilePolicy(Value):
 
     Change freezes are checked first. Then the strictest matching rule decides, so the order of the rules does not
     matter. If no rule matches, the plan is refused. Limits and maintenance windows may then make the decision stricter.
+    So may the rules for the other services that the plan touches.
 
     Attributes:
         approvers: The people who may approve a plan if no rule lists approvers. None means any operator.
@@ -105,6 +107,9 @@ class FilePolicy(Value):
             return _build_denial("limits", exceeded)
         window = _maintenance_window(incident, action, circumstances, notices)
         granted = self._granted(strictest, speaking, window)
+        for other in action.other_services:
+            rules = self._list_rules_for_touched(incident, action, other, circumstances)
+            granted = self._restrict_for_touched(granted, other, rules)
         if granted.decision == "allow" and (original := self._not_allowed_before(incident, action, circumstances)):
             reason = (
                 f"The rule {strictest.id!r} allows this action on {action.listed_target}, but only discovery says that "
@@ -112,6 +117,41 @@ class FilePolicy(Value):
             )
             granted = granted.updated({"decision": "needs_approval", "reason": reason})
         return granted.updated({"names_risks": any(rule.risks and speaks for rule, speaks in spoken)})
+
+    def _list_rules_for_touched(
+        self, incident: Incident, action: Action, other: TouchedService, circumstances: Circumstances
+    ) -> list[Rule]:
+        """Return the rules for the same action on a touched service, and those that deny a restart which it may get."""
+        steps = (HostStep(host=other.host, unit=other.unit),) if other.host else ()
+        same = Action(name=action.name, target=other.service, hosts=steps)
+        restart = same.updated({"name": "restart"})
+        asked = [(rule, same) for rule in self.rules]
+        asked += ((rule, restart) for rule in self.rules if rule.decision == "deny" and other.is_restarted)
+        spoken = ((rule, rule.speaks_of(incident, effect, circumstances)) for rule, effect in asked)
+        rules = [rule for rule, speaks in spoken if speaks or (speaks is None and rule.decision != "allow")]
+        places = (replace(place, service=other.unit or other.service) for place in circumstances.places)
+        levels = {self.find_level(place, action.name) for place in places}
+        return rules + [_build_table_rule(action.name, level) for level in levels if level]  # Off only asks a person.
+
+    def _restrict_for_touched(
+        self, granted: Authorisation, other: TouchedService, rules: Sequence[Rule]
+    ) -> Authorisation:
+        """Apply the rules of a touched service. It needs no permission, but without one a person must approve."""
+        if granted.decision == "deny":
+            return granted
+        if denying := next((rule for rule in rules if rule.decision == "deny"), None):
+            forbids = f"The rule {denying.id!r} in the policy {self.name!r} forbids that."
+            return _build_denial(denying.id, f"{other.warning} {forbids}")
+        lists = [set(names) for names in (granted.approvers, *(rule.approvers for rule in rules)) if names]
+        approvers = sorted(set.intersection(*lists)) if lists else []
+        if lists and not approvers:
+            return _build_denial(
+                granted.rule, f"{other.warning} The policy allows nobody to approve for both services."
+            )
+        if granted.decision == "allow" and {rule.decision for rule in rules} != {"allow"}:
+            reason = f"This fix also affects {other.service}, for which it is not automatic, so a person must approve."
+            granted = granted.updated({"decision": "needs_approval", "reason": reason})
+        return granted.updated({"approvers": tuple(approvers)})
 
     def _refuse_ungranted(
         self,
@@ -231,6 +271,7 @@ def _maintenance_window(
         action.listed_target,
         *find_related_target_names(incident, action, circumstances.topology or Topology()),
         *incident.all_names,
+        *(ServiceName(name) for other in action.other_services for name in (other.service, other.unit) if name),
     }
     return next((each for each in notices if each.kind == "maintenance" and any(map(each.concerns, names))), None)
 

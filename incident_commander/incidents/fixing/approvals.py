@@ -69,7 +69,7 @@ def apply_plan_edits(plan: Plan, answer: ApprovalAnswer, catalogue: Catalogue) -
     if get_action_kind(plan.action).has_fixed_steps:
         raise OutOfBounds("a fix for hosts cannot be changed; deny it, and order the action that you want")
     action = catalogue.action(plan.action.name, plan.action.target, {**plan.action.arguments, **answer.arguments})
-    action = action.updated({"listed_as": plan.action.listed_as})
+    action = action.updated({"listed_as": plan.action.listed_as, "also_touches": plan.action.also_touches})
     if action == plan.action:
         return plan
     return plan.model_copy(update={"action": action, "undo": catalogue.undo(action)})

@@ -85,6 +85,7 @@ class PendingApproval(Value):
         alternatives: The model's proposal, if it differs from the agents' plan. It is answered with its own `plan`.
         steps: Every step, if the fix has several. `action`, `target`, `listed_as` and `hosts` are then those of the
             first one, and the other fields describe the whole fix. It is `irreversible` if any step is.
+        also_touches: The services that the fix changes besides its targets. Roles are checked against them too.
     """
 
     incident_id: IncidentId
@@ -119,11 +120,13 @@ class PendingApproval(Value):
     objections: tuple[str, ...] = Field(default=(), exclude_if=lambda objections: not objections)
     alternatives: tuple["PendingApproval", ...] = Field(default=(), exclude_if=lambda others: not others)
     steps: tuple[ApprovalStep, ...] = Field(default=(), exclude_if=lambda steps: not steps)
+    also_touches: tuple[str, ...] = Field(default=(), exclude_if=lambda services: not services)
 
     @property
     def listed_targets(self) -> tuple[str, ...]:
         """The services for each of which an approver needs the role."""
-        return tuple(step.listed_as or step.target for step in self.steps) or (self.listed_as or self.target,)
+        targets = [step.listed_as or step.target for step in self.steps] or [self.listed_as or self.target]
+        return *targets, *self.also_touches
 
     @property
     def may_cover_class(self) -> bool:
@@ -203,6 +206,7 @@ def _describe_option(
         expires_at=option.request.expires_at,
         proposed_by="both" if _model_proposes(record, plan) else "agents",
         steps=tuple(map(_describe_step, plan.steps, plan.actions)),
+        also_touches=tuple(sorted({other.service for step in plan.actions for other in step.other_services})),
     )
     if option.proposal:
         return _as_proposal(asked, option.proposal, record)

@@ -176,7 +176,7 @@ class ModelInvestigations:
             chosen=chosen,
             authenticated=authenticated,
         )
-        fixes = apply_listed_resources(listed.value, case.incident, case.observations.topology, environment)
+        fixes = apply_listed_resources(listed.value, case.incident, case.observations, environment)
         fixes = await split_blocked_fixes(fixes, case, environment, self.catalogue, self.database)
         # An action may have been tried or denied while the model was investigating.
         return filter_runnable_fixes(fixes, await load_record(self.database, case.incident.id), environment)

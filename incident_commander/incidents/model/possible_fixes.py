@@ -8,8 +8,9 @@ from incident_commander.core.fixes.possible_fixes import PossibleFix, PossibleFi
 from incident_commander.core.incident import Incident
 from incident_commander.core.ports import Environment
 from incident_commander.core.record import IncidentRecord
-from incident_commander.core.telemetry import Topology
+from incident_commander.core.telemetry import Observations
 from incident_commander.fixes.actions.kind import get_action_kind
+from incident_commander.fixes.actions.touched_services import add_resource_sharers
 from incident_commander.fixes.journal import UNDO
 from incident_commander.fixes.policy.former_targets import retarget_plan_to_listing
 
@@ -18,12 +19,13 @@ MAX_CLOCK_DIFFERENCE = timedelta(seconds=5)
 
 
 def apply_listed_resources(
-    possible: PossibleFixes, incident: Incident, topology: Topology, environment: Environment
+    possible: PossibleFixes, incident: Incident, telemetry: Observations, environment: Environment
 ) -> PossibleFixes:
     """Return the fixes for the resources that their targets have, even if those are listed under a former name."""
 
     def retarget(fix: PossibleFix) -> PossibleFix:
-        plan = retarget_plan_to_listing(fix.plan, incident, topology, environment)
+        plan = retarget_plan_to_listing(fix.plan, incident, telemetry.topology, environment)
+        plan = add_resource_sharers(plan, environment.listing, telemetry)
         return fix.updated({"plan": plan, "action": plan.action or fix.action})
 
     return possible.updated({"fixes": tuple(map(retarget, possible.fixes))})

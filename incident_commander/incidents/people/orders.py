@@ -1,10 +1,12 @@
 """Accepts a person's order to run an action. The next investigation runs the action instead of holding a vote."""
 
 import asyncio
+import json
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
+from incident_commander.core.access.rights import Forbidden, Rights
 from incident_commander.core.base import Digest, IncidentId, ServiceName
 from incident_commander.core.files.sections import SYSTEM_SECTIONS
 from incident_commander.core.fixes.action_names import HOST_ACTIONS
@@ -23,7 +25,9 @@ from incident_commander.fixes.actions.platform_action import (
     FixContext,
 )
 from incident_commander.fixes.actions.platform_fixes import plan_order_on_platform
+from incident_commander.fixes.actions.touched_services import add_resource_sharers
 from incident_commander.fixes.agents.defect_fixes import list_defects_with_impact
+from incident_commander.fixes.agents.plan_warnings import add_plan_warnings
 from incident_commander.fixes.catalogue import Catalogue
 from incident_commander.fixes.policy.authority import explain_missing_approval
 from incident_commander.fixes.policy.former_targets import is_listed
@@ -36,6 +40,7 @@ from .requests import OrderAsked
 
 ORDER_LIFE = timedelta(minutes=10)
 """How long an order stays valid. After a longer delay, such as a slow restart, the situation may have changed."""
+OUTDATED_REVIEW = "Nothing was run, because this review is out of date. Select Cancel, and review the fix again."
 _UNVERIFIABLE = "the action was not run, because no metric or cluster state would show whether it helped"
 
 
@@ -53,14 +58,37 @@ class Orders:
     gate: Gate
     answer: Callable[[IncidentId, ApprovalAnswer], Awaitable[None]]
 
-    async def give(self, incident_id: IncidentId, by: str, asked: OrderAsked) -> Order:
-        """Order an action in a real incident. If the gate would refuse the action, the order is rejected immediately.
+    async def give(self, incident_id: IncidentId, by: str, asked: OrderAsked, rights: Rights | None = None) -> Order:
+        """Draft and sign an order in one step, for a caller who does not see the plan first.
+
+        Raises the errors of `draft`. NotPossible is also raised if the order would destroy something that it does not
+        name, or if the person has not read that a part of it cannot be shown.
+        """
+        order = await self.draft(incident_id, by, asked, rights)
+        (action,) = order.plan.actions
+        ordered = action.updated({"arguments": asked.arguments})
+        if asked.action and (naming := get_action_kind(action).find_unnamed_loss(ordered, action)):
+            raise NotPossible(
+                "Nothing was run, because the order does not name all that it would destroy. "
+                f"The fix would be: {text.describe_action(action)}. To run it, send the arguments {json.dumps(naming)}"
+            )
+        unseen = find_unseen_warnings(order.plan)
+        if asked.shown is not None and not all(warning in asked.shown for warning in unseen):
+            raise NotPossible(text.join_sentences("Nothing was run yet.", *unseen))
+        return await self.sign(order, rights)
+
+    async def draft(self, incident_id: IncidentId, by: str, asked: OrderAsked, rights: Rights | None = None) -> Order:
+        """Resolve a request into an unsigned order, whose plan names all that it will touch. Nothing is recorded.
+
+        Args:
+            rights: The person's rights, or None if they may approve fixes for all services.
 
         Raises:
             UnknownIncident: There is no such incident.
             OutOfBounds: The catalogue does not allow the arguments.
+            Forbidden: The person's role does not cover every service that the plan touches.
             NotPossible: The action is forbidden by the policy, the kill switch or the incident's state, or it cannot be
-                run or verified, or the person has not read that a part of it cannot be shown.
+                run or verified.
         """
         environment = await self.environments.environment(None)
         now = await environment.clock.now()
@@ -75,13 +103,21 @@ class Orders:
         order = Order(
             incident_id=incident_id, plan=plan, by=by, reason=asked.reason, given_at=now, expires_at=now + ORDER_LIFE
         )
-        if refused := explain_order_refusal(
-            await self.gate.decide(record.incident, plan, environment, ordered=True), order
-        ):
-            raise NotPossible(refused)
-        unseen = find_unseen_warnings(plan)
-        if asked.shown is not None and not all(warning in asked.shown for warning in unseen):
-            raise NotPossible(text.join_sentences("Nothing was run yet.", *unseen))
+        await self._require_permitted(order, record.incident, environment, rights)
+        return order
+
+    async def sign(self, order: Order, rights: Rights | None = None) -> Order:
+        """Sign and record a draft with exactly its plan, if that is still permitted. Raises the errors of `draft`."""
+        incident_id, by = order.incident_id, order.by
+        environment = await self.environments.environment(None)
+        now = await environment.clock.now()
+        async with self.database.read() as unit:
+            record = await require_idle_record(unit, incident_id, now)
+        has_acted = any(event.occurred_at > order.given_at for event in record.of_kind("action.received"))
+        if has_acted or now >= order.expires_at:
+            raise NotPossible(OUTDATED_REVIEW)
+        order = order.updated({"given_at": now, "expires_at": now + ORDER_LIFE})
+        await self._require_permitted(order, record.incident, environment, rights)
         async with self.database.write() as unit:
             record, order = await require_idle_record(unit, incident_id, now), unit.ledger.sign_order(order)
             await record_manual_change(unit, incident_id, "order.given", by, order.model_dump(mode="json"))
@@ -89,6 +125,18 @@ class Orders:
             reason = f"{by} ordered an action instead"
             await self.answer(incident_id, ApprovalAnswer(answer="expired", by=by, reason=reason, answered_at=now))
         return order
+
+    async def _require_permitted(
+        self, order: Order, incident: Incident, environment: Environment, rights: Rights | None
+    ) -> None:
+        services = order.plan.listed_targets
+        if rights is not None and (missing := [name for name in services if not rights.has("approve", [name])]):
+            raise Forbidden(
+                f"this needs the role approver for {text.join_with_and(missing)}, which the fix also changes"
+            )
+        decided = await self.gate.decide(incident, order.plan, environment, ordered=True)
+        if refused := explain_order_refusal(decided, order):
+            raise NotPossible(refused)
 
     async def _plan(self, incident: Incident, action: Action, rationale: str, environment: Environment) -> Plan:
         may_run_on_hosts = runs_on_hosts(action, environment)
@@ -105,7 +153,7 @@ class Orders:
         if is_planned_by_platform and (plan := await asyncio.to_thread(plan_order_on_platform, action, context)):
             if not plan.checks:
                 raise NotPossible(_UNVERIFIABLE)
-            return plan.updated({"rationale": rationale})
+            return add_resource_sharers(plan.updated({"rationale": rationale}), environment.listing, seen)
         _require_offered(action, environment)
         spec = self.catalogue[action.name]
         defects = await asyncio.to_thread(list_defects_with_impact, seen)
@@ -113,9 +161,10 @@ class Orders:
         if not checks:
             raise NotPossible(_UNVERIFIABLE)
         undo = self.catalogue.undo(action)
-        return Plan(
+        plan = Plan(
             action=action, addresses=None, undo=undo, reversible=spec.reversible, checks=checks, rationale=rationale
         )
+        return add_resource_sharers(add_plan_warnings(plan, seen), environment.listing, seen)
 
 
 def may_be_ordered(action: Action, environment: Environment) -> bool:

@@ -10,6 +10,7 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts.diagnosis_texts import ONLY_A_TEST
 from incident_commander.core.texts.titles import NO_CAUSE_FOUND, format_hypothesis_title
 from incident_commander.fixes.actions.kind import get_action_kind
+from incident_commander.fixes.actions.touched_services import add_resource_sharers
 from incident_commander.fixes.agents import detection, diagnosis, prediction, resolution
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.defect_fixes import needs_same_fix
@@ -124,6 +125,7 @@ class AnalysisStages(BaseStages):
         proposed = done.plans if done else (resolution.build_escalation_plan(),)
         seen, environment = case.observations, context.environment
         listed = tuple(retarget_plan_to_listing(each, case.incident, seen.topology, environment) for each in proposed)
+        listed = tuple(add_resource_sharers(plan, environment.listing, seen) for plan in listed)
         plans = select_supported_plans(listed, seen, environment)
         await context.note("plans.proposed", "resolution", {"plans": list(plans)})
         evidence = context.findings.detection_evidence

@@ -1,5 +1,6 @@
 """One approval takes a probe's alert through the real stages to a verified fix on a host."""
 
+import json
 import logging
 import re
 from contextlib import closing
@@ -10,11 +11,12 @@ from unittest.mock import AsyncMock
 import pytest
 
 from incident_commander.core.access import Operator
-from incident_commander.core.access.rights import Rights
+from incident_commander.core.access.rights import Forbidden, Rights
 from incident_commander.core.configuration.stored import SavedSections, write_sections
 from incident_commander.core.reason_codes import CodedReason
 from incident_commander.core.store.manual_changes import NotPossible, record_manual_change
 from incident_commander.core.telemetry import Snapshot
+from incident_commander.fixes.journal import UNDO
 from incident_commander.incidents import stages
 from incident_commander.incidents.collecting.file_diffs import read_file_diffs
 from incident_commander.incidents.collecting.snapshots import load_snapshot
@@ -36,11 +38,12 @@ from incident_commander.web.views.operator import approval_row, build_approval_r
 from tests.core.store.databases import incident, opened
 from tests.fixes.agents.cases import case_of
 from tests.fixes.consensus.ballot_box import INCIDENT, NOW
-from tests.fixes.sites import approval
+from tests.fixes.policy.test_touched_services import rule, shared_file
+from tests.fixes.sites import approval, says
 from tests.oncall.outage import write_body
 from tests.platforms.hosts.actions.scripted_probe import ScriptedFleet, ScriptedProbe
 from tests.platforms.hosts.actions.test_plans import BEGAN, DIFF, EDIT, PATH, host, observed, probe_signal
-from tests.platforms.hosts.actions.test_runaway_plans import full_disk
+from tests.platforms.hosts.actions.test_runaway_plans import LOG, full_disk, runaway, with_report
 from tests.platforms.hosts.actions.test_runbooks import OWN, leaking, locked
 from tests.web.setup.allowing import allowing, script_hosts, write_hosts
 
@@ -346,3 +349,57 @@ async def test_one_approval_stops_the_writer_of_a_full_disk_and_moves_its_file(w
     assert (record.incident.status, len(record.of_kind("approval.requested"))) == ("resolved", 1)
     reasons = [outcome.reason for outcome in record.check_outcomes]
     assert "The condition that the disk / on app-1 has room stayed true for 1 min." in reasons
+
+
+def open_order_desk(scripted, monkeypatch, seen):
+    monkeypatch.setattr(orders, "collect_telemetry", AsyncMock(return_value=(seen, None)))
+    return orders.Orders(scripted.database, scripted, CATALOGUE, scripted._stages().gate, AsyncMock())
+
+
+async def test_an_approval_and_an_order_need_the_role_for_every_touched_service(waiting, monkeypatch):
+    scripted, record = await waiting(shared_file().hosts[0])
+    assert build_pending_approval(record, CATALOGUE, {}).listed_targets == ("app", "payments")
+    desk, asked = (
+        open_order_desk(scripted, monkeypatch, shared_file()),
+        OrderAsked(action="restore_file", target="app", reason="Try it."),
+    )
+    own = frozenset({("approve", "app")})
+    with pytest.raises(Forbidden, match="approver for payments"):
+        await desk.give(INCIDENT, "Ada", asked, Rights(own))
+    await desk.give(INCIDENT, "Ada", asked, Rights(own | {("approve", "payments")}))
+    await scripted.through("deliberate", "authorise", "execute")
+    (request,) = scripted.probe.ran.values()
+    assert "others" not in request, "this probe has not said that it accepts the field"
+
+
+async def test_a_rule_for_a_touched_service_blocks_the_fix_but_not_its_undo(waiting):
+    scripted, record = await waiting(shared_file().hosts[0])
+    await scripted.approve(record.chosen)
+    record, gate = await scripted.through("execute"), scripted._stages().gate
+    policy = says("allow").updated({"rules": (*says("allow").rules, rule("deny", "restore_file"))})
+    site = replace(await scripted.environment(None), policy=policy)
+    assert (await gate.decide(record.incident, record.chosen, site)).rule == "other"
+    key = record.of_kind("action.received")[0].payload["idempotency_key"] + UNDO
+    assert (await gate.undo(record.chosen, record.certificate, record.incident, site, key)).applied
+
+
+async def test_an_order_destroys_only_what_it_names(waiting, monkeypatch):
+    scripted, _ = await waiting(host())
+    twins = [runaway("cpu", 1), runaway("cpu", 1, id="4712:1", pid=4712)]
+    busy = observed(with_report(host(state="running"), runaway_processes=twins))
+    monkeypatch.setattr(orders.Orders, "sign", AsyncMock(side_effect=lambda order, rights: order))
+    for seen, action, target, vague, exact in [
+        (full_disk(), "truncate_file", "app-1", {}, {"path": LOG}),
+        (full_disk(), "stop_process", "app-1", {}, {"pid": "4711"}),
+        (busy, "stop_process", "app-1", {"pid": "4712"}, {"pid": "4711,4712"}),
+        (observed(locked(41)), "runbook", "app", {}, {"name": "end-blocking-session", "parameters": "session=41@9"}),
+    ]:
+        desk = open_order_desk(scripted, monkeypatch, seen)
+        asked = OrderAsked(action=action, target=target, arguments=vague, reason="Try it.")
+        with pytest.raises(NotPossible, match=re.escape(json.dumps(exact))):
+            await desk.give(INCIDENT, "Ada", asked)
+        assert (await desk.give(INCIDENT, "Ada", asked.updated({"arguments": exact}))).plan.action.name == action
+
+    moving = OrderAsked(action="move_file", target="app-1", reason="It can be moved back.")
+    moved = await open_order_desk(scripted, monkeypatch, full_disk()).give(INCIDENT, "Ada", moving)
+    assert moved.plan.action.arguments == {"path": LOG}

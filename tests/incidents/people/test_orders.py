@@ -101,7 +101,7 @@ async def test_an_action_of_the_catalogue_needs_its_bounds_and_a_metric_that_wou
 
 async def test_policy_and_its_approvers_apply(at):
     allowing = await at.environment(None)
-    at.environment = AsyncMock(side_effect=[replace(allowing, policy=says("deny")), allowing])
+    at.environment = AsyncMock(side_effect=[replace(allowing, policy=says("deny")), allowing, allowing])
     with pytest.raises(NotPossible, match="not allowed"):
         await give(at)
     only_grace = Authorisation(decision="needs_approval", rule="r", reason="", approvers=("Grace",))
@@ -155,3 +155,14 @@ async def test_the_agents_do_not_act_on_silenced_alerts(at, monkeypatch):
         (),
         "The alerts are silenced, so the agents take no action.",
     )
+
+
+async def test_a_reviewed_draft_is_signed_as_it_is_unless_it_is_too_old(at):
+    desk = Orders(at.database, at, CATALOGUE, at._stages().gate, AsyncMock())
+    old = await desk.draft(INCIDENT, "Ada", ASKED)
+    await at.clock.advance_to(at.clock.at + ORDER_LIFE)
+    with pytest.raises(NotPossible, match="review is out of date"):
+        await desk.sign(old)
+    draft = await desk.draft(INCIDENT, "Ada", ASKED)
+    assert not (await at.record()).of_kind("order.given")
+    assert (await desk.sign(draft)).plan.digest == draft.plan.digest

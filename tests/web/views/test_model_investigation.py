@@ -1,8 +1,7 @@
 """What each reader is shown of a model's investigation."""
 
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 from decimal import Decimal
-from types import SimpleNamespace
 
 import pytest
 
@@ -23,9 +22,9 @@ from incident_commander.core.provenance import Provenance
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.incidents.postmortem import write_postmortem
-from incident_commander.oncall.routes.routing import Routing
 from incident_commander.web.api.mcp.answers import build_incident_explanation
-from incident_commander.web.ui.ops.incident.commands import run_incident_command
+from incident_commander.web.ui.operator import read_form_answers
+from incident_commander.web.ui.ops.incident.commands import read_order_form
 from incident_commander.web.views.dashboard.cards import build_agent_cards
 from incident_commander.web.views.incident.timeline import build_timeline_rows
 from incident_commander.web.views.limited import redact_record
@@ -257,19 +256,10 @@ async def test_limited_roles_and_visitors_see_nothing_that_the_model_read_of_oth
             assert ("no such shard" in seen, "v42" in seen) == (bool(within), bool(within))
 
 
-async def test_an_offer_is_ordered_with_its_arguments():
-    class Orders:
-        async def give(self, incident, by, asked):
-            self.given = Action(name=asked.action, target=asked.target, arguments=asked.arguments)
-            now = datetime.now(UTC)
-            return Order(incident_id=incident, plan=story.RAISE_POOL, by=by, reason="", given_at=now, expires_at=now)
-
-    class Operations:
-        database, orders, notifications = None, Orders(), SimpleNamespace(routing=Routing(()))
-
+def test_an_offer_is_ordered_with_its_arguments():
     (offer,) = build_suggestions_view(record(*investigation(CAUSE)), NOW).rows[0].offers
-    await run_incident_command(Operations, "Ada", {"do": "order", "incident": story.ID, **dict(offer)})
-    assert Operations.orders.given == ROLLBACK
+    asked = read_order_form(read_form_answers(dict(offer)))
+    assert Action(name=asked.action, target=asked.target, arguments=asked.arguments) == ROLLBACK
 
 
 def test_a_recording_without_an_investigation_says_why():

@@ -22,7 +22,7 @@ from incident_commander.core.diagnosis.findings import DefectFix
 from incident_commander.core.files.file_copy import FileSource
 from incident_commander.core.files.toml import TomlFile
 from incident_commander.core.fixes.live_actions import LiveOnlyFor, explain_missing_live
-from incident_commander.core.fixes.plan import Action, ActionName
+from incident_commander.core.fixes.plan import Action, ActionName, TouchedService
 from incident_commander.core.fixes.policy import FixPlace
 from incident_commander.fixes.actions.kind import get_action_kind, get_named_kind
 from incident_commander.fixes.settings import AwsSetting, find_restorable_setting, list_changeable_settings
@@ -164,6 +164,19 @@ class ResourcesFile(Value):
 
     async def refresh(self) -> None:
         """Do nothing, because a file discovers nothing by itself."""
+
+    def list_sharers(self, action: Action) -> list[TouchedService]:
+        """See the Listing port. A webhook or an Automation document is only a means, so sharing it changes nothing."""
+        kind = get_action_kind(action)
+        own = (entry for entry in self.for_action(action) if not isinstance(entry, RunbookWebhook | Automation))
+        changed = {(entry.id, self.build_place(entry).system) for entry in own}
+        others = (entry for entry in self.resources if entry.service not in (action.target, action.listed_target))
+        is_restarted = kind.replaces_instances or kind.undoes_release
+        return [
+            TouchedService(service=entry.service, shared=entry.id, is_restarted=is_restarted)
+            for entry in others
+            if (entry.id, self.build_place(entry).system) in changed
+        ]
 
     def would_miss(self, action: Action, cure: DefectFix) -> bool:
         if get_named_kind(cure.action).restarts_processes and not cure.resource.startswith("arn:"):

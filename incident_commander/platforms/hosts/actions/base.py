@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from incident_commander.core.base import JsonObject, ServiceName
 from incident_commander.core.diagnosis.findings import Defect, DefectFix, Hypothesis
-from incident_commander.core.fixes.plan import Action, Check, HostStep, Plan, is_same_fix
+from incident_commander.core.fixes.plan import Action, Check, HostStep, Plan, TouchedService, is_same_fix
 from incident_commander.core.hosts import PROBE_POLICY_FILE
 from incident_commander.core.telemetry import Observations
 from incident_commander.core.texts.wording import join_with_and
@@ -50,6 +50,8 @@ class HostAction(PlatformAction[Fix, "Fleet"]):
     signal = "host"
     is_allowed_by_target = True
     has_fixed_steps = True
+    can_restart_unit = False
+    """Whether the probe may restart the unit of a step, and with it the services that the unit stands for."""
     _assumes_allowed = False
 
     @abstractmethod
@@ -152,9 +154,29 @@ class HostAction(PlatformAction[Fix, "Fleet"]):
 
     def plan_fix(self, fix: Fix, context: FixContext) -> Plan:
         """Return the plan for a candidate."""
+        from incident_commander.fixes.actions.touched_services import add_touched_services
+
         action = context.catalogue.action(self.name, fix.service, fix.arguments)
         action = action.updated({"hosts": self.build_steps(fix, context.telemetry)})
-        return self.build_plan(action, fix, context, f"{self.describe(action)}.", self.build_defect_fix(fix))
+        action = action.updated({"also_touches": self.list_touched(action, context.telemetry)})
+        plan = self.build_plan(action, fix, context, f"{self.describe(action)}.", self.build_defect_fix(fix))
+        return add_touched_services(plan, action.also_touches, context.telemetry)
+
+    def list_touched(self, action: Action, telemetry: Observations) -> tuple[TouchedService, ...]:
+        """Return each service that the steps change without naming it as their unit."""
+        units = {(unit.host.name, unit.reported.name): unit for unit in list_host_units(telemetry)}
+        own = {(step.host, step.unit): step for step in action.hosts}
+        touched = [other for key in own if key in units for other in self.list_sharers(own[key], units[key])]
+        restarted = [*own, *((other.host, other.unit) for other in touched if other.is_restarted)]
+        for unit in filter(None, map(units.get, restarted if self.can_restart_unit else ())):
+            members = unit.reported.members
+            touched += (unit.build_touched(member, unit.reported.name, is_restarted=True) for member in members)
+        distinct = {(other.host, other.unit): other for other in touched}
+        return tuple(distinct[key] for key in sorted(distinct) if key not in own)
+
+    def list_sharers(self, step: HostStep, unit: HostUnit) -> Iterable[TouchedService]:
+        """Return the services that use the file or the release which a step changes. They may include its own unit."""
+        return ()
 
     def build_steps(self, fix: Fix, telemetry: Observations) -> tuple[HostStep, ...]:
         """Return the steps of a fix, in the order in which they run."""

@@ -6,7 +6,7 @@ from itertools import islice
 import numpy as np
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.fixes.plan import Action, Check, HostGoal
+from incident_commander.core.fixes.plan import Action, Check, HostGoal, HostStep
 from incident_commander.core.telemetry import MetricSeries, Observations
 from incident_commander.diagnosis.anomalies.deviations import find_significant_deviations
 from incident_commander.fixes.actions.platform_action import FixContext
@@ -19,6 +19,8 @@ from incident_commander.fixes.verification.samples import (
     extend_period_for_samples,
 )
 from incident_commander.fixes.verification.timing import HOLD_SECONDS
+
+from .units import list_host_units
 
 MAX_START_SECONDS = 180.0
 """The time for a service to run and to answer probes. The action has already waited for its start command."""
@@ -49,7 +51,14 @@ def build_host_action_checks(
         hold_seconds=HOLD_SECONDS,
         units=tuple((step.host, step.unit) for step in action.hosts),
     )
-    return *of_symptom, keeps_running, *islice(_guards(services, telemetry), MAX_GUARDS)
+    # Another service that is already down may have a fault of its own, which must not undo this fix.
+    expected = [unit.step for unit in list_host_units(telemetry) if unit.is_running]
+    of_others = (
+        keeps_running.updated({"service": other.service, "units": ((other.host, other.unit),)})
+        for other in action.other_services
+        if other.is_restarted and HostStep(host=other.host, unit=other.unit) in expected
+    )
+    return *of_symptom, keeps_running, *of_others, *islice(_guards(services, telemetry), MAX_GUARDS)
 
 
 def build_host_goal_checks(

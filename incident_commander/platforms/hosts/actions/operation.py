@@ -128,6 +128,10 @@ class HostRollout:
             "dry_run": dry_run,
             **self._build_request(self._action, step),
         }
+        if status.accepts_others and not step.is_undo:  # The probe has its own record of what an undo reverses.
+            on_host = (other for other in self._action.also_touches if other.host == step.host)
+            of_steps = {other.unit: True for other in self._action.hosts if other.host == step.host and other != step}
+            request["others"] = {**of_steps, **{other.unit: other.is_restarted for other in on_host}}
         await _naming(host, host.probe.act(request))
 
 

@@ -63,7 +63,8 @@ class PermittedAction(HostAction[PermittedFix]):
         return [fix for fix in self.list_fixes(telemetry) if fix.service == service and not fix.refusal]
 
     def find_candidate(self, defect: Defect, cure: DefectFix, telemetry: Observations) -> PermittedFix | None:
-        for fix in self.list_fixes(telemetry):
+        # Services that share a release have the same cure, and the one with the defect is the target.
+        for fix in sorted(self.list_fixes(telemetry), key=lambda fix: fix.service != defect.service):
             if cure in fix.cures and not fix.refusal:
                 return replace(fix, sign=defect.what, since=defect.since, defect=defect)
         return None

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from incident_commander.core.base import JsonObject
 from incident_commander.core.diagnosis.findings import Defect
 from incident_commander.core.fixes.arguments import ArgumentSpec, TextArgument
-from incident_commander.core.fixes.plan import Action, Check, HostStep, StepSubject
+from incident_commander.core.fixes.plan import Action, Check, HostStep, StepSubject, TouchedService
 from incident_commander.core.hosts import MAX_NAME_CHARACTERS, Disk, HostReport, HostState, Permit, RunawayFile
 from incident_commander.core.telemetry import Observations, convert_epoch_to_utc
 from incident_commander.core.texts.wording import capitalise_first_letter, format_probability, format_quantity
@@ -16,6 +16,7 @@ from incident_commander.fixes.agents.preference import PLAUSIBLE, SHOWN, Rating
 
 from ..runaways import Runaway, build_file_cure, lacks_inodes, lacks_space, list_runaways
 from .permitted import PermittedAction, PermittedFix, list_host_components, list_reports
+from .units import list_host_units
 
 FILE_ARGUMENTS: dict[str, ArgumentSpec] = {
     "path": TextArgument(
@@ -78,6 +79,17 @@ class RunawayFileAction(PermittedAction):
             concerns=list_host_components(host) if is_filling(disk) else frozenset(),
             measured=defect,
         )
+
+    def list_touched(self, action: Action, telemetry: Observations) -> tuple[TouchedService, ...]:
+        """Return the services that write the file. A cron job or a person's command is no service."""
+        path, touched = str(action.arguments["path"]), []
+        for unit in list_host_units(telemetry):
+            writers = {process.service for process in unit.report.runaway_processes if process.subject == path}
+            if unit.reported.is_listed or unit.host.service_named(unit.reported.name):
+                writers.update(file.service for disk in unit.report.disks for file in disk.grown if file.path == path)
+            if unit.host.name in action.host_names and unit.reported.name in writers:
+                touched.append(unit.build_touched(unit.reported.name, path))
+        return tuple(touched)
 
     def describe_disruption(self, target: str, host_names: tuple[str, ...] = ()) -> str:
         return ""

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.fixes.plan import FileVersions, HostStep
+from incident_commander.core.fixes.plan import FileVersions, HostStep, TouchedService
 from incident_commander.core.fixes.restore_diffs import build_restore
 from incident_commander.core.hosts import FileChange, HostReport, HostService, HostState
 from incident_commander.core.privacy.secret_patterns import HIDDEN
@@ -31,6 +31,12 @@ class HostUnit:
     @property
     def step(self) -> HostStep:
         return HostStep(host=self.host.name, unit=self.reported.name)
+
+    def build_touched(self, name: str, shared: str, *, is_restarted: bool = False) -> TouchedService:
+        """Return the entry of a plan for another service on the same host."""
+        is_own_instance = name in self.reported.members and name.partition("@")[0] == self.reported.name
+        service = self.host.service_named(name) or (self.service if is_own_instance else ServiceName(name))
+        return TouchedService(service=service, shared=shared, is_restarted=is_restarted, host=self.host.name, unit=name)
 
     @property
     def is_running(self) -> bool:

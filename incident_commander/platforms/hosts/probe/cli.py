@@ -92,7 +92,7 @@ def answer_request(mode: str, line: str, policy_file: str) -> str:
         if request["operation"] == "confirm":
             return encode_answer(confirm_firewall_restore(policy, request["token"]))
         if request["operation"] == "status":
-            return encode_answer(read_action_status(policy, request["token"]))
+            return encode_answer({**read_action_status(policy, request["token"]), "accepts_others": True})
         return encode_answer(start_action(policy, request))
     except Refused as refusal:
         return encode_answer({"refused": str(refusal)})

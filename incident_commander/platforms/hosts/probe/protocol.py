@@ -43,6 +43,11 @@ def are_names(value: object) -> bool:
     return isinstance(value, list) and len(value) <= MAX_LOGS_PER_REQUEST and all(map(is_name, value))
 
 
+def are_other_services(value: object) -> bool:
+    """Test the optional field that maps each other service that an action may touch to whether it may be restarted."""
+    return value is None or (isinstance(value, dict) and all(map(is_name, value)) and all(map(is_flag, value.values())))
+
+
 def is_token(value: object) -> bool:
     return isinstance(value, str) and re.fullmatch(r"[0-9a-f-]{16,64}", value) is not None
 

@@ -13,7 +13,7 @@ from typing import Any
 from .action_records import list_recent_actions
 from .actions.firewall_changes import add_firewall_undo
 from .actions.restore import find_restore_obstacle
-from .actions.restore_release import identify_release, require_switchable
+from .actions.restore_release import identify_release, list_release_sharers, require_switchable
 from .capacity.listing import MAX_LIMITS_PER_SERVICE, list_reported_limits
 from .collectors.disks import MAX_DISKS
 from .collectors.files import find_file_services
@@ -185,7 +185,8 @@ def _reported_release(policy: Policy, state: Json, release: Json, actions: Seque
     release_id = identify_release(release)
     # An action has not made the release that it undoes, however soon after it the action began.
     others = [action for action in actions if action["request"].get("release") != release_id]
-    return {**_with_restorer(release, others), "id": release_id, "restore": permit}
+    sharers = list_release_sharers(state, release)
+    return {**_with_restorer(release, others), "id": release_id, "restore": permit, "shared_with": sharers}
 
 
 def _with_restorer(event: Json, actions: Sequence[Json]) -> Json:

@@ -89,7 +89,7 @@ def build_people_router(services: ApiServices) -> APIRouter:
     )
     async def order(incident_id: IncidentKey, request: Request, operator: Acting) -> Order:
         asked = await read_as(requests.OrderAsked, request)
-        return await services.operations.orders.give(IncidentId(incident_id), operator.name, asked)
+        return await services.operations.orders.give(IncidentId(incident_id), operator.name, asked, operator.rights)
 
     @router.post(
         f"{_INCIDENT}/undo",

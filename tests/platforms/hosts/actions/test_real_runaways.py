@@ -135,8 +135,8 @@ async def test_the_checks_restore_a_release_that_does_not_start(host, tmp_path):
     )
     await run_and_verify(host, plan, tmp_path)
     async with executor_of(OneHost(host), tmp_path) as executor:
-        assert (await executor.execute(plan.undo, "undo")).ended == "applied"
-    assert host.run("readlink /srv/shop/current") == "releases/2\n"
+        assert (await executor.execute(plan.undo, "undo")).ended == "refused"
+    assert host.run("readlink /srv/shop/current") == "releases/1\n"
 
 
 async def test_the_checks_stop_a_process_that_holds_the_port_of_a_service(host, tmp_path):

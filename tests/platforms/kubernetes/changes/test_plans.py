@@ -233,3 +233,15 @@ def test_a_field_is_not_offered_beside_the_action_that_raises_it() -> None:
 
     assert list_paths(possible).isdisjoint(repeated)
     assert list_paths(possible.only(lambda fix: fix.action.name == "change_object")) >= repeated
+
+
+def test_a_change_of_a_service_touches_the_other_workloads_behind_it() -> None:
+    shop = Shop()
+    shop.get("Service", "cart")["spec"]["selector"] = {"app": "nothing"}
+    alone = offers(allowed(shop))["spec.selector"].plan
+    shop.get("Service", "cart")["spec"]["selector"] = {"tier": "web"}
+    for name in ("cart", "store"):
+        for labelled in (shop.get("Deployment", name)["spec"]["template"], shop.get("Pod", name)):
+            labelled["metadata"]["labels"] = labelled["metadata"]["labels"] | {"tier": "web"}
+    shared = KubernetesFixes().plan_order(alone.action, FixContext(allowed(shop).observations, CATALOGUE, ()))
+    assert (alone.listed_targets, shared.listed_targets) == (("cart",), ("cart", "store"))

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from incident_commander.core.aws.account import AccountSnapshot
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import DefectFix
-from incident_commander.core.fixes.plan import Action
+from incident_commander.core.fixes.plan import Action, TouchedService
 from incident_commander.core.store import Database
 from incident_commander.core.texts.wording import join_with_and
 from incident_commander.fixes.actions.kind import get_named_kind
@@ -66,6 +66,9 @@ class AwsListing:
 
     def is_discovered(self, action: Action) -> bool:
         return self.resources.is_discovered(action)
+
+    def list_sharers(self, action: Action) -> list[TouchedService]:
+        return self.resources.list_sharers(action)
 
     def would_miss(self, action: Action, fix: DefectFix) -> bool:
         return self.resources.would_miss(action, fix)

@@ -7,7 +7,7 @@ from functools import partial
 from incident_commander.core.base import JsonObject, ServiceName
 from incident_commander.core.diagnosis.findings import Defect, DefectFix, FaultKind
 from incident_commander.core.fixes.arguments import NumberArgument, TextArgument
-from incident_commander.core.fixes.plan import Action, Argument, HostStep, LimitEdit, Plan
+from incident_commander.core.fixes.plan import Action, Argument, HostStep, LimitEdit, Plan, TouchedService
 from incident_commander.core.hosts import MAX_NAME_CHARACTERS, ConfiguredLimit
 from incident_commander.core.telemetry import Observations, convert_epoch_to_utc
 from incident_commander.core.texts.wording import format_clause_as_sentence, join_with_and
@@ -68,6 +68,7 @@ class LimitFix(HostFix):
 
 class HostRaiseLimit(HostAction[LimitFix]):
     name = "raise_limit"
+    can_restart_unit = True
     entry = ActionSpec(
         word="raise a limit",
         verb="Raise a limit of",
@@ -176,6 +177,12 @@ class HostRaiseLimit(HostAction[LimitFix]):
             needs_restart=fix.needs_restart,
         )
         return tuple(unit.step.updated({"limit": edit}) for unit in fix.units)
+
+    def list_sharers(self, step: HostStep, unit: HostUnit) -> Iterator[TouchedService]:
+        for service in unit.report.services:
+            for limit in service.limits:
+                if step.limit and limit.path == step.limit.path:
+                    yield from (unit.build_touched(name, limit.path) for name in (service.name, *limit.shared_with))
 
     def build_defect_fix(self, fix: LimitFix) -> DefectFix:
         return fix.uses[0].cure

@@ -22,6 +22,8 @@ DATA_STORES: tuple[ServiceKind, ...] = ("database", "queue", "storage")
 
 
 class HostRestart(HostAction[HostFix], RestartKind):
+    can_restart_unit = True
+
     def list_candidates(self, units: Sequence[HostUnit], telemetry: Observations) -> Iterator[HostFix]:
         """Yield a restart of each service that is down, or that shows a fault which a restart addresses."""
         from ..evidence import find_own_fault

@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 
 from incident_commander.core.base import JsonObject, ServiceName
 from incident_commander.core.diagnosis.findings import Defect, DefectFix, Hypothesis
-from incident_commander.core.fixes.plan import Action, HostStep, Plan
+from incident_commander.core.fixes.plan import Action, HostStep, Plan, TouchedService
 from incident_commander.core.fixes.restore_diffs import Omission, find_omissions
 from incident_commander.core.fixes.steps import format_partial_rollout_warning
 from incident_commander.core.hosts import PROBE_POLICY_FILE, FileChange
@@ -36,6 +36,8 @@ class FileFix(HostFix):
 
 
 class HostRestoreFile(HostAction[FileFix], RestoreFileKind):
+    can_restart_unit = True
+
     def list_candidates(self, units: Sequence[HostUnit], telemetry: Observations) -> Iterator[FileFix]:
         return map(_build_fix, list_undoable_edits(units))
 
@@ -101,6 +103,10 @@ class HostRestoreFile(HostAction[FileFix], RestoreFileKind):
 
     def build_steps(self, fix: FileFix, telemetry: Observations) -> tuple[HostStep, ...]:
         return tuple(edit.step for edit in self._find_same_edits(fix.edit, telemetry))
+
+    def list_sharers(self, step: HostStep, unit: HostUnit) -> list[TouchedService]:
+        changes = (change for change in unit.file_changes if step.file and change.subject == step.file.path)
+        return [unit.build_touched(name, change.subject) for change in changes for name in change.services]
 
     def build_defect_fix(self, fix: FileFix) -> DefectFix:
         edit = fix.edit

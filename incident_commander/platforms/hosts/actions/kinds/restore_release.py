@@ -5,8 +5,8 @@ from dataclasses import replace
 
 from incident_commander.core.base import JsonObject, ServiceName
 from incident_commander.core.fixes.arguments import TextArgument
-from incident_commander.core.fixes.plan import Action, HostStep, StepSubject
-from incident_commander.core.hosts import MAX_NAME_CHARACTERS, HostRelease, HostReport, HostState, Permit
+from incident_commander.core.fixes.plan import Action, HostStep, StepSubject, TouchedService
+from incident_commander.core.hosts import MAX_NAME_CHARACTERS, HostRelease, HostState, Permit
 from incident_commander.core.telemetry import Observations
 from incident_commander.core.texts.host_texts import describe_release
 from incident_commander.core.texts.wording import capitalise_first_letter, describe_utc_time_range, join_with_and
@@ -16,12 +16,14 @@ from incident_commander.fixes.catalogue import ActionSpec, Catalogue
 
 from ...runaways import build_release_cure
 from ..permitted import ALL_SERVICE_KINDS, OLD_PROBE, PermittedAction, PermittedFix, list_reports, undo_host_steps
+from ..units import HostUnit
 
 
 class HostRestoreRelease(PermittedAction):
     name = "restore_release"
     removes_cause = True
     undoes_change = True
+    can_restart_unit = True
     entry = ActionSpec(
         word="restore a release",
         verb="Restore the previous release of",
@@ -57,10 +59,20 @@ class HostRestoreRelease(PermittedAction):
         for host, report in list_reports(telemetry):
             for release in reversed(report.releases):
                 if not release.is_by_probe and release.path.isprintable():
-                    fix = _build_fix(release, host, report, telemetry)
+                    fix = _build_fix(release, host, telemetry)
                     key = (fix.service, release.path, release.before, release.now, fix.permit)
                     merged[key] = _join_fixes(merged[key], fix) if key in merged else fix
         return sorted(merged.values(), key=lambda fix: fix.since, reverse=True)
+
+    def list_sharers(self, step: HostStep, unit: HostUnit) -> Iterator[TouchedService]:
+        """Yield the users of a release. A package's own scripts can restart even those that the probe may not."""
+        switch = step.subject and (step.subject.name, step.subject.wanted, step.subject.present)
+        allowing = {service.name for service in unit.report.services if service.is_allowed(self.name)}
+        for release in unit.report.releases:
+            if (release.path, release.before, release.now) == switch:
+                for name in (release.subject, *release.shared_with):
+                    is_restarted = name in allowing or release.form == "package"
+                    yield unit.build_touched(name, release.path, is_restarted=is_restarted)
 
     def describe_step(self, action: Action, step: HostStep) -> str:
         if (release := step.subject) is None:
@@ -87,7 +99,7 @@ class HostRestoreRelease(PermittedAction):
         return undo_host_steps(action)
 
 
-def _build_fix(release: HostRelease, host: HostState, report: HostReport, telemetry: Observations) -> PermittedFix:
+def _build_fix(release: HostRelease, host: HostState, telemetry: Observations) -> PermittedFix:
     service = host.service_named(release.subject) or ServiceName(release.subject)
     of_packages = f"{host.name}:packages@{release.at:%Y%m%dT%H%M%SZ}"
     reference = of_packages if release.form == "package" else release.reference_on(host.name)
@@ -105,14 +117,14 @@ def _build_fix(release: HostRelease, host: HostState, report: HostReport, teleme
         steps=(HostStep(host=host.name, unit=release.subject, subject=subject),),
         permit=release.restore or Permit(refusal=too_old),
         cures=(build_release_cure(host.name, release),),
-        harms=tuple(_list_harms(release, host, report)),
+        harms=tuple(_list_harms(release, host)),
         concerns=frozenset((service, host.component, *callers) if change else ()),
         change=change,
     )
 
 
 def _join_fixes(one: PermittedFix, other: PermittedFix) -> PermittedFix:
-    """Return the fix for the hosts of both. A host restarts all of its services that share a release by itself."""
+    """Return the fix for the hosts of both. One step switches a release for all services of its host."""
     if any(step.host == other.steps[0].host for step in one.steps):
         return one
     return replace(
@@ -125,18 +137,8 @@ def _join_fixes(one: PermittedFix, other: PermittedFix) -> PermittedFix:
     )
 
 
-def _list_harms(release: HostRelease, host: HostState, report: HostReport) -> Iterator[str]:
+def _list_harms(release: HostRelease, host: HostState) -> Iterator[str]:
     yield "Changes that the new release has made to data or to a schema are not undone."
-    switch = (release.path, release.before, release.now)
-    sharing = {other.subject for other in report.releases if (other.path, other.before, other.now) == switch}
-    for service in report.services:
-        if service.name in sharing - {release.subject}:
-            effect = (
-                "is restarted too"
-                if "restore_release" in service.also_allows
-                else "switches to the previous one when it next starts"
-            )
-            yield f"{service.name} on {host.name} uses the same release, and {effect}."
     if release.form == "image":
         yield "The container is recreated, so any data that it has written outside its volumes is lost."
         yield f"The tag {release.path} on {host.name} will point to the previous image until it is pulled again."

@@ -6,7 +6,7 @@ from functools import partial
 
 from incident_commander.core.base import JsonObject, ServiceName
 from incident_commander.core.diagnosis.findings import Defect, DefectFix, Hypothesis
-from incident_commander.core.fixes.plan import Action, HostStep, Plan
+from incident_commander.core.fixes.plan import Action, Argument, HostStep, Plan
 from incident_commander.core.fixes.runbooks import RunbookDescription, format_parameter_values, parse_parameter_values
 from incident_commander.core.telemetry import Observations, convert_epoch_to_utc
 from incident_commander.core.texts.wording import join_with_and
@@ -101,6 +101,11 @@ class HostRunbook(RunbookPlanner, HostAction[HostRunbookFix]):
         offer = next(offer for offer in offers if offer.runbook.name == name)
         values = find_only_values(offer.runbook) | parse_parameter_values(action.arguments.get("parameters"))
         return self._plan(offer, context, values).updated({"cure": None})
+
+    def find_unnamed_loss(self, ordered: Action, resolved: Action) -> dict[str, Argument]:
+        """Require the session of the shipped runbook that ends one. What a team's runbook destroys is unknown."""
+        is_named = "session" in parse_parameter_values(ordered.arguments.get("parameters"))
+        return resolved.arguments if resolved.arguments["name"] == "end-blocking-session" and not is_named else {}
 
     def plan_fix(self, fix: HostRunbookFix, context: FixContext) -> Plan:
         action = self.build_runbook_action(fix, context.catalogue)

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from incident_commander.core.base import JsonObject, ServiceName
 from incident_commander.core.diagnosis.findings import Defect, FaultKind
 from incident_commander.core.fixes.arguments import TextArgument
-from incident_commander.core.fixes.plan import Action, Check, HostStep, StepSubject
+from incident_commander.core.fixes.plan import Action, Argument, Check, HostStep, Plan, StepSubject
 from incident_commander.core.hosts import HostReport, HostState
 from incident_commander.core.telemetry import Observations
 from incident_commander.core.texts.wording import capitalise_first_letter, format_utc_date_time, join_with_and
@@ -45,7 +45,10 @@ class HostStopProcess(PermittedAction):
         target_kinds=ALL_SERVICE_KINDS,
         arguments={
             "pid": TextArgument(
-                type="text", optional=True, max_length=20, describe="the ID of the process, if there are several"
+                type="text",
+                optional=True,
+                max_length=100,
+                describe="the ID of the process, or the IDs of a group of equal processes with commas between them",
             )
         },
         reversible=False,
@@ -64,6 +67,18 @@ class HostStopProcess(PermittedAction):
         for host, report in list_reports(telemetry):
             runaways = (runaway for runaway in list_runaways(host.name, report) if runaway.first.resource in FAULTS)
             yield from (_build_fix(runaway, host, report, telemetry) for runaway in runaways)
+
+    def plan_order(self, action: Action, context: FixContext) -> Plan | None:
+        """Return the plan for the group of processes that includes all those which an order names."""
+        named = _parse_pids(action)
+        for fix in self.list_service_fixes(action.target, context.telemetry):
+            if named <= set(_list_pids(fix.steps)):
+                return self.plan_fix(fix, context)
+        return super().plan_order(action, context)
+
+    def find_unnamed_loss(self, ordered: Action, resolved: Action) -> dict[str, Argument]:
+        stopped = _list_pids(resolved.hosts)
+        return {} if _parse_pids(ordered).issuperset(stopped) else {"pid": ",".join(stopped)}
 
     def describe_step(self, action: Action, step: HostStep) -> str:
         names = [other.subject.name for other in action.hosts if other.subject]
@@ -90,6 +105,15 @@ class HostStopProcess(PermittedAction):
         processes = tuple((step.host, step.subject.id) for step in fix.steps if step.subject)
         condition = f"the process {fix.arguments['pid']} on {fix.steps[0].host} is gone"
         return build_host_goal_checks(action, context, "process_is_gone", condition, processes)
+
+
+def _parse_pids(action: Action) -> set[str]:
+    """Return the IDs that an order names. Without any, the result has an empty string, which matches no process."""
+    return {pid.strip() for pid in str(action.arguments.get("pid", "")).split(",")}
+
+
+def _list_pids(steps: tuple[HostStep, ...]) -> list[str]:
+    return [step.subject.id.partition(":")[0] for step in steps if step.subject]
 
 
 def _build_fix(runaway: Runaway, host: HostState, report: HostReport, telemetry: Observations) -> PermittedFix:

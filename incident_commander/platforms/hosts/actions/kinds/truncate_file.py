@@ -1,6 +1,6 @@
 """Empties a file that fills a disk."""
 
-from incident_commander.core.fixes.plan import Action, HostStep
+from incident_commander.core.fixes.plan import Action, Argument, HostStep
 from incident_commander.core.hosts import Permit, RunawayFile
 from incident_commander.core.texts.wording import format_quantity
 from incident_commander.fixes.agents.case import Case
@@ -40,6 +40,9 @@ class HostTruncateFile(RunawayFileAction):
     def describe_loss(self, file: RunawayFile, *, is_open: bool) -> str:
         size = format_quantity(file.bytes, "bytes")
         return f"This is irreversible. The content of {file.path} ({size}) is lost, and no copy is kept."
+
+    def find_unnamed_loss(self, ordered: Action, resolved: Action) -> dict[str, Argument]:
+        return {} if "path" in ordered.arguments else resolved.arguments
 
     def describe_step(self, action: Action, step: HostStep) -> str:
         return f"Irreversibly truncate {step.subject.name if step.subject else 'a file'}"

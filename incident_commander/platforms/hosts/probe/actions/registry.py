@@ -6,9 +6,15 @@ from collections.abc import Callable
 
 from ..limits import Json
 from ..policy import Policy
-from ..protocol import ALLOWABLE_ACTIONS, OPERATIONS, is_flag, is_name, is_time, is_token
+from ..protocol import ALLOWABLE_ACTIONS, OPERATIONS, are_other_services, is_flag, is_name, is_time, is_token
 
-_ACTION_FIELDS: Json = {"token": is_token, "service": is_name, "expires_at": is_time, "dry_run": is_flag}
+_ACTION_FIELDS: Json = {
+    "token": is_token,
+    "service": is_name,
+    "expires_at": is_time,
+    "dry_run": is_flag,
+    "others": are_other_services,
+}
 Planner = Callable[[Policy, Json, Json], Callable[[], tuple[str, str]]]
 PLANNERS: dict[str, Planner] = {}
 """For each action, the function that raises Refused or returns the work. The work returns a state and a sentence."""

@@ -8,7 +8,15 @@ from ..errors import CommandFailed
 from ..limits import Json
 from ..policy import Policy
 from .registry import register_action
-from .running import check_configuration, require_allowed_service, require_running, restart_service, sample_service
+from .running import (
+    check_configuration,
+    list_members,
+    require_allowed_service,
+    require_named_services,
+    require_running,
+    restart_service,
+    sample_service,
+)
 
 
 @register_action("restart")
@@ -16,6 +24,8 @@ def plan_restart(policy: Policy, state: Json, request: Json) -> Callable[[], tup
     """Return the work of a restart. It begins with the syntax check, because a bad file would keep the service down."""
     require_allowed_service(policy, request)
     name = request["service"]
+    if not request["dry_run"]:  # A drill rehearses a restart without a report of the host.
+        require_named_services(request, list_members(state, [name]))
     was_down = _is_service_down(state.get("services", {}).get(name, {}))
 
     def work() -> tuple[str, str]:

@@ -34,7 +34,9 @@ from .registry import register_action
 from .running import (
     can_reload,
     check_configuration,
+    list_members,
     require_allowed_service,
+    require_named_services,
     require_running,
     restart_service,
     run_command,
@@ -65,6 +67,9 @@ def plan_restore(policy: Policy, state: Json, request: Json) -> Callable[[], tup
     if not matches_pattern(path, service.files) or not {request["version"], request["current"]} <= versions.keys():
         raise Refused("The probe has not listed these versions of this file for this service.")
     wanted, current = versions[request["version"]], versions[request["current"]]
+    undone = (record["request"] for record in list_recent_actions(policy) if record["state"] == "done")
+    is_undo = any((earlier.get("path"), earlier.get("current")) == (path, wanted["id"]) for earlier in undone)
+    request = {**request, "is_undo": is_undo}
     _require_restorable(policy, request, wanted, current)
     return plan_file_replacement(
         policy, request, wanted, current, subject=f"earlier version of {path}", result=f"{path} was restored"
@@ -88,6 +93,7 @@ def plan_file_replacement(
         subject, result: A noun phrase for what is written, and a clause that says that it was.
     """
     name, path = request["service"], request["path"]
+    require_named_services(request, [*policy.services_naming(path), *list_members(load_state(policy), [name])])
     _require_version(path, current)
 
     def work() -> tuple[str, str]:
@@ -105,8 +111,9 @@ def plan_file_replacement(
             _reload(policy, name, path, needs_restart)
         except CommandFailed as error:
             _put_version(policy, path, current, wanted)
-            outcome = _reload_after_revert(policy, name, path, needs_restart)
-            return "reverted", f"{name} did not load the {subject}, so it was taken out. {error}{outcome}"
+            failure = _reload_after_revert(policy, name, path, needs_restart)
+            state = "failed" if failure and request["is_undo"] else "reverted"
+            return state, f"{name} did not load the {subject}, so it was taken out. {error}{failure}"
         return "done", f"{result}, and {name} has loaded it."
 
     return work
@@ -166,9 +173,7 @@ def _require_restorable(policy: Policy, request: Json, wanted: Json, current: Js
     path = request["path"]
     if obstacle := find_restore_obstacle(policy, path, wanted, current):
         raise Refused(obstacle)
-    undone = (each["request"] for each in list_recent_actions(policy) if each["state"] == "done")
-    is_undo = any((each.get("path"), each.get("current")) == (path, wanted["id"]) for each in undone)
-    if wanted["digest"] == ABSENT and not is_undo:
+    if wanted["digest"] == ABSENT and not request["is_undo"]:
         raise Refused(f"{path} did not exist in that version, and the probe deletes only a file that it has put back.")
 
 

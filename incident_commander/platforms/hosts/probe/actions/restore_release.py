@@ -12,7 +12,14 @@ from ..policy import Policy
 from ..protocol import is_flag, is_name
 from .registry import register_action
 from .release_forms import RELEASE_SWITCHES, ReleaseSwitch
-from .running import check_configuration, require_allowed_service, require_running, restart_service
+from .running import (
+    check_configuration,
+    list_members,
+    require_allowed_service,
+    require_named_services,
+    require_running,
+    restart_service,
+)
 
 RELEASE_KEYS = ("form", "path", "before", "now")
 RELEASE_ID_CHARACTERS = 16
@@ -28,11 +35,13 @@ def plan_release_restore(policy: Policy, state: Json, request: Json) -> Callable
     if release is None:
         raise Refused("The probe has not recorded this release for this service.")
     wanted, present = ("now", "before") if request["is_undo"] else ("before", "now")
-    if request["is_undo"] and not _was_restored(policy, request):
-        raise Refused("The probe did not roll back this release, so it cannot reapply it.")
+    restore = _require_earlier_restore(policy, request) if request["is_undo"] else request
     switch = require_switchable(policy, state, release, wanted, present)
     switch.rehearse(wanted)
-    names = _list_sharing_services(policy, releases, release)
+    sharers, others = list_release_sharers(state, release), restore.get("others")
+    named = (name for name in sharers if others is None or others.get(name))  # Version 0.6 expects all to restart.
+    names = [name for name in (release["subject"], *named) if _allows_restore(policy, name)]
+    require_named_services(request, [*sharers, *list_members(state, names)])
     version = f"{release['path']} is back at {release[wanted]}"
 
     def work() -> tuple[str, str]:
@@ -41,12 +50,9 @@ def plan_release_restore(policy: Policy, state: Json, request: Json) -> Callable
         except (OSError, CommandFailed) as error:
             switch.switch_to(present)
             return "reverted", f"{release[wanted]} could not be put in place, so nothing was restarted. {error}"
-        try:
-            _restart_with(switch, names, wanted)
-        except CommandFailed as error:
-            if request["is_undo"]:  # The newer release may never have started, but this is the state from before.
-                return "done", f"{version}, but it does not run. {error}"
-            return "reverted", f"{release[wanted]} did not start. {error} {_go_forward(switch, names)}"
+        if failure := _restart_with(switch, names, wanted):
+            outcome, detail = _return_to(switch, names, present)
+            return outcome, f"{release[wanted]} did not start. {failure} {detail}"
         return "done", f"{version}, and {' and '.join(names)} {'was' if len(names) == 1 else 'were'} restarted."
 
     return work
@@ -73,21 +79,24 @@ def require_switchable(policy: Policy, state: Json, release: Json, wanted: str, 
     return switch
 
 
+def list_release_sharers(state: Json, release: Json) -> list[str]:
+    """Return the other services that have had the same release, or that have since started from its link."""
+    same = (other for other in state["events"]["release"] if all(other[key] == release[key] for key in RELEASE_KEYS))
+    linked = (name for name, places in state.get("code_places", {}).items() if release["path"] in places["links"])
+    return sorted({*linked, *(other["subject"] for other in same)} - {release["subject"]})
+
+
 def _allows_restore(policy: Policy, name: str) -> bool:
     return name in policy.services and "restore_release" in policy.services[name].allow
 
 
-def _was_restored(policy: Policy, request: Json) -> bool:
+def _require_earlier_restore(policy: Policy, request: Json) -> Json:
+    """Return the request of the restore that an undo reverses, or raise Refused."""
     wanted = {"operation": "restore_release", "release": request["release"], "is_undo": False}
-    records = list_recent_actions(policy)
-    return any(record["state"] == "done" and wanted.items() <= record["request"].items() for record in records)
-
-
-def _list_sharing_services(policy: Policy, releases: Sequence[Json], release: Json) -> list[str]:
-    """Return the service of a release, and the others that have had the same one and allow its restore."""
-    same = (other for other in releases if all(other[key] == release[key] for key in RELEASE_KEYS))
-    names = dict.fromkeys((release["subject"], *(other["subject"] for other in same)))
-    return [name for name in names if _allows_restore(policy, name)]
+    for record in sorted(list_recent_actions(policy), key=lambda record: -record["started_at"]):
+        if record["state"] == "done" and wanted.items() <= record["request"].items():
+            return dict(record["request"])
+    raise Refused("The probe did not roll back this release, so it cannot reapply it.")
 
 
 def _switch_and_check(switch: ReleaseSwitch, names: Sequence[str], side: str) -> None:
@@ -96,18 +105,25 @@ def _switch_and_check(switch: ReleaseSwitch, names: Sequence[str], side: str) ->
         check_configuration(switch.policy, name)
 
 
-def _restart_with(switch: ReleaseSwitch, names: Sequence[str], side: str) -> None:
-    for name in names:
-        restart_service(switch.policy, name)
-    for name in names:
-        require_running(switch.policy, name)
-        switch.require_started_with(name, side)
-
-
-def _go_forward(switch: ReleaseSwitch, names: Sequence[str]) -> str:
-    switch.switch_to("now")
+def _restart_with(switch: ReleaseSwitch, names: Sequence[str], side: str) -> str:
+    """Restart some services, and return why any of them does not run, or an empty string if all do."""
     try:
-        _restart_with(switch, names, "now")
+        for name in names:
+            restart_service(switch.policy, name)
+        for name in names:
+            require_running(switch.policy, name)
+            switch.require_started_with(name, side)
     except CommandFailed as error:
-        return f"The newer release was put back, but it does not run either. {error}"
-    return "The newer release was put back."
+        return str(error)
+    return ""
+
+
+def _return_to(switch: ReleaseSwitch, names: Sequence[str], side: str) -> tuple[str, str]:
+    """Put back the version from before the action. Every service is restarted, even if another one fails."""
+    switch.switch_to(side)
+    put_back = f"The {'newer' if side == 'now' else 'previous'} release was put back"
+    failures = [failure for name in names if (failure := _restart_with(switch, [name], side))]
+    if not failures:
+        return "reverted", f"{put_back}."
+    # The newer release may never have run, but the previous one did when it was restored.
+    return "reverted" if side == "now" else "failed", f"{put_back}, but it does not run either. {' '.join(failures)}"

@@ -45,6 +45,22 @@ def require_allowed_service(policy: Policy, request: Json) -> ServicePolicy:
     return service
 
 
+def require_named_services(request: Json, touched: Sequence[str]) -> None:
+    """Raise Refused if an action would touch a service that its request leaves out.
+
+    An undo has no list of `others`, and neither has a request from a server of version 0.6.
+    """
+    if request.get("others") is None:
+        return
+    if unnamed := sorted(set(touched) - {request["service"], *request["others"]}):
+        raise Refused(f"This would also affect {', '.join(unnamed)}, which the approved fix does not include.")
+
+
+def list_members(state: Json, names: Sequence[str]) -> list[str]:
+    """Return the services that some listed ones stand for, and that restart with them."""
+    return [member for name in names for member in state.get("services", {}).get(name, {}).get("members", ())]
+
+
 def _require_restart_command(policy: Policy, name: str) -> Json:
     """Return how a service's manager restarts it, or nothing if systemd does. Raises Refused if neither can."""
     seen = load_state(policy).get("services", {}).get(name, {})

@@ -23,6 +23,7 @@ from ..limits import HOUR, MAX_ACTIONS_PER_HOUR, Json
 from ..policy import Policy
 from ..sampling import take_sample
 from .registry import PLANNERS
+from .running import list_members
 
 
 def start_action(policy: Policy, request: Json) -> Json:
@@ -45,7 +46,8 @@ def start_action(policy: Policy, request: Json) -> Json:
         if running is None:
             raise Refused("Another action is running on this host.")
         record = {"request": request, "state": "running", "detail": "", "started_at": round(time.time(), 3)}
-        record["members"] = state.get("services", {}).get(request["service"], {}).get("members", [])
+        restarted = [name for name, is_restarted in (request.get("others") or {}).items() if is_restarted]
+        record["members"] = [*restarted, *list_members(state, [request["service"]])]
         try:
             save_action(policy, record)
         except OSError as error:

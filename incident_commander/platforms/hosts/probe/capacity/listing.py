@@ -37,6 +37,7 @@ def _describe_limits(policy: Policy, state: Json, name: str) -> Iterator[Json]:
                 **{key: getattr(setting, key) for key in ("name", "resource", "value", "unit", "unit_bytes")},
                 "maximum": compute_highest_value(policy, state, name, path, setting),
                 "needs_restart": needs_restart_for_limit(policy, state, name, setting),
+                "shared_with": [other for other in policy.services_naming(path) if other != name],
             }
 
 

@@ -6,8 +6,8 @@ from functools import partial
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Defect, DefectFix
 from incident_commander.core.fixes.arguments import ArgumentSpec, ChoiceArgument, NumberArgument
-from incident_commander.core.fixes.plan import Action, ActionName, Argument, Check, Plan
-from incident_commander.core.kubernetes import CronJob, ManagedObject, Workload
+from incident_commander.core.fixes.plan import Action, ActionName, Argument, Check, Plan, TouchedService
+from incident_commander.core.kubernetes import CronJob, Ingress, KubernetesService, ManagedObject, Workload
 from incident_commander.core.kubernetes.kinds import KNOWN_KINDS
 from incident_commander.core.telemetry import Observations
 from incident_commander.diagnosis.anomalies.deviations import find_significant_deviations
@@ -15,6 +15,7 @@ from incident_commander.diagnosis.changes.managers import find_workload_manager,
 from incident_commander.diagnosis.root_cause.incident_reading import build_incident_reading
 from incident_commander.fixes.actions.kinds import ChangeObjectKind, RaiseMemoryKind, ScaleOutKind
 from incident_commander.fixes.actions.platform_action import CandidatePlan, FixContext, PlanOrReason
+from incident_commander.fixes.actions.touched_services import add_touched_services
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.preference import PLAUSIBLE, SHOWN, Rating
 from incident_commander.fixes.agents.workloads import find_running_workload
@@ -130,7 +131,7 @@ class KubernetesChangeObject(KubernetesAction, ChangeObjectKind):
         action = context.catalogue.action(
             self.name, option.service, arguments | {"value": value, "current": option.current}
         )
-        return Plan(
+        plan = Plan(
             action=action,
             addresses=context.fault,
             undo=context.catalogue.undo(action),
@@ -139,6 +140,7 @@ class KubernetesChangeObject(KubernetesAction, ChangeObjectKind):
             rationale=f"{self.describe(action)}.",
             warnings=tuple(_list_warnings(option)),
         )
+        return add_touched_services(plan, _list_sharers(option), context.telemetry)
 
     def _build_checks(self, offer: FieldOffer, context: FixContext) -> tuple[Check, ...]:
         """Return the checks that the patient recovers, and that the changed workload keeps its pods."""
@@ -214,6 +216,16 @@ def _build_parameter(option: ChangeOption) -> ArgumentSpec:
         return ChoiceArgument(type="choice", choices=choices, describe=f"the new value{history}")
     meaning = f"the new value, as a whole number{_UNIT_NAMES.get(option.rule.type, '')}{history}"
     return NumberArgument(type="number", minimum=numbers[0], maximum=numbers[-1], describe=meaning)
+
+
+def _list_sharers(option: ChangeOption) -> Iterator[TouchedService]:
+    """Yield the other workloads behind a changed Service, or behind an Ingress whose annotation covers all routes."""
+    item, cluster = option.place.item, option.place.cluster
+    routed = item.services if isinstance(item, Ingress) and option.path.startswith("metadata.") else []
+    for service in cluster.inside(KubernetesService, item.namespace):
+        if service == item or service.name in routed:
+            others = (app.service for app in cluster.behind(service) if app.service != option.service)
+            yield from (TouchedService(service=name, shared=option.resource) for name in others)
 
 
 def _list_warnings(option: ChangeOption) -> Iterator[str]:

@@ -134,9 +134,6 @@ async def run_incident_command(
             return Done("Published the postmortem." if public.markdown else "Withdrew the public postmortem.")
         case "issue":
             return Done(f"Created the issue {(await operations.action_items.create(key, form['item'], by)).url}")
-        case "order" | "plan":
-            order = await operations.orders.give(key, by, _order(form))
-            return Done(f"The action will run next: {text.describe_plan(order.plan)}.")
         case "undo-fix":
             await request_undo(operations.orders, key, by, requests.UndoAsked(plan=form["plan"], reason=form["reason"]))
             return Done("The fix is being undone. The service is checked afterwards.")
@@ -291,7 +288,7 @@ def _silence(form: Form) -> SilenceAsked:
     )
 
 
-def _order(form: Form) -> requests.OrderAsked:
+def read_order_form(form: Form) -> requests.OrderAsked:
     """Build the request to run an action from a submitted form.
 
     Normally, each argument has its own form field. For an action that a model suggested, all arguments are in the
@@ -305,8 +302,7 @@ def _order(form: Form) -> requests.OrderAsked:
     for name, spec in known.items():
         if written := form[format_argument_field_name(form["action"], name)].strip():
             arguments[name] = _number(name, written) if spec.type == "number" else written
-    shown = form.get("accepted", "")
-    return requests.OrderAsked.model_validate({**dict(asked), "arguments": arguments, "shown": shown})
+    return requests.OrderAsked.model_validate({**dict(asked), "arguments": arguments})
 
 
 def _number(name: str, written: str) -> float:

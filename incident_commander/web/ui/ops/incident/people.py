@@ -4,14 +4,12 @@ import reflex as rx
 
 from incident_commander.core.access.rights import Right
 from incident_commander.core.alert import SEVERITIES
-from incident_commander.core.texts.unseen_changes import NOT_SHOWN
 from incident_commander.core.texts.wording import format_as_label
 from incident_commander.incidents.people.requests import MAX_NOTE_LENGTH, MAX_POSTMORTEM_LENGTH
 from incident_commander.web.ui.components.dialogs import render_dialog, render_dialog_button
 from incident_commander.web.ui.components.icons import render_icon
 from incident_commander.web.ui.components.operator import (
     SIGNED_IN,
-    render_checkbox,
     render_choice_field,
     render_choice_option,
     render_control_error,
@@ -26,12 +24,12 @@ from incident_commander.web.ui.components.operator import (
 from incident_commander.web.ui.components.panels import render_event_button, render_expandable, render_muted_text
 from incident_commander.web.ui.operator import TOAST, OperatorState
 
-from ...components.panels import render_warning
 from ..bulk.controls import render_bulk_silence_dialog
 from ..silence_preview import create_preview_refresh_event, render_silence_preview
 from ..state import LiveState
 from .commands import DURATIONS
 from .dialog_fields import render_action_fields, render_close_fields, render_no_actions_message, resolve_fields
+from .order_review import REVIEW_CONTROL, OrderState, render_order_review_dialog
 from .people_choice import render_colleague_field, render_colleagues_button, render_responder_field
 from .people_state import PeopleState
 from .picker import render_picker_button, render_picker_choices, render_picker_search
@@ -43,8 +41,7 @@ IS_OPEN = IS_REAL & ~LiveState.about.ended
 _NAMED = ("resolve", "close", "merge")
 """The commands whose dialog shows the incident's title."""
 _ORDERS = ("plan", "order")
-"""The commands whose dialog has `render_order_help`, which shows the warning that part of a fix cannot be shown."""
-_REFUSAL = rx.Var.create(OperatorState.problem)
+"""The commands whose dialog leads to the review of an order."""
 
 
 def render_command_button(
@@ -238,7 +235,9 @@ def render_command_dialogs() -> rx.Component:
             render_text_field("Fix", "shown", read_only=True),
             render_reason_field(),
             render_order_help(),
+            button="Review fix",
         ),
+        render_order_review_dialog(),
         rx.cond(
             LiveState.about.actions,
             render_command_dialog(
@@ -248,7 +247,7 @@ def render_command_dialogs() -> rx.Component:
                 render_text_field("Service", "target", required=True),
                 render_reason_field(),
                 render_order_help(),
-                button="Run fix",
+                button="Review fix",
             ),
             render_dialog("order", "Run a fix", render_no_actions_message()),
         ),
@@ -338,21 +337,17 @@ def render_command_dialog(
 
     By default, the dialog is named after the command, and its submit button has the same text as its title.
     """
+    control = REVIEW_CONTROL if do in _ORDERS else TOAST + do
     form = render_control_form(
         render_hidden_field("do", do),
         render_hidden_field("incident", LiveState.head.id),
         *fields,
-        render_operator_controls(render_submit_button(button or title, TOAST + do), to="do this", right=right),
-        on_submit=PeopleState.command,
+        render_operator_controls(render_submit_button(button or title, control), to="do this", right=right),
+        on_submit=OrderState.review if do in _ORDERS else PeopleState.command,
         reset=False,
     )
     subject = rx.el.p(LiveState.head.title, class_name="dialog-subject") if do in _NAMED else rx.fragment()
-    error = (
-        rx.cond(~_REFUSAL.contains(NOT_SHOWN), render_control_error(TOAST + do))
-        if do in _ORDERS
-        else render_control_error(TOAST + do)
-    )
-    return render_dialog(name or do, title, subject, above or rx.fragment(), form, error)
+    return render_dialog(name or do, title, subject, above or rx.fragment(), form, render_control_error(control))
 
 
 def render_prefilled_field(name: str) -> rx.Component:
@@ -365,17 +360,8 @@ def _lasts() -> rx.Component:
 
 
 def render_order_help() -> rx.Component:
-    """Render the safeguards of a manually ordered action, and the warning that has stopped the first attempt."""
-    warning = render_warning(rx.el.p(_REFUSAL), "callout wide", role="alert")
-    # The focus scrolls the checkbox out from under the sticky button.
-    accept = render_checkbox(
-        "Run it although I cannot see all of it", name="accepted", value=_REFUSAL, wide=True, auto_focus=True
-    )
-    return rx.fragment(_safeguards(), rx.cond(_REFUSAL.contains(NOT_SHOWN), rx.fragment(warning, accept)))
-
-
-def _safeguards() -> rx.Component:
+    """Render the safeguards of a manually ordered action."""
     return render_muted_text(
-        "The fix runs without a vote. The policy and the kill switch still apply. If its checks fail, it is undone. "
-        "Some fixes, such as a restart or a webhook, cannot be undone."
+        "Nothing runs until you have reviewed the fix. It then runs without a vote, but the policy and the kill switch "
+        "still apply."
     )

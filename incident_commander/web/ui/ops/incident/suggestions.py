@@ -28,7 +28,7 @@ def render_order_dialog() -> rx.Component:
         ),
         render_reason_field(),
         render_order_help(),
-        button="Run action",
+        button="Review fix",
         name=_DIALOG,
         right="approve",
     )
