@@ -3,8 +3,9 @@
 import asyncio
 import logging
 import re
-from collections.abc import Awaitable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from datetime import timedelta
+from functools import partial
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.ports import read_or
@@ -41,7 +42,8 @@ async def quote_logged_reason(context: StageContext, known: str) -> str:
     start = run.request.occurred_at.replace(microsecond=0)  # Many logs have only whole seconds.
     window = Window(start=start, end=max(start, await environment.clock.now()) + READ_AHEAD)
     collected, on_hosts = await asyncio.gather(
-        _read_in_time(environment.logs.logs(window)), _read_in_time(_read_host_logs(context, services, window))
+        _read_in_time(partial(environment.logs.logs, window)),
+        _read_in_time(partial(_read_host_logs, context, services, window)),
     )
     own = (line for line in (*collected, *on_hosts) if line.service in services and line.at >= start)
     errors = sorted(filter(_is_own_error, own), key=lambda line: (_RANKS.get(line.level, 0), line.at))
@@ -76,10 +78,10 @@ async def _read_host_logs(
     return await hosts.logs(reading.hosts, services, window)
 
 
-async def _read_in_time(reading: Awaitable[Sequence[LogRecord]]) -> Sequence[LogRecord]:
+async def _read_in_time(read: Callable[[], Awaitable[Sequence[LogRecord]]]) -> Sequence[LogRecord]:
     try:
         async with asyncio.timeout(MAX_READING_SECONDS):
-            return await reading
+            return await read()
     except Exception as error:  # noqa: BLE001 - the page must go out whatever a source does
         log.info("error=<%r> | a source's logs could not be read for the page about a failed fix", error)
         return ()

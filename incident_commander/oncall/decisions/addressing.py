@@ -123,8 +123,8 @@ def build_envelopes(
             of_channel |= dict.fromkeys(names, envelopes[-1])
     if update.change is None or update.known is None:
         return envelopes
-    told = None if update.change == "setback" else before  # A setback pages whoever is on call now.
-    others = [name for name in _select_update_channels(paging, update.known, told, routing) if name not in of_channel]
+    audience = _select_update_channels(paging, update.change, update.known, before, routing)
+    others = [name for name in audience if name not in of_channel]
     if others or not pages:
         escalations = paging.paged.only_routes().escalations.values()
         just_paged = any(now - escalation.started_at < JUST_PAGED for escalation in escalations)
@@ -297,11 +297,11 @@ async def write_notifications(
         notification = Notification(
             incident_id=incident.id,
             audience="on_call"
-            if phase in ASKS or envelope.change == "setback" or (envelope.condition is not None and envelope.urgent)
+            if phase in ASKS or (envelope.condition is not None and envelope.urgent)
             else "stakeholders",
             severity=envelope.severity,
             urgent=envelope.urgent,
-            ending=phase in ENDED and envelope.change != "setback",
+            ending=phase in ENDED,
             subject=format_incident_subject(
                 envelope.change,
                 record,
@@ -331,6 +331,8 @@ def _adapt_text(notification: Notification, envelope: Envelope, incident: Incide
     if envelope.resets_pager:
         text = "This incident is still active. It is resolved and triggered again so that you get a new page."
         return notification.updated({"ending": True, "subject": "Paging again", "body": text, "line": text})
+    if envelope.change == "setback":  # It is a page even if the incident has ended.
+        return notification.updated({"audience": "on_call", "ending": False, "note": other_alerts})
     if request := envelope.request:
         texts = {"subject": format_request_subject(request, incident), "line": format_request_line(request)}
         return notification.updated(
@@ -342,13 +344,15 @@ def _adapt_text(notification: Notification, envelope: Envelope, incident: Incide
 
 
 def _select_update_channels(
-    paging: PagingPlan, known: NotifiedState, before: NotifiedState | None, routing: Routing
+    paging: PagingPlan, change: Change, known: NotifiedState, before: NotifiedState | None, routing: Routing
 ) -> list[str]:
     """Return the channels that should receive an update about an incident.
 
     While the incident is open, these are the channels of its routes. Once it has ended, they are the channels that were
-    notified earlier.
+    notified earlier. A fix's setback always goes to whoever is on call now.
     """
+    if change == "setback":
+        before = None
     names = (*paging.audience, *routing.always)
     if before is not None and known.phase in ENDED:
         names = (*before.channels, *routing.always)
