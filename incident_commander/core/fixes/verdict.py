@@ -6,7 +6,7 @@ from typing import Literal
 from ..base import Value
 from ..event import Event
 from ..record import IncidentRecord
-from .plan import Check
+from .plan import Check, CheckOutcome
 
 VerificationResult = Literal["passed", "failed", "unknown"]
 """Both `passed` and `failed` need a measurement. Anything else is `unknown`, which neither earns nor costs trust."""
@@ -17,7 +17,7 @@ class FixVerdict(Value):
 
     Attributes:
         reason: Why the fix has not passed, in whole sentences.
-        did_harm: Whether a guard has failed.
+        did_harm: Whether a check shows that the fix has made something worse.
         was_reverted: Whether the result is unknown because a person or a tool has overwritten the fix.
     """
 
@@ -44,8 +44,15 @@ def find_verdict(run: IncidentRecord) -> FixVerdict | None:
         return None
     unmet = [outcome for outcome in outcomes if not outcome.met]
     if failure := next((outcome for outcome in unmet if outcome.seen), None):
-        return FixVerdict(result="failed", reason=failure.reason, did_harm=failure.check.guard)
+        return FixVerdict(result="failed", reason=failure.reason, did_harm=is_harm(failure))
     return FixVerdict(result="unknown", reason=unmet[0].reason) if unmet else FixVerdict(result="passed")
+
+
+def is_harm(outcome: CheckOutcome) -> bool:
+    """Return whether a guard has failed, or a service on a host that ran before the fix is down."""
+    check = outcome.check
+    has_stopped = bool(check.units) and not check.goal and (outcome.before, outcome.observed) == (1, 0)
+    return outcome.seen and not outcome.met and (check.guard or has_stopped)
 
 
 def is_symptom_check(check: Check) -> bool:

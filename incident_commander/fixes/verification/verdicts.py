@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence, Set
 
 from incident_commander.core.alert import Alert
 from incident_commander.core.fixes.plan import Check, CheckOutcome
-from incident_commander.core.fixes.verdict import FixVerdict, is_decisive, is_symptom_check
+from incident_commander.core.fixes.verdict import FixVerdict, is_decisive, is_harm, is_symptom_check
 
 
 def decide_verdict(
@@ -13,7 +13,7 @@ def decide_verdict(
     """Return the verdict about a fix, or None if an undecided check could still change it."""
     decisive = [outcome for outcome in outcomes.values() if is_decisive(outcome.check, checks)]
     unmet = [outcome for outcome in decisive if not outcome.met]
-    if harm := next((outcome for outcome in unmet if outcome.seen and outcome.check.guard), None):
+    if harm := next(filter(is_harm, unmet), None):
         return FixVerdict(result="failed", reason=f"A safety check failed. {harm.reason}", did_harm=True)
     # A declaration, or an alert that is never resolved, fires on after the problem has ended.
     statuses = {alert.status for alert in alerts if not alert.is_declared and alert.resolves is not False}

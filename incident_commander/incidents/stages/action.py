@@ -6,7 +6,7 @@ from incident_commander.core.event import Event
 from incident_commander.core.fixes.ballot import Certificate
 from incident_commander.core.fixes.manual import Order
 from incident_commander.core.fixes.plan import Plan
-from incident_commander.core.fixes.verdict import FixVerdict
+from incident_commander.core.fixes.verdict import FixVerdict, is_harm
 from incident_commander.core.story.approval import find_unused_approval
 from incident_commander.fixes.policy.unverified import clear_unverified
 
@@ -98,7 +98,7 @@ class ActionStages(BaseStages):
         if (receipt := findings.receipt) is None:
             raise LookupError(f"incident {context.incident.id!r} has no receipt to verify")
         if undo := findings.latest("rollback.requested"):  # The data no longer shows the effect of the fix.
-            did_harm = any(found.check.guard and found.seen and not found.met for found in findings.check_outcomes)
+            did_harm = any(map(is_harm, findings.check_outcomes))
             return FixVerdict(result="failed", reason=str(undo.payload["reason"]), did_harm=did_harm)
         new_alerts = NewAlertWatch(context, plan, receipt, self.is_sender_authenticated)
         return await FixWatch(context, plan, receipt, new_alerts).wait_for_verdict(self.expire)

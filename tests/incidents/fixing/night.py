@@ -195,7 +195,7 @@ def state_at(switches, times):
 async def open_night(folder, checks=(ERRORS, GUARD)):
     """Yield an acknowledged incident in which every request to `orders` fails."""
     async with team(folder, '[[routes]]\nnotify = "ana"\n') as shop:
-        shop.investigates = False
+        shop._respond = AsyncMock(return_value=False)  # The real stages respond instead.
         await shop.fire("Errors", "critical", "orders")
         await shop.acknowledge("Errors")
         night = Night(shop, (await shop.incident("Errors")).id, plan(checks=checks))
