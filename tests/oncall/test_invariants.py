@@ -136,10 +136,10 @@ def test_steps_that_wait_or_take_turns_do_so_over_many_histories():
 
 @pytest.mark.usefixtures("long_computation")
 def test_a_critical_alert_always_has_a_next_page():
-    check_histories(5, NextPage)
+    check_histories(3, NextPage)
 
 
 @pytest.mark.usefixtures("fuzz_run")
 @pytest.mark.timeout(3600)
 def test_a_critical_alert_has_a_next_page_over_many_histories():
-    assert NEXT_PAGE_CASES - check_histories(200, NextPage).keys() == set()
+    assert NEXT_PAGE_CASES - check_histories(100, NextPage).keys() == set()

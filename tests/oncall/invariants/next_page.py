@@ -61,7 +61,7 @@ class NextPage(Model):
         self.team.file.write_text(f"{PEOPLE}{route}{slow}{route}take_within_minutes = 5")
         self.limit = MAX_SILENCE + timedelta(minutes=first_wait)
         self.owed_since = self.resolved_at = self.team.now
-        self.is_acknowledged = False
+        self.is_acknowledged = self.has_person_approved = False
         self.restart()
         if joins:
             self.run(self.team.fire("Slow"))
@@ -99,12 +99,14 @@ class NextPage(Model):
     @rule()
     def a_program_approves(self):
         self.run(self.team.approve_with_token("Fast", "auto-approver"))
+        self.time_passes(310, 1)
         self.reached["a program approves"] += 1
 
+    @precondition(lambda self: not self.has_person_approved)  # Once is enough, because it starts everything again.
     @rule()
     def a_person_approves_and_later_withdraws(self):
         self.run(self.team.approve_with_token("Fast", "ana"))
-        self.is_acknowledged = True
+        self.is_acknowledged = self.has_person_approved = True
         self.run(self.team.wait(900))
         assert not self.team.new_pages, "somebody was paged after an acknowledgement"
         self.run(self.team.release("Fast"))
