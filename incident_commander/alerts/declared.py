@@ -49,7 +49,12 @@ def build_declared_alert(
 
 
 async def may_join(unit: Unit, alert: Alert, incident: Incident) -> bool:
-    """Return whether grouping an alert with an incident would give nobody access because of their own declaration."""
+    """Return whether an alert may be grouped with an incident.
+
+    A declaration joins only an incident of its own service, and must give its author no access to other services.
+    """
+    if alert.is_declared and (alert.service or "").lower() not in {name.lower() for name in incident.all_names}:
+        return False
     if not alert.is_limited_declaration and not await is_limited_incident(unit, incident):
         return True
     involved = {name.lower() for name in incident.established_services}

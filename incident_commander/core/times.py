@@ -141,7 +141,7 @@ def compute_incident_times(record: IncidentRecord) -> IncidentTimes:
         first_sign_at=_first_sign(record, started_at),
         acknowledged_at=next(responses, None),
         recovered_at=comparison.recovered_at if comparison else _last_alert_stopped(incident, record),
-        resolved_at=None if handed_over else incident.ended_at,
+        resolved_at=None if handed_over or record.coded_status_reason.successor else incident.ended_at,
         handed_over_at=incident.ended_at if handed_over else None,
         practice=incident.traits.simulated,
     )

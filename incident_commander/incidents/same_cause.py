@@ -7,7 +7,7 @@ from incident_commander.alerts.declared import is_limited_incident
 from incident_commander.alerts.grouping.separation import is_separated
 from incident_commander.alerts.heartbeats import is_trial
 from incident_commander.alerts.sources.plugins import UNREADABLE
-from incident_commander.core.alert import SEVERITIES
+from incident_commander.core.alert import DECLARED_SOURCE, SEVERITIES
 from incident_commander.core.base import IncidentId
 from incident_commander.core.diagnosis.findings import Diagnosis, Hypothesis
 from incident_commander.core.incident import Incident
@@ -57,14 +57,18 @@ class SameCause:
         """Return the pairs of the incident that stays open and an incident to merge into it.
 
         An incident with a fix in progress is never closed, because its approval or its fix would be lost. Neither is
-        one that a person has separated from another, so the alerts of two such incidents never meet again.
+        one that a person has declared or separated from another, so the alerts of two such incidents never meet.
         """
         async with self._database.read() as unit:
             group = await _find_same_cause(unit, incident, found)
             if len(group) <= 1:
                 return []
             records = [await read_incident_record(unit, member.id) for member in group]
-            separated_ids = [member.id for member in group if await is_separated(unit, member.id)]
+            kept_ids = [
+                member.id
+                for member in group
+                if DECLARED_SOURCE in member.sources or await is_separated(unit, member.id)
+            ]
         now = self._database.now()
         idle_ids = [record.incident.id for record in records if not any(list_fixes_in_progress(record, now))]
         preferred = _list_preferred(incident, group)
@@ -73,16 +77,16 @@ class SameCause:
             # Denials and failed fixes are remembered for each incident, and keep a fix from being proposed again.
             has_history = record.latest("approval.answered", "action.requested") is not None
             own_id = record.incident.id
-            return own_id not in idle_ids, has_history, own_id in separated_ids, own_id in preferred
+            return own_id not in idle_ids, has_history, own_id in kept_ids, own_id in preferred
 
         into = max(records, key=rank).incident.id
-        return [(into, merged) for merged in idle_ids if merged != into and merged not in separated_ids]
+        return [(into, merged) for merged in idle_ids if merged != into and merged not in kept_ids]
 
 
 async def _find_same_cause(unit: Unit, incident: Incident, found: Diagnosis) -> list[Incident]:
     """Return an open incident and those in its environment whose newest diagnosis has its cause, oldest first.
 
-    Each diagnosis needs a known path from the cause to its alerts, because two problems may only be simultaneous.
+    Each diagnosis needs an observed path from the cause to its alerts, because two problems may only be simultaneous.
     """
     if (ours := _linked_cause(incident, found)) is None:
         return []

@@ -199,6 +199,23 @@ def test_a_new_incident_announces_itself_and_can_be_merged_and_split_off_again(s
     assert viewer.errors == []
 
 
+def test_a_merged_incident_does_not_look_resolved_and_one_tap_undoes_the_merge(server, viewer):
+    (first, first_name), (merged, name) = opened(server), opened(server)
+    assert server.act("POST", f"/api/incidents/{first}/merge", {"incident_id": merged, "reason": "same"}).is_success
+    page = viewer.open(f"/ops?q={name}", width=390)
+    sign_in(page)
+    page.locator("section[data-group=merged] li").get_by_role("link").click()
+    expect(page.locator("#incident .status")).to_have_text("Merged")
+    expect(page.get_by_role("link", name="Postmortem")).to_have_count(0)
+    page.get_by_role("button", name="Undo the merge").click()
+    expect(page.locator("#notice")).to_contain_text("is a separate incident again")
+    expect(page.locator("#incident .status")).to_have_text("Needs you")
+    do(page, ["More", "Merge with another incident"], {"Search": first_name}, "into this incident", choose=first_name)
+    press(page, "Undo")
+    expect(page.locator("#notice")).to_contain_text("Undid the merge")
+    assert viewer.errors == []
+
+
 def test_transparency_lists_a_real_incident_for_visitors_only_once_it_is_public(server, viewer):
     (public, _), (private, _) = opened(server), opened(server)
     assert server.act("POST", f"/api/incidents/{public}/edit", {"public": True}).is_success

@@ -109,19 +109,22 @@ async def test_an_unreadable_request_or_a_test_stays_an_incident_of_its_own(
 
 @pytest.mark.parametrize("declared", ["inc-1", "inc-2"])
 @pytest.mark.parametrize("is_limited", [False, True])
-async def test_an_incident_that_a_limited_role_declared_is_never_merged(tmp_path, declared, is_limited):
-    older, newer = incident("inc-1", verdict="likely", sources=("declared",)), incident("inc-2", sources=("declared",))
+async def test_a_declared_incident_is_never_merged_away_and_a_limited_one_receives_nothing(
+    tmp_path, declared, is_limited
+):
+    sources = {"inc-1": ("alertmanager",), "inc-2": ("alertmanager",), declared: ("declared",)}
+    older = incident("inc-1", verdict="likely", sources=sources["inc-1"])
+    newer, merge = incident("inc-2", sources=sources["inc-2"]), AsyncMock()
     async with opened(tmp_path) as database:
         async with database.write() as unit:
             for stored in (older, newer):
                 await unit.incidents.add(stored)
-                limited = is_limited and stored.id == declared
-                await unit.alerts.save(
-                    build_declared_alert("Slow", stored.id, "low", "", "cy", NOON, is_limited=limited), stored.id
-                )
+            declaration = build_declared_alert("Slow", "checkout", "low", "", "cy", NOON, is_limited=is_limited)
+            await unit.alerts.save(declaration, declared)
             made = new_event("inc-1/diagnosis", diagnosis("orders").model_dump(mode="json"))
             await unit.ledger.append(made.model_copy(update={"kind": "diagnosis.made"}))
-        assert await SameCause(database, AsyncMock()).merge(newer, diagnosis("orders")) is not is_limited
+        await SameCause(database, merge).merge(newer, diagnosis("orders"))
+    assert [call.args[0] for call in merge.call_args_list] == ([] if is_limited else [declared])
 
 
 @pytest.mark.parametrize(("ordered", "merges"), [((), [(1, 2)]), ((1,), [(1, 2)]), ((2,), [(2, 1)]), ((1, 2), [])])

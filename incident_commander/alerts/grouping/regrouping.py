@@ -1,4 +1,4 @@
-"""Regroups alerts manually by merging incidents, splitting an incident or moving an alert.
+"""Regroups alerts manually by merging incidents, undoing a merge, splitting an incident or moving an alert.
 
 Each decision is remembered for future grouping.
 """
@@ -8,12 +8,14 @@ from dataclasses import replace
 from datetime import datetime
 from itertools import product
 
-from incident_commander.core.alert import is_worse
+from incident_commander.core.alert import SEVERITIES, Alert, is_worse
 from incident_commander.core.base import Fingerprint, IncidentId, JsonObject
 from incident_commander.core.event import EventKind
 from incident_commander.core.incident import Incident
 from incident_commander.core.reason_codes import CodedReason, ReasonCode, read_coded_reason
 from incident_commander.core.store import Database, GroupingDecision, Relation, StoredAlert, Unit
+from incident_commander.core.store.manual_changes import record_manual_change
+from incident_commander.core.store.merges import find_successors
 from incident_commander.core.store.repositories.pins import copy_pins
 from incident_commander.core.store.responders import copy_requests
 
@@ -32,6 +34,9 @@ _MAX_RULE_PAIRS = 100
 
 This allows ten rules in each of the two groups of alerts. More rules than that indicate an alert storm.
 """
+
+MAX_RETURNED_ALERTS = 1000
+"""The most alerts for which a merge can be undone. They move in one transaction, which new alerts have to wait for."""
 
 _REPORTS: tuple[EventKind, ...] = ("alert.grouped", "alert.resent")
 _OUTLASTED = "It began long before the outage that it was merged with, and is still firing after it."
@@ -87,6 +92,76 @@ async def merge_into_incident(
                 coded = CodedReason("merged", successor=into)
                 await _close(unit, context, other, f"{by} merged it into {into}: {reason}", by, coded)
                 return await unit.incidents.get(into)
+
+
+async def undo_merge(
+    database: Database, context: GroupingContext, merged: IncidentId, by: str, reason: str
+) -> Incident:
+    """Reopen a merged incident, move its alerts back, and keep it from being merged automatically again.
+
+    Raises:
+        UnknownIncident: There is no such incident.
+        CannotRegroup: The incident is not merged, had too many alerts, or its alerts have been moved on.
+    """
+    async with database.write() as unit:
+        incident = await _real(unit, merged)
+        holder_id, fingerprints = await find_merged_alerts(unit, merged)
+        if not fingerprints:
+            raise CannotRegroup("the merge cannot be undone, because its alerts have since been moved or archived")
+        moved, staying = await _taken_out(unit, holder_id, fingerprints)
+        await _learn(unit, context, moved, staying, by=by, reason=reason, together=False)
+        is_firing = any(stored.alert.status == "firing" for stored in moved)
+        await unit.incidents.update(incident.reopened(held_open=not is_firing))
+        change: JsonObject = {"from": incident.status, "to": "open", "reason": f"{by} undid the merge: {reason}"}
+        change |= CodedReason("reopened_by_person").fields()
+        await record_manual_change(unit, merged, "incident.status_changed", by, change)
+        await record_manual_change(unit, merged, "investigation.requested", by, {"reason": "The merge was undone."})
+        for stored in moved:
+            await _move_to(unit, context, stored, merged, f"{by} moved it back from {holder_id}: {reason}")
+        holder = await unit.incidents.get(holder_id)
+        if remaining := await unit.alerts.of_incident(holder_id):
+            holder = _narrow_incident(holder, [stored.alert for stored in moved], remaining)
+            await unit.incidents.update(holder)
+        await _record_moved(unit, context, holder, moved, merged, by=by, reason=reason, any_left=bool(remaining))
+        return await unit.incidents.get(merged)
+
+
+async def find_merged_alerts(unit: Unit, merged: IncidentId) -> tuple[IncidentId, list[Fingerprint]]:
+    """Return the incident that a merged one is now part of, and the alerts that it still has from that one.
+
+    For an incident that is not merged, return its own ID and no alerts.
+
+    Raises:
+        CannotRegroup: There are too many alerts to move them back.
+    """
+    holder_id = merged
+    while successors := await find_successors(unit, [holder_id]):  # the successor may have been merged too
+        holder_id = successors[holder_id]
+    if holder_id == merged:
+        return merged, []
+    arrivals = await unit.ledger.newest_of(merged, ("alert.grouped",), MAX_RETURNED_ALERTS + 1)
+    if len(arrivals) > MAX_RETURNED_ALERTS:
+        raise CannotRegroup(
+            f"a merge of over {MAX_RETURNED_ALERTS:,} alerts cannot be undone; split {holder_id} instead"
+        )
+    fingerprints = dict.fromkeys(Fingerprint(str(arrival.payload["fingerprint"])) for arrival in reversed(arrivals))
+    return holder_id, [key for key in fingerprints if await unit.alerts.find_copy(key, holder_id)]
+
+
+def _narrow_incident(incident: Incident, moved: Sequence[Alert], remaining: Sequence[Alert]) -> Incident:
+    """Return an incident without the services, the sources and the severity that only the moved alerts gave it."""
+    gone = {alert.service for alert in moved} - {alert.service for alert in remaining}
+    fields: dict[str, object] = {
+        "services": tuple(name for name in incident.services if name not in gone),
+        "origins": tuple((name, original) for name, original in incident.origins if name not in gone),
+        "sources": tuple(dict.fromkeys(alert.source for alert in remaining)),
+    }
+    if incident.former_services is not None:
+        kept = {name for alert in remaining for name in alert.established_services}
+        fields["former_services"] = tuple(name for name in incident.former_services if name in kept)
+    if "severity" not in incident.pinned:
+        fields["severity"] = min((alert.severity for alert in remaining), key=SEVERITIES.index)
+    return incident.updated(fields)
 
 
 async def move_to_incident(

@@ -234,7 +234,7 @@ class Diagnosis(Value):
         also_changed: The suspected services' metrics that changed most when the problem began. The clearest change
             comes first.
         side_notes: Defects in the clusters and AWS accounts that do not explain the alerts.
-        has_path: Whether the leading hypothesis is in an alerting service, or is known to be able to affect one.
+        has_path: Whether the leading hypothesis is in an alerting service, or has an observed link to one.
         headline: The observation that the diagnosis rests on, as a clause that names the component. If no cause is
             suspected, it may say why the alert is misleading. It may quote untrusted input, and may be empty.
         title: The result as a clause of at most 12 words, such as `orders-db is read-only and refuses writes`. An

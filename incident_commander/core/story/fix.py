@@ -48,7 +48,7 @@ def build_fix(record: IncidentRecord, run: FixRun | None, cause: StoryCause) -> 
 
 def _choose_fix(record: IncidentRecord, run: FixRun | None, cause: StoryCause) -> StoryFix:
     if record.coded_status_reason.successor:
-        return StoryFix(state="merged", summary="The alerts were moved to another incident.")
+        return StoryFix(state="merged", summary="The alerts were moved to another incident, and may still be firing.")
     if run is not None and run.is_active:
         return _build_from_run(run)
     if record.incident.ended_at is not None and record.incident.status != "escalated":

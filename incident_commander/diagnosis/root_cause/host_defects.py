@@ -10,6 +10,7 @@ from ..meaning.observation_kinds import EXHAUSTED, get_observation_kind
 from ..observations import Observation
 from ..observations.observation import Advice
 from .context import CauseContext
+from .links import is_only_a_lead
 
 _MIN_ADVISING_STRENGTH = 0.5
 """The strength that an observation needs for its advice to be given. A weaker one is too old or too doubtful."""
@@ -22,7 +23,7 @@ def find_advising_observation(hypothesis: Hypothesis, context: CauseContext) -> 
     a restart.
     """
     state = context.walk.states.get(hypothesis.service)
-    if state is None or hypothesis.defect is not None:
+    if state is None or hypothesis.defect is not None or is_only_a_lead(hypothesis.service, context.reading):
         return None
     advising = [other for other in state.observations if gives_advice(other) and _explains(other, state.main)]
     advising = advising or list(_find_curable_exhaustion(hypothesis.service, state.main, context))

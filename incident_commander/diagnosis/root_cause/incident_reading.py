@@ -174,6 +174,17 @@ class IncidentReading:
         return frozenset(filter(None, machines))
 
     @cached_property
+    def are_alerts_unidentified(self) -> bool:
+        """Whether there are alerts, but none is about a component that the topology or the telemetry knows."""
+        topology = self.telemetry.topology
+        known = self.with_telemetry.union(self.traced, topology.main_names().values(), *topology.calls)
+        numbered = {name.rstrip("0123456789-_") for name in known}  # `shop2` is an instance of `shop`
+        if not self.alerts or self.alerted & (known | numbered) or self.alerted_machines:
+            return False
+        # A platform can tell whether a defect explains the alerts only if it knows their service.
+        return all(defect.explains_alert is None or defect.is_global for defect in self.defects)
+
+    @cached_property
     def symptom_alerts(self) -> dict[ServiceName, ReadAlert]:
         """The first alert of each service about a symptom, such as errors or latency, whose metric has changed.
 

@@ -33,14 +33,24 @@ def find_link_to_alerts(candidate: Candidate, context: CauseContext) -> Link:
     return "weak" if _is_link_suggested(candidate, context) else "none"
 
 
-def is_linked_only_by_timing(service: ServiceName, context: CauseContext) -> bool:
-    """Return whether a component failed just before the symptoms, but shares no call or machine with an alert."""
-    reading = context.reading
-    if service not in context.walk.linked_only_by_timing or _is_on_alerting_machine(service, reading):
+def is_only_a_lead(service: ServiceName, reading: IncidentReading) -> bool:
+    """Return whether the alerts identify no known component, and nothing else connects them with this one.
+
+    Such alerts may be about a system that is not connected, so a fault that is found elsewhere gets no verdict or fix.
+    """
+    if not reading.are_alerts_unidentified or service in reading.alerted or _is_on_alerting_machine(service, reading):
         return False
-    machines_of = reading.components.machines_of
-    alerting_machines = reading.alerted.union(*map(machines_of, reading.alerted))
-    return alerting_machines.isdisjoint({service, *machines_of(service)})
+    affected = (defect.affected for defect in reading.defects if defect.service == service)
+    return all(map(reading.alerted.isdisjoint, affected)) and not _is_named_by_alert(service, reading)
+
+
+def is_link_observed(candidate: Candidate, context: CauseContext) -> bool:
+    """Return whether a known link rests on more than timing, an assumption or a name in a log."""
+    service, reading, walk = candidate.service, context.reading, context.walk
+    if is_only_a_lead(service, reading) or reading.graph.is_only_guessed(reading.alerted, service):
+        return False
+    is_direct = context.defect_lead(candidate) is not None or _is_on_alerting_machine(service, reading)
+    return is_direct or service not in walk.linked - walk.linked_by_observation
 
 
 def find_services_in_blast_radius(candidate: Candidate, context: CauseContext) -> set[ServiceName]:
@@ -61,6 +71,10 @@ def _is_on_alerting_machine(service: ServiceName, reading: IncidentReading) -> b
     return is_named or not reading.alerted_machines.isdisjoint({service, *reading.components.machines_of(service)})
 
 
+def _is_named_by_alert(service: ServiceName, reading: IncidentReading) -> bool:
+    return any(find_service_names_in_text(firing.alert.text, (service,)) for firing in reading.alerts)
+
+
 def _loaded_by(candidate: Candidate, context: CauseContext) -> set[ServiceName]:
     """Return the dependencies that get more work because of a cause."""
     service, reading = candidate.service, context.reading
@@ -75,7 +89,7 @@ def _loaded_by(candidate: Candidate, context: CauseContext) -> set[ServiceName]:
 
 def _is_link_suggested(candidate: Candidate, context: CauseContext) -> bool:
     service, reading = candidate.service, context.reading
-    if not reading.alerts or any(find_service_names_in_text(each.alert.text, (service,)) for each in reading.alerts):
+    if not reading.alerts or _is_named_by_alert(service, reading):
         return True
     # A caller can overload the alerting service, or send it bad requests.
     if not reading.alerted.isdisjoint(reading.graph.dependencies(service)):

@@ -20,6 +20,7 @@ from ..meaning.observation_kinds import get_observation_kind
 from ..observations import Observation
 from .context import Candidate, CauseContext
 from .evidence import RuleClue, SuspectedCause
+from .links import is_only_a_lead
 from .plugin_rules import PREFIX
 from .registry import LEAD_RULES
 from .requirements import may_callers_notice_outage
@@ -165,7 +166,7 @@ def _is_link_proven(suspect: SuspectedCause, context: CauseContext) -> bool:
     service, reading = suspect.service, context.reading
     if not reading.alerts or service in reading.alerted:
         return True
-    if suspect.link == "none":
+    if suspect.link == "none" or is_only_a_lead(service, reading):
         return False
     if lead := context.defect_lead(suspect.candidate):
         return not lead.is_guess

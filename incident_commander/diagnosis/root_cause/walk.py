@@ -31,7 +31,6 @@ class Walk:
         linked: The components that a known path leads to from an alert. Some of its calls may only be assumed.
         linked_by_observation: Those of them whose path has no assumed call.
         linked_by_timing: Those of them that are linked by an event on their host. See `_failed_after_event`.
-        linked_only_by_timing: Those of them that nothing but such an event links.
         strengths: How clearly each component fails by itself, reduced if the path to it is doubtful.
     """
 
@@ -40,7 +39,6 @@ class Walk:
     linked: frozenset[ServiceName]
     linked_by_observation: frozenset[ServiceName]
     linked_by_timing: frozenset[ServiceName]
-    linked_only_by_timing: frozenset[ServiceName]
     strengths: Mapping[ServiceName, float]
 
     def ends_at(self, name: ServiceName) -> bool:
@@ -71,11 +69,13 @@ class Walk:
 def walk_from_alerts(
     reading: IncidentReading, dependencies: Dependencies, states: Mapping[ServiceName, ComponentState]
 ) -> Walk:
-    """Follow the dependencies from the alerts. If no alert identifies a component, every component counts as linked."""
+    """Follow the dependencies from the alerts.
+
+    If no alert identifies a component, the walk starts everywhere. That only ranks the leads: see `is_only_a_lead`.
+    """
     starts = _starting_points(reading, states) or frozenset(states)
     linked = starts.union(*map(dependencies.known, starts))
     by_timing = _linked_by_timing(linked, states, reading)
-    only_by_timing = by_timing - linked
     linked |= by_timing
     possibly_linked = starts.union(*map(dependencies.possible, starts))
 
@@ -88,7 +88,7 @@ def walk_from_alerts(
 
     strengths = {name: state.strength * path_weight(name) for name, state in states.items()}
     by_observation = starts.union(*map(dependencies.find_observed, starts))
-    return Walk(dependencies, states, linked, by_observation, by_timing, only_by_timing, strengths)
+    return Walk(dependencies, states, linked, by_observation, by_timing, strengths)
 
 
 def _linked_by_timing(

@@ -127,6 +127,8 @@ def _status_changed(event: Event, reason: str) -> EventText:
             title = f"Closed by {closing.by}" + (
                 f": {text.format_identifier(closing.closure)}" if closing.closure else ""
             )
+    elif read_coded_reason(event.kind, payload).successor:
+        title = "Merged into another incident"
     elif payload["to"] == "escalated" and event.incident_id.startswith(FIX_PREFIX):
         title = "The risk was not fixed"
     elif payload["to"] == "open" and payload.get("from") not in ("resolved", "closed"):

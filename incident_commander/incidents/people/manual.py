@@ -106,7 +106,7 @@ class ManualControl:
             alerts = (await unit.alerts.counts([incident_id])).get(incident_id)
             if alerts is None or not alerts.total:
                 raise NotPossible(
-                    f"the alerts of {incident_id!r} were moved to another incident; split that incident instead"
+                    f"the alerts of {incident_id!r} were moved to another incident; undo the merge on its page"
                 )
             reopened = incident.reopened(held_open=not alerts.firing)
             await unit.incidents.update(reopened)

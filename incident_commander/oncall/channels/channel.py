@@ -187,7 +187,7 @@ class Channel:
             title=title,
             body=body,
             body_format="markdown" if self._takes_markdown else "text",
-            notify_type=NotifyType.SUCCESS if message.ending else _TYPES[message.severity],
+            notify_type=NotifyType.SUCCESS if message.ending and not message.is_merged else _TYPES[message.severity],
         )
         return result.status == AppriseResultStatus.SUCCESS
 

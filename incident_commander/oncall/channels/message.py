@@ -58,6 +58,7 @@ class ReplyPrompt:
 @dataclass(frozen=True, slots=True)
 class ListSummary:
     """What a text message or a call says about a list that has urgent messages.
+        is_merged: Whether an incident ends only because it was merged, which is no good news.
 
     Attributes:
         subjects: The newest subject of each incident or notice with a page or an urgent message, most severe first.
@@ -99,6 +100,7 @@ class Message:
     report_url: str = ""
     note: str = ""
     listing: ListSummary | None = None
+    is_merged: bool = False
 
 
 def fit_message_to_service(message: Message, service: NotifyBase) -> tuple[str, str]:

@@ -91,6 +91,7 @@ def combine_notifications(
     ops: str = "",
     acknowledge: Callable[[IncidentId], str] | None = None,
     fits: Callable[[Message], bool] = lambda _: True,
+    merged: Collection[IncidentId] = (),
 ) -> Message:
     """Combine notifications into one message.
 
@@ -101,6 +102,7 @@ def combine_notifications(
         ops: The URL of /ops.
         acknowledge: Creates the recipient's acknowledgement link for an incident. It is None for a shared channel.
         fits: Checks the size of a list. A list that is too long has only the subject and the links of each incident.
+        merged: The incidents that have been merged into others.
     """
     newest: dict[IncidentId | str, Notification] = {}
     for each in notifications:
@@ -113,6 +115,7 @@ def combine_notifications(
         for each in listed
     ]
     first = listed[0]
+    merged_count = sum(entry.ending and entry.incident_id in merged for entry in listed)
     note = shorten_message_text(
         " ".join(dict.fromkeys(each.note for each in notifications if each.note)), MAX_NOTE_CHARACTERS
     )
@@ -120,20 +123,30 @@ def combine_notifications(
         key = "" if first.incident_id == INSTALLATION else first.incident_id
         footer = f"Acknowledge: {links[0]}" if links[0] else ""
         message = first.subject, first.body, first.severity, first.urgent, first.ending, key, first.acknowledging
-        return Message(*message, footer=footer, link=links[0] or first.link, note=note)
-    subject = _subject_of_list(listed)
+        return Message(*message, footer=footer, link=links[0] or first.link, note=note, is_merged=merged_count > 0)
+    subject = _subject_of_list(listed, merged_count)
     listing = _summarise_list(notifications, listed)
 
     def written(*, in_detail: bool) -> Message:
         body = "\n\n".join(_entry(each, link, in_detail=in_detail) for each, link in zip(listed, links, strict=True))
         urgent = any(each.urgent for each in listed)
-        return Message(subject, body, first.severity, urgent, first.ending, link=ops, note=note, listing=listing)
+        return Message(
+            subject,
+            body,
+            first.severity,
+            urgent,
+            first.ending,
+            link=ops,
+            note=note,
+            listing=listing,
+            is_merged=merged_count > 0,
+        )
 
     detailed = written(in_detail=len(listed) <= MAX_DETAILED_ENTRIES)
     return detailed if fits(detailed) else written(in_detail=False)
 
 
-def _subject_of_list(listed: Sequence[Notification]) -> str:
+def _subject_of_list(listed: Sequence[Notification], merged_count: int) -> str:
     """Return the subject of a list of incidents, of notices such as changed shifts, or of both."""
     incidents = [each for each in listed if each.incident_id != INSTALLATION]
     trial = next((each for each in listed if each.is_trial_notice), None)
@@ -141,7 +154,12 @@ def _subject_of_list(listed: Sequence[Notification]) -> str:
         return f"{(trial or listed[0]).subject}, and {format_count(len(listed) - 1, 'other notice')}"
     asking = sum(each.audience == "on_call" and not each.ending for each in incidents)
     ended = sum(each.ending for each in incidents)
-    counts = ((asking, "need you"), (len(incidents) - asking - ended, "for information"), (ended, "over"))
+    counts = (
+        (asking, "need you"),
+        (len(incidents) - asking - ended, "for information"),
+        (merged_count, "merged"),
+        (ended - merged_count, "over"),
+    )
     told = ", ".join(f"{count} {what}" for count, what in counts if count)
     notices = f" and {format_count(len(listed) - len(incidents), 'notice')}" if len(incidents) < len(listed) else ""
     subject = f"{listed[0].severity.upper()}: {format_count(len(incidents), 'incident')} ({told}){notices}"

@@ -16,6 +16,7 @@ from incident_commander.core.base import IncidentId
 from incident_commander.core.event import INSTALLATION
 from incident_commander.core.oncall.notification import Delivery, Notification
 from incident_commander.core.store import Database
+from incident_commander.core.store.merges import find_successors
 from incident_commander.core.store.repositories.trial_mode import load_active_trial_mode
 from incident_commander.core.store.upkeep.outage import retry_during_outage
 
@@ -227,9 +228,10 @@ class Courier:
         if await self._withdraw_stale(channel, batch, waiting) or await self._withdraw_answered(channel, batch):
             return
         batch = await conceal_batch(self._database, batch, self._routing.directory.find_log_access(channel.person))
+        merged = await self._find_merged(batch)
         pace, began_at = self._paces[channel], self._database.now()
         acknowledge = partial(self._links.link, person=channel.person, now=began_at) if channel.person else None
-        write = partial(combine_notifications, ops=self._ops, acknowledge=acknowledge, fits=channel.fits)
+        write = partial(combine_notifications, ops=self._ops, acknowledge=acknowledge, fits=channel.fits, merged=merged)
         batch = select_fitting_messages(
             split_batch_by_incident(batch)[: pace.max_incidents], lambda some: channel.fits(write(some))
         )
@@ -253,6 +255,14 @@ class Courier:
         if not any(each.urgent for each in batch.values()):
             self._list_at[channel.name] = now + self._together
         await self._record(channel, batch, failure, began_at, message)
+
+    async def _find_merged(self, batch: Mapping[int, Notification]) -> set[IncidentId]:
+        """Return the incidents whose end a batch announces only because they were merged."""
+        ended = {message.incident_id for message in batch.values() if message.ending}
+        if not ended:
+            return set()
+        async with self._database.read(urgent=True) as unit:
+            return set(await find_successors(unit, ended))
 
     async def _withdraw_stale(self, channel: Channel, batch: Mapping[int, Notification], waiting: Waiting) -> bool:
         """Withdraw the failed urgent pages to a person about incidents that are now acknowledged or ended.

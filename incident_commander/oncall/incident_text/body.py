@@ -163,6 +163,8 @@ def _since(record: IncidentRecord, now: datetime) -> str:
     first = f" (first at {record.incident.began_at:%H:%M} UTC)" if record.reopened else ""
     lasted = format_rough_duration(max(0.0, (until - began).total_seconds()))
     alerted = f"{day}{began:%H:%M} UTC{first}"
+    if record.coded_status_reason.successor:
+        return f"Merged {lasted} after the alert at {alerted}"
     return f"Ended {lasted} after the alert at {alerted}" if is_over else f"For {lasted}, since {alerted}"
 
 

@@ -83,7 +83,9 @@ def build_acknowledge_router(services: ApiServices, notifications: Notifications
         elif summary.needs_approval and not reader.name and not refusal:
             onward = (CardChoice("Sign in to approve", f"{url}?approve"), *onward)
         for_all = not find_foreign_alerts(paging, responder)
-        offer = build_card_offer(incident, share, person, newest, onward, confirmed=confirmed, for_all=for_all)
+        offer = build_card_offer(
+            incident, share, person, newest, onward, confirmed=confirmed, for_all=for_all, is_merged=summary.is_merged
+        )
         return render_card_page(summary, offer.lead_with(REVIEW_FIX))
 
     async def acknowledge(incident_id: IncidentId, person: str, seen: int | None, all_teams: bool) -> None:

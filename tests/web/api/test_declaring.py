@@ -79,7 +79,7 @@ async def test_a_declaration_never_lets_a_limited_role_into_another_teams_incide
     assert await fire("edge") == payments
     assert (await services_of(own), await services_of(payments)) == (["checkout"], ["payments", "edge"])
     unlimited = await team.operator.post("/api/incidents", json=DECLARATION | {"service": "db"})
-    assert unlimited.json()["incident_id"] == payments
+    assert unlimited.json()["became"] == "opened"
     assert await fire("checkout") == own
 
 

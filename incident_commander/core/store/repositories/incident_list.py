@@ -180,8 +180,11 @@ class IncidentList(Repository):
         return MostUrgent(incident, *row[1:])
 
     async def ended_since(self, filters: Filters, since: datetime) -> int:
-        """Return the number of incidents that have ended since the given time."""
-        query = select(func.count()).where(*await self._where(filters, _INCIDENT.ended_at >= since))
+        """Return the number of incidents that have ended since the given time, without the merged ones."""
+        changes = _EVENT.incident_id == _INCIDENT.id, _EVENT.kind == "incident.status_changed"
+        last_key = select(_EVENT.key).where(*changes).order_by(_EVENT.sequence.desc()).limit(1).scalar_subquery()
+        is_merged = func.coalesce(last_key, "").contains("/regrouped/")
+        query = select(func.count()).where(~is_merged, *await self._where(filters, _INCIDENT.ended_at >= since))
         return (await self._session.execute(query, execution_options=_options(filters))).scalar_one()
 
     async def page(

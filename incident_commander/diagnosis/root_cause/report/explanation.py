@@ -14,7 +14,7 @@ from ..confidence import Confidence
 from ..context import CauseContext
 from ..host_defects import add_host_defect
 from ..incident_reading import IncidentReading
-from ..links import is_linked_only_by_timing
+from ..links import is_link_observed
 from ..ranking import Ranking
 from .headline import DiagnosisStatement, add_release_to_title, build_hypothesis_statement, quote_first_alert
 from .late_records import find_awaited_records
@@ -100,10 +100,6 @@ def _unsuspected_defects(reading: IncidentReading, ranking: Ranking) -> tuple[De
 
 
 def _has_path(ranking: Ranking, context: CauseContext) -> bool:
-    """Return whether more than the timing or a name in a log leads from the alerts to the top hypothesis."""
-    suspect, reading = ranking.first_failing, context.reading
-    if ranking.link != "known":
-        return False
-    if suspect is None:
-        return True
-    return not (reading.graph.is_only_guessed(reading.alerted, suspect) or is_linked_only_by_timing(suspect, context))
+    """Return whether an observed link leads from the alerts to the top hypothesis."""
+    suspect = ranking.top_suspect
+    return suspect is None or (suspect.link == "known" and is_link_observed(suspect.candidate, context))

@@ -18,6 +18,7 @@ from incident_commander.diagnosis.observations.logs.first_warning import find_fi
 from incident_commander.diagnosis.observations.observation import follows_change, is_effect_on_victim
 
 from ..context import CauseContext
+from ..links import is_only_a_lead
 from ..states import ComponentState
 from .main_observation import CAPACITY_KINDS, MIN_QUOTED_STRENGTH, find_suspect_state
 
@@ -159,7 +160,8 @@ def _statement(
     component = observations[0].about
     clauses = list(dict.fromkeys(each.what for each in observations))
     quotations = _add_first_warning(clauses[:_MAX_QUOTATIONS], component, context)
-    affected = sorted(context.reading.alerted - {component}) if context.walk.reaches(component) else []
+    is_linked = context.walk.reaches(component) and not is_only_a_lead(component, context.reading)
+    affected = sorted(context.reading.alerted - {component}) if is_linked else []
     impact = f"; this affects {join_with_and(affected[:_MAX_AFFECTED_SERVICES])}" if affected else ""
     return DiagnosisStatement(title, quotations, f"{claim}: {', and '.join(quotations)}{impact}")
 

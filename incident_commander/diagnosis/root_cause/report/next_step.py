@@ -11,6 +11,7 @@ from ..confidence import LIKELY, Confidence
 from ..context import CauseContext
 from ..host_defects import find_advising_observation
 from ..incident_reading import IncidentReading
+from ..links import is_only_a_lead
 from ..proof import WAITING_FAULTS
 from ..ranking import Ranking
 from ..states import CLEAR_STRENGTH
@@ -74,6 +75,8 @@ def _main_step(ranking: Ranking, confidence: Confidence, context: CauseContext) 
     if top is None:
         all_normal = "Check which signal triggered the alert. All available telemetry looks normal now."
         return CHECK_THE_ALERT if confidence.gaps else all_normal
+    if is_only_a_lead(top.service, context.reading):
+        return _describe_missing_link(top)
     if top.defect is not None:
         doubt = f"Check whether this explains the alert: {top.defect.what} "
         return (doubt if confidence.verdict == "inconclusive" else "") + top.defect.fix
@@ -83,6 +86,10 @@ def _main_step(ranking: Ranking, confidence: Confidence, context: CauseContext) 
         or _step_for_open_question(top, ranking, confidence, context.reading)
         or _step_for_cause(top, ranking)
     )
+
+
+def _describe_missing_link(top: Hypothesis) -> str:
+    return f"{CHECK_THE_ALERT} {top.service} has a problem too, but nothing links that problem to the alert."
 
 
 def _step_for_missing_telemetry(top: Hypothesis, confidence: Confidence) -> str:
@@ -97,7 +104,7 @@ def _step_for_missing_telemetry(top: Hypothesis, confidence: Confidence) -> str:
 
 def _step_for_open_question(top: Hypothesis, ranking: Ranking, confidence: Confidence, reading: IncidentReading) -> str:
     if ranking.link == "none":
-        return f"{CHECK_THE_ALERT} {top.service} has a problem too, but nothing links that problem to the alert."
+        return _describe_missing_link(top)
     if confidence.verdict != "inconclusive":
         return ""
     if ranking.harm < _MIN_ONGOING_IMPACT:

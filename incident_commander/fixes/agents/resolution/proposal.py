@@ -6,6 +6,8 @@ from incident_commander.core.base import ServiceName, Value
 from incident_commander.core.diagnosis.findings import Diagnosis, Hypothesis
 from incident_commander.core.fixes.plan import Action, Plan
 from incident_commander.core.telemetry import Observations
+from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
+from incident_commander.diagnosis.root_cause.links import is_only_a_lead
 from incident_commander.fixes.actions.kind import get_action_kind, select_action_names
 from incident_commander.fixes.actions.platform_action import (
     PlanOrReason,
@@ -50,12 +52,14 @@ def propose_plans(case: Case, diagnosis: Diagnosis, catalogue: Catalogue) -> Ran
     defect, only the fixes for that defect are proposed.
     """
     context = PlanningContext(case, diagnosis, catalogue)
-    causes = _causes_to_address(diagnosis)
+    reading = IncidentReading(case.observations, dict.fromkeys(case.incident.services, case.incident.began_at))
+    causes = [cause for cause in _causes_to_address(diagnosis) if not is_only_a_lead(cause.service, reading)]
     shortlist = _Shortlist()
     for cause in causes:
         for candidate in _candidates(cause, context):
             shortlist.add(candidate)
-    if not shortlist.plans and context.telemetry.metrics and not any(cause.defect for cause in causes):
+    has_symptoms = bool(context.telemetry.metrics) and not reading.are_alerts_unidentified
+    if not shortlist.plans and has_symptoms and not any(cause.defect for cause in causes):
         _add_fallbacks(shortlist, causes, context)
     plans = shortlist.plans[: MAX_PLANS - 1]
     return RankedPlans(

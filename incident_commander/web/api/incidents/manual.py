@@ -9,6 +9,7 @@ from incident_commander.core.base import IncidentId
 from incident_commander.core.fixes.manual import Closure
 from incident_commander.core.incident import Incident
 from incident_commander.incidents.people.manual import ManualControl
+from incident_commander.incidents.people.reopening import reopen_incident
 
 from ..alerts.body import build_model_body_schema, read_as
 from ..controls import ReasonGiven
@@ -78,11 +79,13 @@ def build_manual_router(services: ApiServices, manual: ManualControl) -> APIRout
     @router.post(
         "/api/incidents/{incident_id}/reopen",
         responses=refusals,
-        summary="Open an ended incident again",
+        summary="Open an ended incident again, or undo its merge",
         openapi_extra=build_model_body_schema(ReasonGiven),
     )
     async def reopen(incident_id: IncidentKey, request: Request, operator: Acting) -> Incident:
         why = await read_as(ReasonGiven, request)
-        return await manual.reopen(IncidentId(incident_id), operator.name, why.reason)
+        key, entitlement = IncidentId(incident_id), build_entitlement(services, operator)
+        incident, _ = await reopen_incident(manual, services.intake, entitlement, key, operator.name, why.reason)
+        return incident
 
     return router

@@ -24,7 +24,7 @@ from .state import LiveState
 
 _ICONS = {
     "needs_you": "bell-ring", "taken": "user-check", "working": "bot", "practice": "flask-conical",
-    "low": "circle-dashed", "quiet": "bell-off", "over": "circle-check",
+    "low": "circle-dashed", "quiet": "bell-off", "merged": "git-merge", "over": "circle-check",
 }  # fmt: skip
 
 

@@ -57,6 +57,7 @@ def build_card_offer(
     *,
     confirmed: bool,
     for_all: bool = True,
+    is_merged: bool = False,
 ) -> AcknowledgementOffer:
     """Return what a person can do next.
 
@@ -66,6 +67,8 @@ def build_card_offer(
         confirmed: Whether the person has just pressed the button.
         for_all: Whether the person may acknowledge for the other teams too.
     """
+    if is_merged:
+        return AcknowledgementOffer("This incident was merged into another one. Its page links to that one.", onward)
     if incident.ended_at is not None:
         return AcknowledgementOffer(
             f"This incident is {incident.status}. There is nothing to acknowledge.", onward, is_done=True

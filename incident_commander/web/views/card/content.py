@@ -69,6 +69,7 @@ class CardSummary:
     basis: str = ""
     fix: str = ""
     setback: str = ""
+    is_merged: bool = False
     evidence: tuple[str, ...] = ()
     missing: str = ""
     needs_investigation: bool = False
@@ -129,6 +130,7 @@ def summary_of_record(
         fix=text.join_sentences(fix, describe_hidden_details(options)),
         next_step=new_step or step,
         needs_approval=bool(options),
+        is_merged=story.fix.state == "merged",
         needs_investigation=not story.is_over and not cause.is_known,
         plot=next(iter(draw_incident_plots(record, snapshot)), None),
     )

@@ -60,6 +60,7 @@ The duration is measured from the time at which the incident was opened.
 """
 FOLDED_AFTER = timedelta(hours=4)
 """The age at which the dashboard folds an open warning away, unless it is acknowledged or waiting for approval."""
+_STATUS_NAMES: dict[Group, str] = {**GROUP_NAMES, "over": "Resolved or merged"}
 _FILTERS = {
     "status": "Status: {}", "severity": "Severity: {}", "service": "Service: {}", "environment": "Environment: {}",
     "since": "Opened in the last {}", "sort": "Order: {} first",
@@ -170,13 +171,14 @@ async def build_incident_list(
             else:
                 found[group] = await unit.incident_list.page(filters, moment, group, sorting, most, (page - 1) * size)
         label, href = GROUP_NAMES[group], address.replace_filters(status=group).href
-        groups.append(IncidentGroupRow(name=group, label=label, total=counts[group]))
+        groups.append(IncidentGroupRow(name=group, label=_STATUS_NAMES[group], total=counts[group]))
         rows = await build_incident_rows(unit, found[group], group, address.within, is_signed_in=address.is_signed_in)
         if is_overview and group in ("needs_you", "low"):
             rows = _fold_old_warnings(rows, moment.now)
         sections.append(_Section(group, label, counts[group], rows, "" if only else href))
     if address.page == "list" and address.within is None and not only:
         sections.insert(GROUPS.index("low"), await _demo(unit, filters, moment))
+    sections[-1:] = _merged_first(sections[-1])
     if address.page == "list" and sorting == "urgent" and not only:
         sections[:2] = _urgent_first(*sections[:2])
         sections[-1:] = await _today_first(unit, filters, moment, sections[-1], found["over"])
@@ -220,12 +222,20 @@ def _urgent_first(needs_you: _Section, taken: _Section) -> tuple[_Section, ...]:
     return first, taken, rest
 
 
+def _merged_first(over: _Section) -> tuple[_Section, _Section]:
+    """Give the merged incidents a section of their own, because their alerts may still be firing."""
+    merged = [row for row in over.rows if row.is_merged]
+    resolved = replace(over, total=over.total - len(merged), rows=[row for row in over.rows if not row.is_merged])
+    return _Section("merged", "Merged into another incident", len(merged), merged, over.href), resolved
+
+
 async def _today_first(
     unit: Unit, filters: Filters, moment: ListingMoment, over: _Section, incidents: list[Incident]
 ) -> tuple[_Section, ...]:
     midnight = moment.now.replace(hour=0, minute=0, second=0, microsecond=0)
-    shown = total = sum(each.ended_at is not None and each.ended_at >= midnight for each in incidents)
-    if shown == len(incidents) < over.total:
+    ended_today = {incident.id for incident in incidents if incident.ended_at and incident.ended_at >= midnight}
+    shown = total = over.leading(lambda row: row.id in ended_today)
+    if shown == len(over.rows) < over.total:
         total = await unit.incident_list.ended_since(filters, midnight)
     return over.split(shown, total, "Resolved today", "Resolved earlier")
 
@@ -266,5 +276,5 @@ def _view(address: PageAddress, page: int, pages: int) -> ListView:
 
 
 def _describe_filter(address: PageAddress, name: str) -> AppliedFilter:
-    value = GROUP_NAMES[cast(Group, address.get(name))] if name == "status" else address.get(name)
+    value = _STATUS_NAMES[cast(Group, address.get(name))] if name == "status" else address.get(name)
     return AppliedFilter(label=_FILTERS[name].format(value), href=address.replace_filters(**{name: ""}).href)

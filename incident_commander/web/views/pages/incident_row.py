@@ -65,6 +65,7 @@ class IncidentSummaryRow(Value):
     severity: str = ""
     group: str = ""
     state: str = ""
+    is_merged: bool = False
     asks: bool = False
     services: str = ""
     other_services: str = ""
@@ -118,7 +119,7 @@ def add_story(row: IncidentSummaryRow, incident: Incident, story: Story) -> Inci
             **{name: localise_text_times(sentence, incident.began_at) for name, sentence in texts.items()},
             "by_model": cause.found_by in ("model", "both"),
             "fix_state": fix.state,
-            "fix_label": "Merged" if row.state == "Merged" else fix.label,
+            "fix_label": "Merged" if row.is_merged else fix.label,
             "step": find_pipeline_step(incident, fix),
             "needs_acknowledgement": step.kind == "acknowledge" and row.group != "quiet",
         }
@@ -133,7 +134,7 @@ def build_incident_row(incident: Incident, group: Group, events: Sequence[Event]
     record = IncidentRecord(incident, tuple(each for each in events if each.kind in _READ))
     times, end = compute_incident_times(record), record.latest("incident.status_changed")
     merged = end is not None and classify_ending(end.key, end.payload) == "merged"
-    lasted = _describe_duration(times.duration.seconds) if times.duration and not merged else ""
+    lasted = _describe_duration(times.duration.seconds) if times.duration else ""
     runs = incident.ended_at is None and incident.clock == "wall"
     # The demo company has its own calendar, whose dates would only confuse.
     began = "" if incident.clock == "simulated" else format_local_time(times.started_at, "%d %b %H:%M")
@@ -143,6 +144,7 @@ def build_incident_row(incident: Incident, group: Group, events: Sequence[Event]
         severity=incident.severity,
         group=group,
         state="Merged" if merged else _state(incident, group),
+        is_merged=merged,
         asks=incident.status == "awaiting_approval",
         services=format_shortened_list(incident.services, 4),
         other_services=format_shortened_list([each for each in incident.services if each not in incident.title], 2),

@@ -129,15 +129,25 @@ def was_an_outage(record: IncidentRecord) -> bool:
 
 
 def _without_undone(events: Sequence[Event]) -> list[Event]:
-    """Return the events, omitting any manual close that was immediately undone, along with its reopen event."""
+    """Return the events, omitting any merge that was undone, and any manual close that was immediately undone."""
     kept: list[Event] = []
-    closed: Event | None = None
+    previous: Event | None = None
     for event in events:
-        code = read_coded_reason(event.kind, event.payload).code
-        if closed and code == "reopened_by_person" and event.occurred_at - closed.occurred_at <= _UNDONE_WITHIN:
-            kept.remove(closed)
+        if previous and _undoes(event, previous):
+            kept.remove(previous)
         else:
             kept.append(event)
         if event.kind == "incident.status_changed":
-            closed = event if code == "closed_by_person" and event.payload.get("from") not in _ENDED else None
+            previous = event
     return kept
+
+
+def _undoes(event: Event, previous: Event) -> bool:
+    if (
+        read_coded_reason(event.kind, event.payload).code != "reopened_by_person"
+        or previous.payload.get("from") in _ENDED
+    ):
+        return False
+    ending = read_coded_reason(previous.kind, previous.payload)
+    is_immediate = event.occurred_at - previous.occurred_at <= _UNDONE_WITHIN
+    return bool(ending.successor) or (ending.code == "closed_by_person" and is_immediate)

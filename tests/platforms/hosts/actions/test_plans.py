@@ -404,9 +404,9 @@ def test_a_service_that_failed_again_after_a_start_is_not_reported_as_running(is
 
 
 @pytest.mark.parametrize(
-    ("calls", "machine", "has_path"), [((), "web-1", False), ((), "app-1", True), ((("edge", "app"),), "web-1", True)]
+    ("calls", "machine", "has_path"), [((), "web-1", False), ((), "app-1", False), ((("edge", "app"),), "web-1", True)]
 )
-def test_a_stop_at_the_same_time_needs_a_call_or_a_shared_machine_to_merge_incidents(calls, machine, has_path):
+def test_a_stop_at_the_same_time_needs_a_call_to_merge_incidents(calls, machine, has_path):
     services = (
         Service(name="edge", kind="api", runs_on=(machine,)),
         Service(name="app", kind="api", runs_on=("app-1",)),

@@ -29,6 +29,7 @@ from incident_commander.incidents.people.assignment import (
 )
 from incident_commander.incidents.people.hints import record_hint
 from incident_commander.incidents.people.permission import parse_incident_reference
+from incident_commander.incidents.people.reopening import reopen_incident
 from incident_commander.incidents.people.responders import ResponderAsked, add_responder
 from incident_commander.incidents.people.undoing import request_undo
 from incident_commander.oncall.decisions.entitlement import Entitlement
@@ -114,8 +115,7 @@ async def run_incident_command(
             await entitlement.to_close(key)
             return await _close(operations, key, by, form)
         case "reopen":
-            await operations.manual.reopen(key, by, validate_reason(form["reason"]))
-            return Done("Reopened.", {"do": "close", "closure": "", "reason": "it was reopened by mistake"})
+            return await _reopen(operations, key, entitlement, validate_reason(form["reason"]))
         case "investigate":
             await operations.manual.investigate(key, by, "on the incident's page")
             return Done("The agents will investigate again as soon as their current work is done.")
@@ -207,6 +207,14 @@ async def _close(operations: Operations, key: IncidentId, by: str, form: Form) -
     return Done(notice, {"do": "reopen", "reason": "it was closed by mistake"})
 
 
+async def _reopen(operations: Operations, key: IncidentId, entitlement: Entitlement, reason: str) -> Done:
+    by = entitlement.responder.name
+    incident, was_merged = await reopen_incident(operations.manual, operations.intake, entitlement, key, by, reason)
+    if was_merged:
+        return Done(f"Undid the merge. “{incident.title}” is a separate incident again.")
+    return Done("Reopened.", {"do": "close", "closure": "", "reason": "it was reopened by mistake"})
+
+
 async def _assign(operations: Operations, key: IncidentId, entitlement: Entitlement, form: Form) -> Done:
     """Acknowledge or hand over. With the field `restore`, which Undo sets, acknowledge in the earlier holder's name."""
     database, routing = operations.database, operations.notifications.routing
@@ -258,10 +266,11 @@ async def _regroup(operations: Operations, key: IncidentId, entitlement: Entitle
         if not other:
             raise ValueError("Choose the incident to merge into this one.")
         async with database.read() as unit:
-            title = (await unit.incidents.get(other)).title
+            merged = await unit.incidents.get(other)
         await entitlement.to_merge(other)
         await merge_into_incident(database, context, key, other, by, reason, learn=True)
-        return Done(f"Merged “{title}” into this incident.")
+        undo = {"do": "reopen", "incident": other, "reason": "it was merged by mistake"}
+        return Done(f"Merged “{merged.title}” into this incident.", None if merged.ended_at else undo)
     alert = Fingerprint(form["fingerprint"])
     await entitlement.to_move(key, alert)
     if other:

@@ -17,7 +17,7 @@ from .approvals import render_approval_options
 from .file_diffs import DiffsState, render_changed_files, render_diff_loader
 from .firing import render_alert_links
 from .manual_fix import render_manual_fix
-from .people import IS_OPEN, IS_REAL
+from .people import IS_OPEN, IS_REAL, render_undo_merge_button
 
 _TONE_ICONS = {"working": "loader-circle", "attention": "circle-alert", "good": "circle-check", "bad": "circle-x"}
 _CHECK_ICONS = {"passed": "circle-check", "failed": "circle-x", "waiting": "circle-dashed", "skipped": "circle-minus"}
@@ -110,6 +110,7 @@ def _render_next_step() -> rx.Component:
         rx.el.p(rx.cond(fix.successor != "", successor, rx.el.span(fix.next_step))),
         rx.cond(IS_OPEN & fix.may_order, rx.el.div(run, class_name="buttons")),
         _render_last_fix_offer(),
+        render_undo_merge_button(),
         rx.cond(fix.needs_person, render_alert_links(LiveState.overview.links)),
         id="next-step",
         data_needs_person=fix.needs_person,

@@ -62,7 +62,7 @@ def render_incident_page() -> rx.Component:
 
 def _tabs() -> rx.Component:
     is_incident = LiveState.about.kind != "fix"
-    has_postmortem = is_incident & (LiveState.about.ended | (LiveState.tab == "postmortem"))
+    has_postmortem = is_incident & ((LiveState.about.ended & ~people.IS_MERGED) | (LiveState.tab == "postmortem"))
     only_if = {"investigate": is_incident, "postmortem": has_postmortem}
     return render_tabs(TABS["incident"], LiveState.tab, "?tab=", "Parts of the incident", **only_if)
 
@@ -73,7 +73,9 @@ def _head() -> rx.Component:
         rx.el.div(
             render_chip(head.severity, head.severity, "severity"),
             render_chip(
-                rx.cond(about.snoozed != "", f"Snoozed until {about.snoozed}", head.state), head.group, "status"
+                rx.cond(about.snoozed != "", f"Snoozed until {about.snoozed}", head.state),
+                rx.cond(head.is_merged, "merged", head.group),
+                "status",
             ),
             rx.cond(
                 about.kind != "real",

@@ -38,6 +38,7 @@ from .responders import VIEWER_HAS_JOINED
 IS_REAL = LiveState.about.kind == "real"
 IS_STORED = IS_REAL | (LiveState.about.kind == "practice")
 IS_OPEN = IS_REAL & ~LiveState.about.ended
+IS_MERGED = IS_REAL & LiveState.head.is_merged
 _NAMED = ("resolve", "close", "merge")
 """The commands whose dialog shows the incident's title."""
 _ORDERS = ("plan", "order")
@@ -69,6 +70,13 @@ def render_command_button(
 def render_icon_label(symbol: str, text: rx.Var[str] | str) -> rx.Component:
     """Render the content of a button with an icon."""
     return rx.fragment(render_icon(symbol), rx.el.span(text))
+
+
+def render_undo_merge_button() -> rx.Component:
+    """Render the button that makes a merged incident a separate one again."""
+    label = render_icon_label("rotate-ccw", "Undo the merge")
+    button = render_command_button(label, "reopen", "secondary", reason="it is a separate problem")
+    return rx.cond(IS_MERGED, rx.el.div(button, class_name="buttons"))
 
 
 def add_note() -> rx.Component:
@@ -119,7 +127,8 @@ def render_command_menu() -> rx.Component:
             render_dialog_button(render_icon_label("circle-x", "Close without a fix"), "close", ""),
         ),
     )
-    after_end = rx.fragment(*editing, render_dialog_button(render_icon_label("rotate-ccw", "Reopen"), "reopen", ""))
+    reopen = render_dialog_button(render_icon_label("rotate-ccw", "Reopen"), "reopen", "")
+    after_end = rx.fragment(*editing, rx.cond(~IS_MERGED, reopen))
     return render_dialog("more", "This incident", rx.cond(IS_OPEN, while_open, after_end), kind="menu")
 
 
@@ -213,7 +222,7 @@ def render_command_dialogs() -> rx.Component:
             "Merge with another incident",
             render_picker_choices("Incident to merge into this one"),
             render_reason_field("Reason (optional)", required=False),
-            render_muted_text("A merge cannot be undone, but you can move individual alerts out again."),
+            render_muted_text("You can undo the merge, unless the other incident has already ended."),
             above=render_picker_search(),
             button="Merge",
         ),

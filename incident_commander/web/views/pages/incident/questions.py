@@ -150,7 +150,8 @@ def _advise(data: IncidentData, by: str) -> LocalAnswer:
 
 
 def _status(data: IncidentData) -> str:
-    story, status = build_story(data.record), text.format_incident_status(data.record.incident)
+    story = build_story(data.record)
+    status = story.fix.label if story.fix.state == "merged" else text.format_incident_status(data.record.incident)
     overview = build_incident_overview(data, story)
     cause = describe_cause(story), overview.cause.missing
     parts = (describe_symptom(data), *cause, story.fix.summary, story.fix.reason, overview.warning)
