@@ -77,6 +77,8 @@ async def cart(tmp_path):
 
 
 async def test_a_pin_is_in_the_timeline_at_its_own_time_and_outlasts_the_summary(cart):
+    around_now = (item.updated({"began": get_utc_now() + (item.began - NOW)}) for item in (LOG, SALARIES))
+    await store_summary(cart.database, cart.incident, summary(*around_now))
     await asyncio.gather(cart.run("pin", "log", text="forged"), cart.run("pin", "log"), cart.run("pin", "deploy"))
     await cart.run("pin", "log", by="Ben")
     await store_summary(cart.database, cart.incident, summary())
