@@ -380,7 +380,7 @@ async def test_a_rule_for_a_touched_service_blocks_the_fix_but_not_its_undo(wait
     site = replace(await scripted.environment(None), policy=policy)
     assert (await gate.decide(record.incident, record.chosen, site)).rule == "other"
     key = record.of_kind("action.received")[0].payload["idempotency_key"] + UNDO
-    assert (await gate.undo(record.chosen, record.certificate, record.incident, site, key)).applied
+    assert (await gate.undo(record.chosen, record.tally.certificate, record.incident, site, key)).applied
 
 
 async def test_an_order_destroys_only_what_it_names(waiting, monkeypatch):

@@ -243,5 +243,6 @@ def test_a_change_of_a_service_touches_the_other_workloads_behind_it() -> None:
     for name in ("cart", "store"):
         for labelled in (shop.get("Deployment", name)["spec"]["template"], shop.get("Pod", name)):
             labelled["metadata"]["labels"] = labelled["metadata"]["labels"] | {"tier": "web"}
-    shared = KubernetesFixes().plan_order(alone.action, FixContext(allowed(shop).observations, CATALOGUE, ()))
+    ordered = alone.action.updated({"arguments": alone.action.arguments | {"current": "tier=web"}})
+    shared = KubernetesFixes().plan_order(ordered, FixContext(allowed(shop).observations, CATALOGUE, ()))
     assert (alone.listed_targets, shared.listed_targets) == (("cart",), ("cart", "store"))
