@@ -13,7 +13,7 @@ from .paging_plan import PagingPlan
 from .updates import UpdateDecision, build_notified_state
 
 MAX_UNANNOUNCED_AGE = timedelta(minutes=10)
-"""How long a setback is news if its incident has ended and was never announced, as happens in trial mode."""
+"""How long a setback is news if its incident has ended and was never announced."""
 
 
 def announce_setback(
@@ -27,11 +27,11 @@ def announce_setback(
 ) -> UpdateDecision:
     """Return the update that reports a new setback, and add its recipients to `plan`. Without one, return `update`.
 
-    The message goes to whoever had acknowledged the incident, and to the first step of its routes. Only trial mode
-    holds it back, because a silence is about alerts, not about what a fix does.
+    The message goes to whoever had acknowledged the incident, and to the first step of its routes. Neither a silence
+    nor trial mode holds it back, because those are about alerts, not about what a fix does.
     """
     setback, told_until = history.setback, before.paged.sequence if before and before.paged else 0
-    if setback is None or setback.sequence <= told_until or (plan.in_trial_mode and plan.is_quiet):
+    if setback is None or setback.sequence <= told_until:
         return update
     if before is None and incident.ended_at is not None and now - setback.at > MAX_UNANNOUNCED_AGE:
         return update

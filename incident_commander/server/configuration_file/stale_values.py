@@ -1,7 +1,7 @@
 """Recognises the values in a file that nobody has edited, but that a person or a failure has overridden since.
 
-A value is stale if the last file had it too. A value that is less safe than the current one is also stale if it has
-been in effect since this file was last applied, because the file may have been exported at that time.
+Only a value that is less safe than the current one can be stale. It is if this file had it when it was last applied,
+or if it has been in effect since then, because the file may have been exported at that time.
 """
 
 from collections.abc import Collection, Iterable
@@ -86,7 +86,7 @@ class StaleValueFilter:
     def _is_stale(self, table: str, key: str, current: float, wanted: float) -> bool:
         applied = [value for value in self.applied if (value.table, value.key) == (table, key)]
         if wanted <= current:
-            return wanted < current and bool(applied) and applied[0].rank == wanted
+            return False
         own = next((value for value in applied if value.file == self.file), None)
         if own is not None and own.rank == wanted:
             return True

@@ -146,8 +146,9 @@ async def test_an_acknowledged_incident_in_pagerduty_is_triggered_anew(tmp_path)
 
 
 @pytest.mark.parametrize("steps", ["acknowledge", "resolve"])
-async def test_trial_mode_holds_the_page_back_until_it_ends(tmp_path, steps):
+async def test_trial_mode_lets_the_page_through_but_not_its_escalation(tmp_path, steps):
     async with in_trial(tmp_path, ROUTE) as shop:
         await prepare(shop, steps)
-        assert await report(shop) == []
+        assert await report(shop) == [f"ana: {FAILED}"]
+        assert await shop.wait(3600) == []
         assert await shop.wait(11 * 86400) == [f"ana: {FAILED}"]

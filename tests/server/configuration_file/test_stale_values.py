@@ -66,10 +66,10 @@ async def test_an_export_does_not_raise_trust_that_harm_has_lowered(site, last_a
     assert [await apply_level(site, level) for level in ("approve", "auto")] == ["approve", "auto"]
 
 
-async def test_only_an_edit_changes_a_level_that_a_person_has_set(site):
+async def test_only_an_edit_raises_a_level_that_a_person_has_set(site):
     await apply_level(site, "approve")
     await set_level(site, "auto")
-    assert await apply_level(site, "approve") == "auto"
+    assert await apply_level(site, "approve") == "approve"
     await set_level(site, "observe")
     assert (await site.apply("[trust]", prune=True)).changes == ()
     levels = [await apply_level(site, level) for level in ("approve", "observe", "approve")]
