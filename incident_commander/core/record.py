@@ -365,13 +365,21 @@ class IncidentRecord:
 
     @property
     def waiting_undo(self) -> Event | None:
-        """The event in which a person asked to undo the newest fix, until the undo's result has been reported."""
-        for event in reversed(self.events):
-            if event.kind == "stage.finished" and "setback" in event.payload:
-                break
-            if event.payload.get("reason_code") == "undo_requested":
-                return event
-        return None
+        """The event in which a person asked to undo the newest fix, until the undo's result has been reported.
+
+        Closing the incident withdraws a request that is not being carried out yet.
+        """
+        request, has_begun = None, False
+        for event in self.newest_fix.of_kind("incident.status_changed", "rollback.requested", "stage.finished"):
+            code = event.payload.get("reason_code")
+            is_reported = event.kind == "stage.finished" and "setback" in event.payload
+            if code == "undo_requested":
+                request, has_begun = event, False
+            elif event.kind == "rollback.requested":
+                has_begun = True
+            elif is_reported or (code == "closed_by_person" and not has_begun):
+                request = None
+        return request
 
     def is_following_order(self, now: datetime) -> bool:
         """Return whether the newest investigation has an order to run, so that it has nothing left to analyse."""

@@ -18,7 +18,7 @@ class FixVerdict(Value):
     Attributes:
         reason: Why the fix has not passed, in whole sentences.
         did_harm: Whether a check shows that the fix has made something worse.
-        was_reverted: Whether the result is unknown because a person or a tool has overwritten the fix.
+        was_reverted: Whether the result is unknown because a person or a tool has reverted the whole fix.
     """
 
     result: VerificationResult

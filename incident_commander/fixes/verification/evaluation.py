@@ -83,8 +83,10 @@ def judge_checks(
     recoveries = {
         watch: of_risk if watch.check.risk else watch.judge_recovery() for watch in watches if not watch.check.guard
     }
-    if any(outcome and outcome.met and not outcome.check.units for outcome in recoveries.values()):
-        for watch in (watch for watch in recoveries if isinstance(watch, MetricWatch)):
+    passed = (outcome.check for outcome in recoveries.values() if outcome and outcome.met)
+    recovered_services = {check.service for check in passed if not check.units}
+    for watch in recoveries:
+        if isinstance(watch, MetricWatch) and watch.check.service in recovered_services:
             recoveries[watch] = watch.judge_after_other_recovery() or recoveries[watch]
     checks = [watch.check for watch in watches]
     is_recovery_pending = any(is_decisive(watch.check, checks) and not recoveries[watch] for watch in recoveries)

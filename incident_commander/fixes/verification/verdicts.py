@@ -42,6 +42,6 @@ def _is_failure(outcome: CheckOutcome, statuses: Set[str], has_improved: bool) -
         return True
     if has_improved and "resolved" in statuses:
         return False  # The fix has ended at least a part of the problem, which an undo would bring back.
-    if outcome.check.alert or not is_symptom_check(outcome.check) or "firing" in statuses:
+    if outcome.check.alert or not is_symptom_check(outcome.check):
         return True
     return not has_improved and statuses != {"resolved"}

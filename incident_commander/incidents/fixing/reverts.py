@@ -35,16 +35,20 @@ async def find_outside_change(context: StageContext, plan: Plan, receipt: Receip
     return None
 
 
-async def build_reverted_verdict(context: StageContext, change: OutsideChange, receipt: Receipt) -> FixVerdict:
-    """Return the verdict about a fix that was overwritten."""
+async def build_reverted_verdict(
+    context: StageContext, plan: Plan, receipt: Receipt, change: OutsideChange, measured: FixVerdict | None
+) -> FixVerdict:
+    """Return the verdict about a fix that was overwritten. Some of it may remain, unless it `was_reverted`."""
     author = text.format_as_one_line(change.by or await _find_author(context, change, receipt), 120)
-    verb = "reverted" if change.is_revert else "overwritten"
+    subject = "A step of the fix" if plan.steps else "The fix"
+    verb = "reverted" if change.is_revert else "changed"
     reason = text.join_sentences(
-        f"The fix was {verb} by {author or 'a person or a tool that no change record names yet'}.",
+        f"{subject} was {verb} by {author}." if author else f"{subject} was {verb}, and no record says by whom.",
         text.add_full_stop(f"On {change.resource}, {text.format_as_one_line(change.detail, 300)}"),
+        measured.reason if measured and measured.did_harm else "",
         "This does not count as a failure of the fix.",
     )
-    return FixVerdict(result="unknown", reason=reason, was_reverted=True)
+    return FixVerdict(result="unknown", reason=reason, was_reverted=change.is_revert and not plan.steps)
 
 
 async def _find_author(context: StageContext, outside: OutsideChange, receipt: Receipt) -> str:

@@ -5,13 +5,14 @@ from functools import partial
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.store import Unit
 from incident_commander.core.story.fix_run import FixRun, find_last_run
 from incident_commander.core.texts.wording import describe_actions, join_sentences, join_with_and
 from incident_commander.fixes.policy.gate import Gate
 from incident_commander.fixes.policy.unverified import clear_unverified, mark_unverified
 from incident_commander.fixes.verification.after_undo import describe_present_values, list_down_services
 
-from ..stage_context import StageContext
+from ..stage_context import StageContext, read_present_record
 from .actions import roll_back_run
 from .check_data import read_check_data
 from .setbacks import Setback, report_fix_setback
@@ -30,7 +31,7 @@ async def handle_failed_fix(context: StageContext, gate: Gate, reason: str, note
     if run.since.latest("rollback.requested") or not run.undos or not await context.has_ended():
         await undo_fix(context, gate, reason, note)
     else:
-        ended = "It was not undone automatically, because the incident had ended."
+        ended = "The incident had already ended, so a person must decide about the undo."
         await keep_fix(context, "failed", join_sentences(reason, ended, note))
 
 
@@ -39,12 +40,11 @@ async def keep_fix(context: StageContext, setback: Setback, reason: str) -> None
     run, incident = await read_last_run(context), context.incident
     offer = ""
     if run.undos and incident.traits.staffed:
-        offer = f"The fix is still in place. You can undo it on the page of {incident.id}."
+        offer = f"The fix was not undone. You can undo it on the page of {incident.id}."
     elif run.undos:
-        offer = f"The fix is still in place. To undo it, do this by hand: {describe_actions(run.undos)}."
+        offer = f"The fix was not undone. To undo it, do this by hand: {describe_actions(run.undos)}."
     if incident.traits.world == "live":
-        services, now = run.plan.service_names, await context.environment.clock.now()
-        context.last_writes.append(partial(mark_unverified, services=services, incident_id=incident.id, at=now))
+        context.last_writes.append(partial(_mark_services, context, run.plan))
     # Without data, the alerts may clear although the problem remains.
     await report_fix_setback(context, setback, join_sentences(reason, offer), holds_open=True)
 
@@ -54,16 +54,23 @@ async def undo_fix(context: StageContext, gate: Gate, reason: str, note: str = "
     outcome = await roll_back_run(context, gate, await read_last_run(context), reason)
     run = await read_last_run(context)
     if not run.since.latest("rollback.received", "rollback.unknown"):
-        await report_fix_setback(context, _name_setback(context, run), join_sentences(reason, outcome, note))
+        report = keep_fix if run.undos else report_fix_setback  # A refused undo can be tried again.
+        await report(context, _name_setback(context, run), join_sentences(reason, outcome, note))
         return
     if run.is_undone:
         services = run.plan.service_names
         context.last_writes.append(partial(clear_unverified, services=services, only_of=context.incident.id))
+    elif context.incident.traits.world == "live":
+        context.last_writes.append(partial(_mark_services, context, run.plan))
     down, state = await _check_services(context, run.plan) if context.incident.traits.world == "live" else ([], "")
     if not down:
-        await report_fix_setback(context, _name_setback(context, run), join_sentences(reason, outcome, state, note))
+        # A fix that may have helped can still clear the alerts, although it is gone by then.
+        may_have_helped = run.verdict.result != "failed" or run.verdict.did_harm
+        message = join_sentences(reason, outcome, state, note)
+        await report_fix_setback(context, _name_setback(context, run), message, holds_open=may_have_helped)
         return
-    first = f"{join_with_and(down)} {'are' if down[1:] else 'is'} down after the undo."
+    attempt = "undo" if run.is_undone else "attempt to undo the fix"
+    first = f"{join_with_and(down)} {'are' if down[1:] else 'is'} down after the {attempt}."
     offer = "You can run the fix again from the incident's page." if run.may_run_again else ""
     setback = "down_after_undo" if run.is_undone else _name_setback(context, run)
     await report_fix_setback(context, setback, join_sentences(first, offer, reason, outcome, note), holds_open=True)
@@ -75,6 +82,11 @@ async def read_last_run(context: StageContext) -> FixRun:
     if (run := find_last_run(context.record)) is None:
         raise LookupError(f"incident {context.incident.id!r} has no fix that has run")
     return run
+
+
+async def _mark_services(context: StageContext, plan: Plan, unit: Unit) -> None:
+    present = await read_present_record(unit, context.incident.id)
+    await mark_unverified(unit, plan.service_names, present.incident.id, await context.environment.clock.now())
 
 
 def _name_setback(context: StageContext, run: FixRun) -> Setback:

@@ -109,18 +109,21 @@ class FixWatch:
         if now < self._receipt.completed_at - CLOCK_TOLERANCE:
             return FixVerdict(result="unknown", reason="The fix could not be verified, because the clock was set back.")
         await expire()
-        await self._judge_checks(now)
+        is_in_doubt = await self._judge_checks(now)
         if harm := await self._new_alerts.find_harm(now):
             self._outcomes[harm.check] = harm
-        verdict = decide_verdict(self._checks, self._outcomes, await self._list_alerts_to_end())
+        alerts = await self._list_alerts_to_end()
+        verdict = decide_verdict(self._checks, self._outcomes, alerts)
         earlier_change, self._change = self._change, await find_outside_change(self._context, self._plan, self._receipt)
         if self._change and self._is_overwritten(self._change, verdict):
             # It must be seen twice, because AWS may answer with the old value for a few seconds after a change.
-            return await build_reverted_verdict(self._context, self._change, self._receipt) if earlier_change else None
+            if earlier_change is None:
+                return None
+            return await build_reverted_verdict(self._context, self._plan, self._receipt, self._change, verdict)
         if verdict is None or verdict.result != "passed" or self._context.incident.risk is not None:
             return verdict
         self._passed_at = self._passed_at or now
-        is_waiting = self._new_alerts.has_suspect or await self._context.firing()
+        is_waiting = is_in_doubt or self._new_alerts.has_suspect or any(alert.status == "firing" for alert in alerts)
         return None if is_waiting and now - self._passed_at < ALERTS_CLEAR_WITHIN else verdict
 
     async def _list_alerts_to_end(self) -> list[Alert]:
@@ -133,7 +136,8 @@ class FixWatch:
         has_missed = verdict is not None and verdict.result != "passed"
         return change.is_revert or (has_missed and not any(map(has_vanished, self._outcomes.values())))
 
-    async def _judge_checks(self, now: datetime) -> None:
+    async def _judge_checks(self, now: datetime) -> bool:
+        """Update the outcomes. Return whether a check that has passed would not pass now."""
         context, first = self._context, self._checks[0]
         self._series, clusters, gap = await read_check_data(context, self._checks, now)
         of_risk = None
@@ -154,6 +158,12 @@ class FixWatch:
             if (outcome.check, outcome.met, outcome.seen) not in recorded:
                 await context.note("check.judged", "verification", outcome, name=f"{index}/{now.timestamp():.0f}")
                 await context.flush()
+        return any(map(self._may_be_relapsing, self._checks, outcomes))
+
+    def _may_be_relapsing(self, check: Check, present: CheckOutcome | None) -> bool:
+        has_passed = check in self._outcomes and self._outcomes[check].met
+        can_relapse = is_decisive(check, self._checks) and not (check.guard or check.workload)
+        return has_passed and can_relapse and (present is None or (present.seen and not present.met))
 
     def _counts(self, outcome: CheckOutcome) -> bool:
         """Return whether an outcome replaces what is known about its check.

@@ -9,6 +9,7 @@ from incident_commander.core.story.fix_run import find_last_run
 from incident_commander.core.texts.wording import add_full_stop, join_with_and
 from incident_commander.fixes.policy.kill_switch import describe_kill_switch_block, read_kill_switch
 
+from ..fixing.other_fixes import list_fixes_in_progress
 from ..stage_context import read_incident_record
 from .orders import Orders
 from .requests import UndoAsked
@@ -25,7 +26,9 @@ async def request_undo(orders: Orders, incident_id: IncidentId, by: str, asked: 
     async with orders.database.write(urgent=True) as unit:
         incident = await require_real_incident(unit, incident_id)
         record = await read_incident_record(unit, incident_id)
-        if record.is_acting(now):
+        if successor := record.coded_status_reason.successor:
+            raise NotPossible(f"this incident was merged into {successor}; undo the merge first")
+        if record.is_acting(now) or any(fix.is_permitted for fix in list_fixes_in_progress(record, now)):
             raise NotPossible("another action is pending, running or being verified; wait for its result")
         run = find_last_run(record)
         if run is None or run.plan.digest != asked.plan or not run.may_be_undone:

@@ -113,7 +113,7 @@ async def _accept_fix(context: StageContext, plan: Plan) -> None:
     """Resolve the incident of a fix that has passed, unless an alert still fires."""
     if context.incident.traits.world == "live":
         context.last_writes.append(partial(clear_unverified, services=plan.service_names))
-    alerts = await context.alerts()
+    alerts = await context.list_watched_alerts()
     firing = [alert for alert in alerts if alert.status == "firing"]
     if context.incident.risk is not None:
         await context.set_status("resolved", "The fix worked. The risk is gone, and no safety check failed.")

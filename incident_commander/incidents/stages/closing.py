@@ -4,6 +4,8 @@ from incident_commander.core.incident import TEST_SOURCE, IncidentStatus
 
 from ..collecting.snapshots import extend_snapshot, load_snapshot
 from ..ending import RESPONSE_FAILED
+from ..fixing.setbacks import report_fix_setback
+from ..fixing.undo import keep_fix
 from ..learning.memory import summarise_for_memory
 from ..postmortem import write_postmortem
 from ..stage_context import Next, StageContext
@@ -27,9 +29,16 @@ class ClosingStages(BaseStages):
 
     async def give_up(self, context: StageContext, reason: str) -> Next:
         """Escalate the incident to a person because the response itself failed."""
+        reason = f"{RESPONSE_FAILED} {reason}"[:500]
         if context.incident.status in ("open", "awaiting_approval"):
-            await context.set_status("escalated", f"{RESPONSE_FAILED} {reason}"[:500], "response_failed")
+            await context.set_status("escalated", reason, "response_failed")
             await context.flush()
+        is_staffed = context.incident.traits.staffed
+        if is_staffed and (context.findings.latest("rollback.requested") or context.record.waiting_undo):
+            await report_fix_setback(context, "failed", f"Check whether the fix was undone. {reason}", holds_open=True)
+            return "stop"
+        if is_staffed and context.findings.latest("action.requested"):
+            await keep_fix(context, "unverified", reason)
         return await self.communicate(context)
 
     async def learn(self, context: StageContext) -> Next:

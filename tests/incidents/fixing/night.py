@@ -115,6 +115,10 @@ class Night(ScriptedIncident):
             case "close":
                 with suppress(NotPossible):  # It is closed already.
                     await self.shop.close("Errors")
+            case "relapse":
+                self.values["orders", "error_ratio"] = (1.0, 1.0)
+            case "kill switch":
+                await self._stages().trust.throw_kill_switch(True, "ben", "hands off")
             case "revert":
                 self.switch(False)
                 about = {"service": "orders", "kind": "config", "reference": "1", "summary": "", "author": "ci"}

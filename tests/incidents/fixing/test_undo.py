@@ -2,12 +2,14 @@
 
 import asyncio
 from math import nan
+from unittest.mock import AsyncMock
 
 import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from incident_commander.core.store.manual_changes import NotPossible
+from incident_commander.incidents.stage_context import open_context
 
 from ..scripted import GUARD
 from .night import ERRORS, LATENCY, open_night
@@ -156,3 +158,28 @@ async def test_an_ordered_fix_that_does_harm_takes_auto_from_its_action(night):
     night.values |= EFFECTS["harms"]
     await night.apply()
     assert (night.is_fixed, await night.trusted("scale_out", "blog")) == (False, "approve")
+
+
+async def test_a_fix_does_not_pass_while_its_problem_is_back(night):
+    await night.apply((60, "alert clears"), (120, "relapse"))
+    assert (await night.last_run()).verdict.result == "unknown"
+
+
+async def test_an_undo_that_was_refused_is_offered_to_a_person(night):
+    night.values |= USELESS
+    (page,) = await night.apply((30, "kill switch"))
+    assert ("You can undo it" in page.body, await night.trusted("scale_out")) == (True, "approve")
+    await night._stages().trust.throw_kill_switch(False, "ben", "go on")
+    await night.undo()
+    assert not night.is_fixed
+
+
+async def test_an_internal_error_during_verification_pages_and_offers_the_undo(night):
+    night.changes = AsyncMock(side_effect=KeyError("a bug"))
+    with pytest.raises(KeyError):
+        await night.apply((15, "revert"))
+    context = await open_context(night.database, night, await night.record(), "communicate")
+    night.changes = AsyncMock(return_value=())
+    await context.finish(await night._stages().give_up(context, "a bug"))
+    assert await night.shop.settle() == ["ana: CRITICAL, the fix could not be verified, needs you"]
+    assert (await night.last_run()).may_be_undone

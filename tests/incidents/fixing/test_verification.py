@@ -78,7 +78,7 @@ async def test_what_cannot_be_seen_during_verification_proves_nothing(tmp_path: 
         assert record.incident.status == "escalated"
         assert (await reason(world)).startswith(
             "The fix could not be verified. Latency p99 of orders has no data since the action: access was denied; "
-            "allow it. The fix is still in place. "
+            "allow it. The fix was not undone. "
         )
         assert any(each.startswith("Check had no data: ") for each in await titles(world))
 
@@ -99,7 +99,7 @@ async def test_what_a_source_leaves_out_is_said_to_be_missing_and_why(tmp_path: 
         assert record.incident.status == "escalated"
         assert (await reason(world)).startswith(
             "The fix could not be verified. Error ratio of gateway has no data since the action: "
-            "access was denied; allow it. The fix is still in place. "
+            "access was denied; allow it. The fix was not undone. "
         )
 
 
@@ -160,4 +160,4 @@ async def test_checks_do_not_wait_for_a_clock_that_was_set_back(tmp_path: Path) 
         record = await world.record()
         assert record.incident.status == "escalated"
         assert record.latest("rollback.requested") is None
-        assert "the clock was set back. The fix is still in place." in await reason(world)
+        assert "the clock was set back. The fix was not undone." in await reason(world)

@@ -21,11 +21,15 @@ def list_outside_changes(step: HostStep, report: HostReport, since: datetime) ->
     edited = step.file or step.limit
     for file in filter(is_later, report.file_changes):
         if edited and file.subject == edited.path:
-            is_revert = _reverses_restore(file, report) if step.file else _has_old_limit(step, report)
-            manager = "" if file.manager in ("", "unknown") else f", and says that {file.manager} manages it"
-            yield OutsideChange(step.host, f"{file.subject} was changed again{manager}", is_revert)
+            yield _describe_file_change(step, file, report)
     if any(_repeats(change, step.firewall) for change in filter(is_later, report.firewall_changes) if step.firewall):
         yield OutsideChange(step.host, "the change to the firewall was made again", is_revert=True)
+
+
+def _describe_file_change(step: HostStep, file: FileChange, report: HostReport) -> OutsideChange:
+    is_revert = _reverses_restore(file, report) if step.file else _has_old_limit(step, report)
+    manager = "" if file.manager in ("", "unknown") else f", and says that {file.manager} manages it"
+    return OutsideChange(step.host, f"{file.subject} was changed again{manager}", is_revert)
 
 
 def _reverses_restore(change: FileChange, report: HostReport) -> bool:

@@ -365,25 +365,25 @@ def check_rows(record: IncidentRecord) -> tuple[CheckRow, ...]:
     return tuple(_check(check, outcomes.get(check.content_digest())) for check in record.checks)
 
 
+def _format_observed_value(check: Check, observed: float | None) -> str:
+    if observed is None:
+        return "no data"
+    if check.goal:
+        return "yes" if observed else "no"
+    if check.units:
+        return "running" if observed else "not running"
+    if check.workload:
+        return text.format_count(round(observed), "ready replica")
+    return text.format_quantity(observed, text.check_unit(check))
+
+
 def _check(check: Check, outcome: CheckOutcome | None) -> CheckRow:
     state: Literal["met", "unmet", "pending"] = "pending" if outcome is None else "met" if outcome.met else "unmet"
-    if outcome is None:
-        observed = ""
-    elif outcome.observed is None:
-        observed = "no data"
-    elif check.goal:
-        observed = "yes" if outcome.observed else "no"
-    elif check.units:
-        observed = "running" if outcome.observed else "not running"
-    elif check.workload:
-        observed = text.format_count(round(outcome.observed), "ready replica")
-    else:
-        observed = text.format_quantity(outcome.observed, text.check_unit(check))
     return CheckRow(
         text=text.describe_check_condition(check),
         state=state,
         state_text="Unknown" if outcome and not outcome.seen else _CHECK_STATES[state],
-        observed=observed,
+        observed=_format_observed_value(check, outcome.observed) if outcome else "",
         reason=outcome.reason if outcome else "",
         guard=check.guard,
     )
