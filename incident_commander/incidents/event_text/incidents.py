@@ -123,10 +123,10 @@ def _status_changed(event: Event, reason: str) -> EventText:
         detail = closing.comment
         if closing.closure == "fixed_by_hand":
             title, tone = f"Resolved by {closing.by}", "good"
+        elif closing.closure:
+            title = f"Closed by {closing.by}: {text.format_identifier(closing.closure)}"
         else:
-            title = f"Closed by {closing.by}" + (
-                f": {text.format_identifier(closing.closure)}" if closing.closure else ""
-            )
+            title = f"Closed by {closing.by}"
     elif read_coded_reason(event.kind, payload).successor:
         title = "Merged into another incident"
     elif payload["to"] == "escalated" and event.incident_id.startswith(FIX_PREFIX):
