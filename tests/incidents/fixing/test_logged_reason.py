@@ -30,13 +30,13 @@ async def run_with_logs(world, outcome, logs):
     return await world.run()
 
 
-@pytest.mark.parametrize("outcome", ["refused", "half_done", "unknown", ActionFailed("it is locked")])
+@pytest.mark.parametrize("outcome", ["refused", "half_done", ActionFailed("it is locked")])
 async def test_the_reason_quotes_the_worst_error_since_the_fix_began(tmp_path, outcome):
     async with scripted_incident(tmp_path) as world:
         record = await run_with_logs(world, outcome, AsyncMock(return_value=LINES))
         assert record.status_reason.endswith("""After the fix began, orders logged "cannot open 'journal'".""")
         assert find_last_setback(record).payload["reason"] == record.status_reason
-        assert (len((await world.run()).of_kind("incident.released")), len(world.hands.asked)) == (1, 1)
+        assert (len(record.of_kind("incident.released")), len(world.hands.asked)) == (1, 1)
 
 
 @pytest.mark.parametrize("logs", [{"side_effect": OSError("no route")}, {"return_value": LINES[:1]}])
@@ -49,3 +49,9 @@ async def test_a_failure_without_a_logged_error_is_reported_without_its_request_
 async def test_a_dry_run_is_no_failure(tmp_path):
     async with scripted_incident(tmp_path) as world:
         assert find_last_setback(await run_with_logs(world, "dry_run", AsyncMock())) is None
+
+
+async def test_an_unknown_outcome_is_reported_as_unverified(tmp_path):
+    async with scripted_incident(tmp_path) as world:
+        record = await run_with_logs(world, "unknown", AsyncMock(return_value=LINES))
+        assert find_last_setback(record).payload["setback"] == "unverified"
