@@ -33,9 +33,9 @@ def site(browser, tmp_path):
         stack.callback(viewer.close)
         write_hosts_file(tmp_path, sshd, live=["restore_release", "truncate_file"])
         (tmp_path / "policy.toml").write_text(POLICY)
+        server.start(IC_HOSTS_FILE=str(tmp_path / "hosts.toml"), IC_POLICY_FILE=str(tmp_path / "policy.toml"))
         share_release(host, "raise SystemExit('ERROR No module named prices')")
         fill_disk(host, f"yes >{FILE}")
-        server.start(IC_HOSTS_FILE=str(tmp_path / "hosts.toml"), IC_POLICY_FILE=str(tmp_path / "policy.toml"))
         yield host, server, viewer
 
 
@@ -54,7 +54,7 @@ def test_an_order_is_reviewed_with_all_that_it_touches_before_it_is_signed(site,
         events = server.act("GET", f"{path}/timeline", None).json()["events"]
         return [event["payload"] for event in events if event["kind"] == kind]
 
-    wait_until(lambda: list_payloads("approval.requested"), 240, "the end of the investigation")
+    wait_until(lambda: list_payloads("incident.status_changed"), 240, "the end of the investigation")
     refused = server.act("POST", f"{path}/orders", {"action": "truncate_file", "target": "web-1", "reason": "full"})
     assert (refused.status_code, FILE in refused.text) == (409, True)
 
@@ -74,7 +74,6 @@ def test_an_order_is_reviewed_with_all_that_it_touches_before_it_is_signed(site,
         for width in (1440, 390):
             page.set_viewport_size({"width": width, "height": 844})
             assert review.evaluate("dialog => dialog.scrollWidth <= dialog.clientWidth")
-            page.screenshot(path=f"/tmp/guards-{action}-{width}.png")
         confirmation.check()
 
     open_review("truncate_file", "web-1", f"This is irreversible. The content of {FILE}")
