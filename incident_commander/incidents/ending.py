@@ -25,7 +25,7 @@ def determine_final_status(record: IncidentRecord) -> tuple[IncidentStatus, str]
     done = text.describe_actions(tried[-1].steps)
     last_end = record.newest_fix.latest("alert.expired", "alert.resolved")
     if last_end is not None and last_end.kind == "alert.expired":
-        return "closed", f"No alert is firing, but one only expired, so it is not known whether this worked: {done}."
+        return "closed", f"An alert expired without a reported recovery, so this fix is not confirmed: {done}."
     if tried[-1].proven:
         return "resolved", f"The fix worked: {done}. Its checks passed, and all alerts have cleared."
     return "closed", f"All alerts have cleared, but it is not confirmed that this action was the reason: {done}."

@@ -139,7 +139,7 @@ class MetricWatch:
     def _judge_missing_data(self, reason: str) -> CheckOutcome:
         if self._read_error or self._before is None or not self._has_service_vanished():
             return self._outcome(False, reason, has_data=False)
-        vanished = f"The service {self.check.service} has stopped reporting since the fix, although its source answers."
+        vanished = f"The metrics of {self.check.service} stopped after the fix, although the monitoring still works."
         return self._outcome(False, vanished).updated({"observed": None})
 
     def _has_service_vanished(self) -> bool:

@@ -32,7 +32,7 @@ async def request_undo(orders: Orders, incident_id: IncidentId, by: str, asked: 
             raise NotPossible("another action is pending, running or being verified; wait for its result")
         run = find_last_run(record)
         if run is None or run.plan.digest != asked.plan or not run.may_be_undone:
-            raise NotPossible("only the incident's last fix can be undone, if it is still in place and is not verified")
+            raise NotPossible("you can undo only the incident's last fix, and it must be in place but unverified")
         if (decided := run.before.authorisation) and decided.approvers and by not in decided.approvers:
             raise NotPossible(f"the policy lets only {join_with_and(decided.approvers)} decide about this fix")
         if stopped := describe_kill_switch_block(await read_kill_switch(unit)):

@@ -30,6 +30,5 @@ class Every(rx.Component):
 def render_polling(seconds: int, handler: "EventCallback[()]") -> rx.Component:
     """Call a handler again `seconds` after each answer. It must not be a background handler, which a ping overtakes."""
     # `temporal` drops the events while the server is away, so that none pile up.
-    return Every.create(
-        seconds=seconds, answered=LinkState.answered, on_tick=handler.temporal, on_ping=LinkState.ping.temporal
-    )
+    ping = LinkState.ping.temporal  # type: ignore[attr-defined]
+    return Every.create(seconds=seconds, answered=LinkState.answered, on_tick=handler.temporal, on_ping=ping)

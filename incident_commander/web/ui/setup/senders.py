@@ -35,7 +35,7 @@ def render_senders_part() -> rx.Component:
         rx.cond(
             SetupState.view.alerts_need_secret,
             rx.el.p("Senders that use Setup's secret will be refused. Give them one from IC_ALERT_SECRETS first."),
-            rx.el.p("You get a new secret to give to your senders. They are accepted until you require it."),
+            rx.el.p("You get a new secret to give to your senders. Until you require it, it is optional."),
         ),
         _render_form("revoke", "Revoke"),
     )
