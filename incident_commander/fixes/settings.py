@@ -46,11 +46,6 @@ class ChangeRules(Value):
     costs: bool = False
     harm: str = ""
 
-    @property
-    def needs_history(self) -> bool:
-        """Whether the setting can only return to a value that it had before."""
-        return self.range is None and not self.values and not self.is_size
-
 
 class SettingGroup(Value):
     """Settings that are read and written with the same calls. `settings.toml` describes the attributes."""

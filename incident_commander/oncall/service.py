@@ -123,7 +123,7 @@ class Notifications:
             tasks.create_task(self.watcher.run())
 
     async def stand_by(self, leads: Callable[[], bool]) -> None:
-        """Keep the on-call schedules up to date while another worker is the leader, because `notice` and `state` need
+        """Keep the on-call schedules up to date while another worker is the leader, because `warn` and `state` need
         them.
         """
         while self.routing.on_call is not None:
@@ -182,12 +182,6 @@ class Notifications:
             await record_tests(self._database, unit, self.routing, results, now)
             await record_channel_tests(unit, {result.channel: not result.failure for result in results})
         return results
-
-    async def notice(self, subject: str, body: str, severity: Severity) -> None:
-        """Queue a message that belongs to no incident. The message is stored before this method returns."""
-        async with self._database.write(urgent=severity in URGENT) as unit:
-            await self._notice(unit, subject, body, severity)
-        self.courier.wake()
 
     async def has_warned_since(self, topic_prefix: str, since: datetime | None) -> bool:
         """Return whether `warn` has queued a notice on a topic with this prefix, after a time or ever."""

@@ -188,6 +188,6 @@ async def test_without_channels_the_timeline_has_the_message(tmp_path: Path) -> 
 async def test_a_notice_belongs_to_no_incident_and_practice_is_not_told(tmp_path: Path, receiver: Receiver) -> None:
     async with opened(tmp_path) as database, notifying(database, f"{receiver.url}/") as service:
         await breaks(database, "practice", practice_run=RunId("run-1"))
-        await service.notice("alerts were lost", "A post of 20 MB was refused.", "high")
+        await service.warn("lost alerts", "alerts were lost", "A post of 20 MB was refused.", quiet_seconds=60)
         await until(lambda: bool(receiver.posted("/")))
-    assert titles(receiver) == ["HIGH: alerts were lost"]
+    assert titles(receiver) == ["CRITICAL: alerts were lost"]

@@ -8,7 +8,6 @@ from .stored_reasons import lacks_source
 from .wording import (
     add_full_stop,
     format_as_one_line,
-    format_clause_as_sentence,
     format_signal_name,
     join_sentences,
     join_with_and,
@@ -46,15 +45,6 @@ def describe_missing_data(diagnosis: Diagnosis | None) -> str:
     failed, unconnected = partition_gaps(diagnosis.shown_gaps)
     failures = _failures(failed)
     return join_sentences(failures and f"Missing data: {failures}", _not_connected(unconnected))
-
-
-def describe_telemetry_gaps(gaps: Sequence[Gap]) -> str:
-    """Return the same as `describe_missing_data` for gaps of any kind, to be shown under the heading "Missing data"."""
-    ordered = sort_gaps_by_importance(gaps)
-    failures = _failures([gap for gap in ordered if not lacks_source(gap)])
-    return join_sentences(
-        format_clause_as_sentence(failures), _not_connected([gap for gap in ordered if lacks_source(gap)])
-    )
 
 
 def partition_gaps(gaps: Sequence[Gap]) -> tuple[list[Gap], list[Gap]]:

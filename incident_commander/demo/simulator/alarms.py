@@ -110,10 +110,6 @@ class Alarms:
         """Return whether any alarm has fired so far."""
         return any(a.last_fired_at is not None for a in self.alarms)
 
-    def firing(self) -> tuple[tuple[str, ServiceName], ...]:
-        """Return the name and service of every firing alarm."""
-        return tuple((a.rule.alertname, a.service) for a in self.alarms if a.fired_at is not None)
-
     def evaluate(self, archive: SampleArchive, row: int) -> bool:
         """Evaluate the rules on one more scrape. Return True if an alarm began or ended."""
         at = (row + 1) * archive.interval

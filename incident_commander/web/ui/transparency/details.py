@@ -1,9 +1,6 @@
-"""Links from the picture to the details in a tab."""
+"""Reveals the details in a tab that a link points to."""
 
 import reflex as rx
-
-from .address import PATH
-from .state import TransparencyState
 
 
 class RevealDetails(rx.Component):
@@ -16,9 +13,3 @@ class RevealDetails(rx.Component):
     tag = "RevealDetails"
 
     tab_prefix: rx.Var[str]
-
-
-def render_details_link(label: str, *, tab: str, anchor: str, class_name: str) -> rx.Component:
-    """Render a link to the element with the ID `anchor` in a tab of the displayed recording."""
-    href = f"{PATH}?recording={TransparencyState.name}&tab={tab}#{anchor}"
-    return rx.el.a(label, href=href, class_name=class_name, prevent_scroll_reset=True)
