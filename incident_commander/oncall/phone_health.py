@@ -14,6 +14,7 @@ from incident_commander.core.base import UtcDatetime, Value
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.keys import KeyFamily, ValueKey
 from incident_commander.core.texts.wording import join_with_and
+from incident_commander.core.utilities.grouping import group_pairs
 
 from .channels import Channel, Message
 from .channels.answers import OptedOut
@@ -174,9 +175,7 @@ class PhoneHealth:
 
 def describe_failures(failures: PhoneFailures) -> list[str]:
     """Return each reason why Twilio does not deliver messages, with the channels to which it applies."""
-    channels: dict[str, list[str]] = {}
-    for name, failure in failures.items():
-        channels.setdefault(failure.reason, []).append(name)
+    channels = group_pairs((failure.reason, name) for name, failure in failures.items())
     return [f"pages do not reach {join_with_and(names)}, because {reason}" for reason, names in channels.items()]
 
 

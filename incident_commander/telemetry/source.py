@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Literal, Protocol, Self
 from incident_commander.core.ports import AccountPort, HostsPort, MetricsPort
 from incident_commander.core.telemetry import Gap, LogSearch, Signal
 from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.core.utilities.grouping import group_pairs
 
 if TYPE_CHECKING:
     from incident_commander.core.store import Database
@@ -84,9 +85,7 @@ def summarise_gaps(gaps: Sequence[Gap]) -> str:
 
 def build_metric_gaps(failures: Iterable[tuple[str, str, str]]) -> Iterator[Gap]:
     """Turn (metric, reason, remedy) triples into one gap for each reason, listing the affected metrics."""
-    metrics: dict[tuple[str, str], list[str]] = {}
-    for metric, reason, remedy in failures:
-        metrics.setdefault((reason, remedy), []).append(metric)
+    metrics = group_pairs(((reason, remedy), metric) for metric, reason, remedy in failures)
     for (reason, remedy), names in metrics.items():
         yield Gap(
             signal="metrics", reason=f"{format_shortened_list(list(dict.fromkeys(names)), 3)}: {reason}", remedy=remedy

@@ -6,6 +6,7 @@ from dataclasses import replace
 import numpy as np
 
 from incident_commander.core.base import Value
+from incident_commander.core.utilities.grouping import group_pairs
 
 from .nab_corpus import CostMatrix, LabelledSeries
 from .nab_scoring import ScoredSeries, compute_nab_score, find_best_threshold
@@ -32,9 +33,7 @@ def cross_validate_threshold(
     Args:
         groups: The group of each series.
     """
-    members: dict[str, list[ScoredSeries]] = {}
-    for group, series in zip(groups, scored, strict=True):
-        members.setdefault(group, []).append(series)
+    members = group_pairs(zip(groups, scored, strict=True))
     by_group: dict[str, dict[str, float]] = {
         group: {} for group, own in members.items() if any((series.window >= 0).any() for series in own)
     }

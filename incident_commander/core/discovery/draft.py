@@ -4,6 +4,7 @@ from collections.abc import Iterable
 
 from ..base import ServiceName
 from ..telemetry import Inference, Service, ServiceKind, Topology
+from ..utilities.grouping import group_pairs
 from .hosts import WEB_PORTS, Address, Hosts
 from .joining import AliasEvidence, group_equivalent_names
 from .programs import (
@@ -31,9 +32,7 @@ class TopologyDraft:
         self._names = topology.main_names()
         self._inferred = list(topology.inferred)
         self._not_services = dict.fromkeys(topology.not_services)
-        self._by_program: dict[str, list[ServiceName]] = {}
-        for each in topology.services:
-            self._by_program.setdefault(each.program, []).append(each.name)
+        self._by_program = group_pairs((each.program, each.name) for each in topology.services)
 
     def topology(self) -> Topology:
         """Return the topology with everything that was added."""

@@ -6,6 +6,7 @@ from functools import cached_property
 from typing import NamedTuple
 
 from ..hosts import HostConnection, HostReport, HostService, Listener
+from ..utilities.grouping import group_by
 from .host_machines import LOOPBACK, HostIdentity, extract_address_host
 from .host_programs import identify_service_software, is_plumbing, remove_unit_instance
 
@@ -33,9 +34,7 @@ class ReportingHost:
                 self._on_port[listener.protocol, listener.port][_bound_host(listener)] = listener
         for each in (listener for bound in self._on_port.values() for listener in bound.values()):
             self.listeners[each.service].append(each)
-        self.connections: dict[str, list[HostConnection]] = defaultdict(list)
-        for connection in report.connections:
-            self.connections[connection.service].append(connection)
+        self.connections = group_by(report.connections, lambda connection: connection.service)
         self.services = [each for each in report.services if not is_plumbing(each)]
         self.software = {
             each.name: identify_service_software(each, listens=bool(self.ports_of(each))) for each in self.services

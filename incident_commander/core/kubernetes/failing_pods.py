@@ -7,6 +7,7 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
+from ..utilities.grouping import group_by
 from . import Container, ContainerStatus, KubernetesEvent, Object, Pod
 from .apps import App
 
@@ -72,10 +73,7 @@ def group_failing_pods(
     app: App, now: datetime, events: Callable[[Object], Sequence[KubernetesEvent]]
 ) -> Iterator[FailingPods]:
     """Yield the pods of a workload that are not ready or have just restarted, grouped by their state."""
-    groups: dict[Hashable, list[Pod]] = {}
-    for pod in app.pods:
-        if pod.is_active and _is_failing(pod, now):
-            groups.setdefault(_group_key(pod), []).append(pod)
+    groups = group_by((pod for pod in app.pods if pod.is_active and _is_failing(pod, now)), _group_key)
     for pods in groups.values():
         oldest = min(pods, key=lambda each: (each.created, each.name))
         warnings = tuple(event for event in events(oldest) if event.type == "Warning")

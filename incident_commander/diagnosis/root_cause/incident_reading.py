@@ -3,7 +3,7 @@
 Each result is computed on first use, because the voting agents need only some of them.
 """
 
-from collections import Counter, defaultdict, deque
+from collections import Counter, deque
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
@@ -13,7 +13,7 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.extensions.platforms import list_platforms
 from incident_commander.core.telemetry import AlertSignal, MetricSeries, Observations, convert_epoch_to_utc
-from incident_commander.core.utilities.grouping import group_by
+from incident_commander.core.utilities.grouping import group_by, group_pairs
 
 from ..anomalies.deviations import Deviation, find_significant_deviations
 from ..anomalies.shifts import MedianShift, find_shifts_at_onset, is_background
@@ -277,14 +277,12 @@ class IncidentReading:
         owners = {each.series.service for each in self.harmful}
         machines = {name for name in owners if is_machine(name, self.telemetry)}
         series_counts = Counter(series.metric for series in self.telemetry.metrics)
-        changes: defaultdict[str, list[float]] = defaultdict(list)
-        for deviation in self.harmful:
-            changes[deviation.series.metric].append(_change_of(deviation))
+        changes = group_pairs((deviation.series.metric, _change_of(deviation)) for deviation in self.harmful)
 
         def is_shared(deviation: Deviation) -> bool:
             metric = deviation.series.metric
             is_mild = deviation.meaning.kind == "saturation" and measure_own_exhaustion(deviation) < _SATURATED_STRENGTH
-            return is_mild and is_background(_change_of(deviation), changes[metric], series_counts[metric])
+            return is_mild and is_background(_change_of(deviation), changes.get(metric, []), series_counts[metric])
 
         return tuple(each for each in self.harmful if each.series.service not in machines and not is_shared(each))
 

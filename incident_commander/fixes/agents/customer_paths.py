@@ -7,6 +7,7 @@ from statistics import median
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import Span
+from incident_commander.core.utilities.grouping import group_by
 from incident_commander.diagnosis.call_graph import find_service_names_in_text
 from incident_commander.diagnosis.logs.patterns import TemplatePattern
 
@@ -145,9 +146,7 @@ class _RequestCounts:
 
 def _earlier_and_recent(spans: Iterable[Span], began: float, until: float) -> tuple[list[_Trace], list[_Trace]]:
     """Return the traces from before the problem, and the recent traces since it began."""
-    traces: dict[str, _Trace] = {}
-    for span in spans:
-        traces.setdefault(span.trace_id, []).append(span)
+    traces = group_by(spans, lambda span: span.trace_id)
     earlier: list[_Trace] = []
     recent: list[_Trace] = []
     for trace in traces.values():

@@ -15,6 +15,7 @@ from typing import Any, Generic, TypeVar
 from pydantic import TypeAdapter
 
 from incident_commander.core.store.repositories.milestones import DayColumn
+from incident_commander.core.utilities.grouping import group_by, group_pairs
 
 from .facts import IncidentFacts
 from .groups import BY_FIGURES, BY_FOLLOW_UPS, BY_RESPONSE, MEMBERS, DayGroup, GroupMember, IncidentGroup, TableGrouping
@@ -31,9 +32,7 @@ GroupLine = tuple[Audience, P, DayGroup]
 
 def write_day(day: datetime, incidents: Sequence[IncidentFacts]) -> dict[DayColumn, str]:
     """Return all documents of a day. Its incidents must be given oldest first."""
-    by_audience: dict[Audience, list[IncidentFacts]] = defaultdict(list)
-    for facts in incidents:
-        by_audience[find_audience(facts)].append(facts)
+    by_audience = group_by(incidents, find_audience)
     lines = (f"{_dump(_AUDIENCE, key)}\t{_dump(_TOTALS, sum_time(day, own))}" for key, own in by_audience.items())
     return {
         "document": _dump(_TOTALS, sum_time(day, incidents)),
@@ -109,9 +108,7 @@ class GroupParser(Generic[P]):
 
 def combine_groups(days: Iterable[Iterable[GroupLine[P]]]) -> list[IncidentGroup[P]]:
     """Return one group for each audience and profile of some days, sorted by their oldest incidents."""
-    combined: dict[tuple[Audience, P], list[DayGroup]] = defaultdict(list)
-    for audience, profile, day in chain.from_iterable(days):
-        combined[audience, profile].append(day)
+    combined = group_pairs(((audience, profile), day) for audience, profile, day in chain.from_iterable(days))
     groups = (IncidentGroup(audience, profile, own) for (audience, profile), own in combined.items())
     return sorted(groups, key=attrgetter("first"))
 

@@ -1,16 +1,16 @@
 """Reads whether the fixes that models proposed have held."""
 
 import logging
-from collections import defaultdict
 from collections.abc import Collection
 from typing import Literal
 
 from incident_commander.core.base import IncidentId
-from incident_commander.core.event import Event, EventKind
+from incident_commander.core.event import EventKind
 from incident_commander.core.fixes.approval_options import OPTION_EVENTS
 from incident_commander.core.llm.proposals import list_proposal_outcomes
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit
+from incident_commander.core.utilities.grouping import group_by
 
 FixResult = Literal["held", "reopened", "failed"]
 """The result of an approved fix.
@@ -35,13 +35,11 @@ async def read_model_fix_results(
 
     Each result is keyed by the number of the investigation that proposed the fix. A fix without a result is left out.
     """
-    events: dict[IncidentId, list[Event]] = defaultdict(list)
-    for event in await unit.ledger.of_incidents(incidents, _OUTCOME_EVENTS):
-        events[event.incident_id].append(event)
+    events = group_by(await unit.ledger.of_incidents(incidents, _OUTCOME_EVENTS), lambda event: event.incident_id)
     results = {}
     for incident, _ in await unit.paging.states(incidents):
         try:
-            results[incident.id] = _results(IncidentRecord(incident, tuple(events[incident.id])))
+            results[incident.id] = _results(IncidentRecord(incident, tuple(events.get(incident.id, ()))))
         except (ValueError, KeyError) as error:  # one damaged event must not stop /metrics for good
             _log.error(f"incident=<{incident.id}> | its fixes are left out; run `ledger verify`: {error!r}")
     return results

@@ -1,6 +1,6 @@
 """Computes each language model's record: how often it was right, whether its fixes held, its speed and its cost."""
 
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Iterable, Sequence
 from decimal import Decimal
 from heapq import nlargest
@@ -10,6 +10,7 @@ from typing import NamedTuple
 from incident_commander.core.base import IncidentId, UtcDatetime, Value
 from incident_commander.core.llm.usage import Usd
 from incident_commander.core.times import measure_seconds_between
+from incident_commander.core.utilities.grouping import group_by
 
 from .facts import IncidentFacts
 from .model_facts import ModelFacts, ModelKey
@@ -127,9 +128,7 @@ def sum_model_work(incidents: Iterable[IncidentFacts]) -> list[ModelTotals]:
 
 def combine_model_totals(parts: Iterable[ModelTotals]) -> list[ModelTotals]:
     """Return one total for each model."""
-    by_model: dict[ModelKey, list[ModelTotals]] = defaultdict(list)
-    for part in parts:
-        by_model[part.key].append(part)
+    by_model = group_by(parts, lambda part: part.key)
     return [_combine(key, own) for key, own in by_model.items()]
 
 

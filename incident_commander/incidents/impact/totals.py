@@ -13,6 +13,7 @@ from itertools import chain
 from typing import NamedTuple, TypeVar, get_args
 
 from incident_commander.core.base import IncidentId
+from incident_commander.core.utilities.grouping import group_pairs
 
 from .facts import Amounts, Bounds, IncidentFacts
 from .model_record import ModelTotals, combine_model_totals, sum_model_work
@@ -154,9 +155,7 @@ def _sum_incidents(incidents: Sequence[IncidentFacts]) -> IncidentTotals:
     genuine = [facts for facts in incidents if facts.ending == "outage"]
     dismissed = [facts for facts in incidents if facts.ending == "no_outage"]
     outages = [facts for facts in incidents if facts.is_outage]
-    lost: dict[str, list[Bounds]] = defaultdict(list)
-    for service, minutes in chain.from_iterable(facts.lost_minutes for facts in incidents):
-        lost[service].append(minutes)
+    lost = group_pairs(chain.from_iterable(facts.lost_minutes for facts in incidents))
     return IncidentTotals(
         counts=_count(incidents, genuine, outages)._replace(dismissed=len(dismissed)),
         durations={key: _sum_durations(measure, genuine, dismissed) for key, measure in DURATIONS.items()},
@@ -259,7 +258,5 @@ def _add(parts: Sequence[_Sum]) -> _Sum:
 
 
 def _combine_by_key(parts: Iterable[Mapping[K, V]], combine: Callable[[Sequence[V]], V]) -> dict[K, V]:
-    grouped: dict[K, list[V]] = defaultdict(list)
-    for key, value in chain.from_iterable(part.items() for part in parts):
-        grouped[key].append(value)
+    grouped = group_pairs(chain.from_iterable(part.items() for part in parts))
     return {key: combine(values) for key, values in grouped.items()}

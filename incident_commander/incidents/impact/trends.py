@@ -6,11 +6,12 @@ from datetime import datetime, timedelta
 from math import ceil
 
 from incident_commander.core.base import UtcDatetime, Value, find_day_start
+from incident_commander.core.utilities.grouping import group_pairs
 
 from .facts import Amounts, IncidentFacts
 from .figures import compute_incident_figures
 from .periods import Period
-from .totals import IncidentTotals, TimeTotals, combine_totals, sum_time
+from .totals import TimeTotals, combine_totals, sum_time
 
 STEPS = {
     "hour": timedelta(hours=1), "day": timedelta(1), "week": timedelta(7), "30 days": timedelta(30),
@@ -59,13 +60,11 @@ def compute_trend_steps(
     timed = [(time, totals) for time, totals in timed if totals.counts.incidents]
     start = period.start or find_day_start(min((time for time, _ in timed), default=now))
     name = next((name for name, step in STEPS.items() if (period.end - start) / step <= MAX_STEPS), "year")
-    grouped: dict[int, list[IncidentTotals]] = defaultdict(list)
-    for time, totals in timed:
-        grouped[(time - start) // STEPS[name]].append(totals)
+    grouped = group_pairs(((time - start) // STEPS[name], totals) for time, totals in timed)
     begun = min(ceil((period.end - start) / STEPS[name]), (now - start) // STEPS[name] + 1)
 
     def step(place: int) -> Step:
-        totals = combine_totals(grouped[place])
+        totals = combine_totals(grouped.get(place, []))
         figures = compute_incident_figures(totals, is_demo=is_demo, amounts=amounts)
         return Step(
             start=start + place * STEPS[name],

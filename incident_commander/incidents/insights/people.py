@@ -1,12 +1,12 @@
 """Computes the load on each person, and the time to acknowledge by person, by service and by hour."""
 
 from bisect import bisect_left
-from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime, tzinfo
 from operator import attrgetter
 
 from incident_commander.core.times import TO_ACKNOWLEDGE, measure_seconds_between
+from incident_commander.core.utilities.grouping import group_by
 
 from ..impact.groups import GroupMember, ResponseProfile
 from ..impact.selection import TeamScope, Within
@@ -75,9 +75,7 @@ def compute_services_table(groups: Sequence[ResponseGroup], within: Within) -> I
 
 def compute_hours_table(groups: Sequence[ResponseGroup], zone: tzinfo) -> InsightTable:
     """Return the time to acknowledge for each hour of the day in which an incident was opened."""
-    by_hour: dict[int, list[GroupMember]] = defaultdict(list)
-    for incident in _list_members(groups):
-        by_hour[incident.at.astimezone(zone).hour].append(incident)
+    by_hour = group_by(_list_members(groups), lambda incident: incident.at.astimezone(zone).hour)
     rows = [_build_response_row(f"{hour:02}:00 to {hour:02}:59", by_hour[hour]) for hour in sorted(by_hour)]
     return InsightTable(f"Hour ({zone})", _RESPONSE_COLUMNS, rows)
 

@@ -1,6 +1,5 @@
 """Reduces alerts to conditions, so that thousands of alerts that are paged in the same way are evaluated only once."""
 
-from collections import defaultdict
 from collections.abc import Hashable, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
@@ -13,6 +12,7 @@ from incident_commander.alerts.naming.stages import list_environment_names
 from incident_commander.core.alert import DECLARED_SOURCE, REPLACED_SERVICE, Severity
 from incident_commander.core.base import JsonObject
 from incident_commander.core.privacy.masking import ORIGINALS
+from incident_commander.core.utilities.grouping import group_by
 
 from ..matching import ENVIRONMENTS, SERVICES, Matcher, RouteCriteria
 from ..sent_fields import TEAM
@@ -87,9 +87,7 @@ class ConditionFactory:
     def __init__(self, matchers: frozenset[Matcher] = frozenset()) -> None:
         # A condition has its service and its environment anyway.
         self.matchers = frozenset(matcher for matcher in matchers if matcher.label not in (SERVICES, ENVIRONMENTS))
-        self._by_label: defaultdict[str, list[Matcher]] = defaultdict(list)
-        for matcher in self.matchers:
-            self._by_label[matcher.label].append(matcher)
+        self._by_label = group_by(self.matchers, lambda matcher: matcher.label)
         self._holding = lru_cache(maxsize=4096)(self._evaluate)
 
     def serves(self, other: "ConditionFactory") -> bool:

@@ -4,13 +4,13 @@ A notice is stored in the transaction that stores the change. The leader sends i
 that it also reaches a person whom the change adds.
 """
 
-from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from datetime import datetime
 from zoneinfo import ZoneInfo
 
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.keys import AnyText, ValueKey
+from incident_commander.core.utilities.grouping import group_pairs
 
 from ..schedules.wording import format_schedule_period
 from ..service import Notifications
@@ -27,10 +27,7 @@ _SUBJECT = "Your on-call shifts have changed"
 
 def write_shift_notices(cause: str, changes: Iterable[ShiftChange], now: datetime) -> dict[str, str]:
     """Return a text for each person who gains or loses a shift. `cause` is a sentence that says who changed what."""
-    own: dict[str, list[ShiftChange]] = defaultdict(list)
-    for change in changes:
-        for person in set(change.before) ^ set(change.after):
-            own[person].append(change)
+    own = group_pairs((person, change) for change in changes for person in set(change.before) ^ set(change.after))
     notices = {}
     for person, listed in own.items():
         more = [f"- and {len(listed) - MAX_LISTED:,} more"] if len(listed) > MAX_LISTED else []

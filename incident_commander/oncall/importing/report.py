@@ -9,6 +9,7 @@ from zoneinfo import ZoneInfo
 from incident_commander.core.base import Value
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.texts.wording import format_count
+from incident_commander.core.utilities.grouping import group_pairs
 from incident_commander.core.utilities.shortening import shorten_text
 
 from ..schedules.wording import format_people, format_schedule_period
@@ -190,9 +191,7 @@ def describe_schedule_comparisons(
         return f"{count} The first is {described(schedule, same[0])}."
 
     pairs = [(each.schedule, one) for each in comparisons for one in each.differences]
-    groups: defaultdict[tuple[str, str], list[OnCallDifference]] = defaultdict(list)
-    for schedule, one in pairs:
-        groups[schedule, one.cause].append(one)
+    groups = group_pairs(((schedule, one.cause), one) for schedule, one in pairs)
     differences = tuple(summary(schedule, same) for (schedule, _), same in groups.items())
     skipped = tuple(
         f"{each.schedule} was not compared. {each.not_compared}" for each in comparisons if each.not_compared

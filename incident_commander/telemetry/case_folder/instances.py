@@ -1,13 +1,13 @@
 """Combines the series of a service's instances when metrics.csv has an `instance` column."""
 
 import re
-from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import replace
 
 import numpy as np
 
 from incident_commander.core.telemetry import Change, MetricSeries
+from incident_commander.core.utilities.grouping import group_by
 
 _ADDS_UP = re.compile(r"(^|[_.])(total|count|requests|errors|throughput|request_rate)$", re.IGNORECASE)
 """A pattern for metrics that count events. They are summed across instances. Other metrics are averaged."""
@@ -23,9 +23,7 @@ def combine_series_by_service(
     has only one instance, because the replacement instance might be missing from the data.
     """
     released = {change.service for change in changes if change.steps}
-    groups: dict[tuple[str, str], list[MetricSeries]] = defaultdict(list)
-    for each in series:
-        groups[each.service, each.metric].append(each)
+    groups = group_by(series, lambda each: (each.service, each.metric))
     whole: list[MetricSeries] = []
     instances: list[MetricSeries] = []
     for group in groups.values():

@@ -17,6 +17,7 @@ from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.source_links import DatadogMetricLink
 from incident_commander.core.telemetry import Gap, Incomplete, MetricSeries, Window, convert_epoch_to_utc
 from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.core.utilities.grouping import group_by
 
 from ..json_api import ApiError
 from ..source import build_metric_gaps
@@ -111,9 +112,7 @@ class DatadogMetrics:
             raise SourceUnavailable(Gap(signal="metrics", reason=reason, remedy="add yours with IC_DATADOG_METRICS"))
         if span.end <= span.start:
             return ()
-        metrics: dict[str, list[DatadogMetricDefinition]] = {}
-        for reading in choice.readings:
-            metrics.setdefault(reading.metric, []).append(reading)
+        metrics = group_by(choice.readings, lambda reading: reading.metric)
         deadline = asyncio.get_running_loop().time() + READ_SECONDS
         answers = await asyncio.gather(*(self._ask(each, span, deadline) for each in metrics.values()))
         failures: list[tuple[str, str, str]] = []

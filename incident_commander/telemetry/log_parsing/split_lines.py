@@ -6,6 +6,8 @@ from collections.abc import Iterable, Iterator
 from itertools import groupby
 from typing import NamedTuple
 
+from incident_commander.core.utilities.grouping import group_pairs
+
 from ..fields import Fields
 
 CRI_PREFIX = re.compile(r"(?P<time>\d{4}-\d\d-\d\dT\S{8,30}) (?P<stream>std(?:out|err)) (?P<tag>[FP])(?: |$)")
@@ -111,9 +113,7 @@ def _join_parts(parts: list[_Part]) -> _Part:
 
 
 def _by_stream(parts: Iterable[_Part]) -> list[str]:
-    streams: dict[str, list[str]] = {}
-    for part in parts:
-        streams.setdefault(part.stream, []).append(part.line)
+    streams = group_pairs((part.stream, part.line) for part in parts)
     return [line for lines in streams.values() for line in lines]
 
 

@@ -3,6 +3,8 @@
 import re
 from collections.abc import Iterable, Set
 
+from incident_commander.core.utilities.grouping import group_by
+
 from .families import Labels
 from .selectors import format_label_name, format_matcher, underscore_name
 
@@ -15,9 +17,7 @@ class DottedNames:
     """The spellings of one server's metrics and labels."""
 
     def __init__(self, metrics: Set[str], labels: Iterable[str] = ()) -> None:
-        self._spellings: dict[str, list[str]] = {}
-        for name in sorted(metrics):
-            self._spellings.setdefault(_classic_metric(name), []).append(name)
+        self._spellings = group_by(sorted(metrics), _classic_metric)
         self._labels = {underscore_name(name): format_label_name(name) for name in labels if "." in name}
 
     @property

@@ -11,6 +11,7 @@ from typing import NamedTuple
 from incident_commander.core.base import ServiceName
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import Gap, Incomplete, MetricSeries, Topology, Window
+from incident_commander.core.utilities.grouping import group_by
 
 from ..json_api import ApiError
 from ..merging import deduplicate_by_key
@@ -234,9 +235,7 @@ class PrometheusMetrics:
         for pattern in filter(None, server.recorded if self._client.cloudwatch else ["|".join(server.recorded)]):
             parts = {name: self._recorded(name, grid, server) for name in pattern.split("|")}
             yield _Query("recorded", "", self._recorded(pattern, grid, server), parts, recorded=True)
-        readings: dict[str, list[PrometheusMetricDefinition]] = {}
-        for reading in server.readings:
-            readings.setdefault(reading.metric, []).append(reading)
+        readings = group_by(server.readings, lambda reading: reading.metric)
         for metric, of_metric in readings.items():
             reach = (
                 grid.reach if any("$range" in each for reading in of_metric for each in reading.expressions) else 0.0

@@ -8,6 +8,8 @@ import json
 import re
 from collections.abc import Iterable
 
+from incident_commander.core.utilities.grouping import group_by
+
 _METRIC_IDENTIFIER = re.compile(r"[a-zA-Z_:][a-zA-Z0-9_:]*")
 _LABEL_IDENTIFIER = re.compile(r"[a-zA-Z_][a-zA-Z0-9_]*")
 _NOT_IN_IDENTIFIER = re.compile(r"[^a-zA-Z0-9_:]")
@@ -65,9 +67,7 @@ def underscore_name(name: str) -> str:
 
 def list_name_spellings(names: Iterable[str], present: Iterable[str]) -> list[str]:
     """Return the classic names, each followed by the other spellings of it that are present on a server."""
-    others: dict[str, list[str]] = {}
-    for name in sorted(present):
-        others.setdefault(underscore_name(name), []).append(name)
+    others = group_by(sorted(present), underscore_name)
     return list(dict.fromkeys(spelling for name in names for spelling in (name, *others.get(name, ()))))
 
 

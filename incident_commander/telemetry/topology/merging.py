@@ -6,6 +6,7 @@ from functools import reduce
 from incident_commander.core.base import ServiceName
 from incident_commander.core.discovery.joining import group_equivalent_names
 from incident_commander.core.telemetry import AccountNames, Inference, Machine, Service, Topology
+from incident_commander.core.utilities.grouping import group_by
 
 from .former_names import add_inherited_facts, merge_former_names
 from .shared_services import find_shared_services
@@ -23,9 +24,7 @@ def merge_topologies(parts: Sequence[Topology]) -> Topology:
     denied = {name for part in stated for name in part.not_services}
     not_services = {name for part in ordered for name in part.not_services} - wanted | denied
     not_calls = {call for part in ordered for call in part.not_calls}
-    versions: dict[ServiceName, list[Service]] = {}
-    for service in (each for part in known for each in part.services):
-        versions.setdefault(service.name, []).append(service)
+    versions = group_by((each for part in known for each in part.services), lambda service: service.name)
     facts = {name: reduce(_merge_service, several) for name, several in versions.items()}
     services = dict(facts)
     for service in (each for part in ordered if part.inferred for each in part.services):

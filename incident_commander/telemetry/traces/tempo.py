@@ -10,6 +10,7 @@ from itertools import chain, zip_longest
 from pydantic import BaseModel, Field
 
 from incident_commander.core.texts.wording import format_count
+from incident_commander.core.utilities.grouping import group_by
 
 from ..json_api import ApiError
 from .client import TracesClient
@@ -89,9 +90,7 @@ class TempoReader:
         """Read a sample of traces, preferring those with different root spans."""
         reading = SampledSpans()
         (found,) = await self._searches(reading, (SamplingPeriod(start, end), ""))
-        alike: dict[tuple[str, str], list[_Listed]] = {}
-        for each in found:
-            alike.setdefault((each.service, each.name), []).append(each)
+        alike = group_by(found, lambda each: (each.service, each.name))
         in_turn = [each for each in chain(*zip_longest(*alike.values())) if each is not None]
         await self._fetch(reading, in_turn[:TOPOLOGY_TRACES])
         return reading

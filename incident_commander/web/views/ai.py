@@ -9,6 +9,7 @@ from incident_commander.core.base import Value
 from incident_commander.core.llm.usage import ENDPOINT_SERVICES, AiService
 from incident_commander.core.texts import wording as text
 from incident_commander.core.traits import World
+from incident_commander.core.utilities.grouping import group_by
 from incident_commander.incidents.impact.usage import CallFigures, Savings, WorldUsage
 from incident_commander.llm.services import AiServiceState
 
@@ -228,9 +229,7 @@ def _model(row: CallFigures) -> ModelRow:
 
 
 def _lines(rows: Sequence[CallFigures]) -> tuple[UsageLine, ...]:
-    alike: dict[tuple[str, str], list[CallFigures]] = {}
-    for row in rows:
-        alike.setdefault((row.service or "Built-in checks", row.source), []).append(row)
+    alike = group_by(rows, lambda row: (row.service or "Built-in checks", row.source))
     return tuple(_line(service, source, group) for (service, source), group in alike.items())
 
 

@@ -1,11 +1,11 @@
 """Works out when each service logged, and which part of that time is the baseline."""
 
-from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import Observations
+from incident_commander.core.utilities.grouping import group_pairs
 
 from ..period import IncidentPeriod
 
@@ -32,9 +32,7 @@ class LogTimeline:
         has_baseline = bool(first_samples) or any(record.level in ("DEBUG", "INFO") for record in telemetry.logs)
         end = period.baseline_end(start) if has_baseline else start
 
-        times: defaultdict[ServiceName, list[float]] = defaultdict(list)
-        for record in telemetry.logs:
-            times[record.service].append(record.at.timestamp())
+        times = group_pairs((record.service, record.at.timestamp()) for record in telemetry.logs)
         line_times = {service: sorted(unsorted) for service, unsorted in times.items()}
         return cls(period=period, baseline_start=start, baseline_end=end, line_times=line_times)
 

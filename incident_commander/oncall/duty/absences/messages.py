@@ -1,12 +1,12 @@
 """Writes the messages about an absence. They never include its reason, because their readers may have no account."""
 
-from collections import defaultdict
 from collections.abc import Sequence
 from datetime import datetime
 from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
 from incident_commander.core.oncall.absence import Absence
+from incident_commander.core.utilities.grouping import group_pairs
 from incident_commander.oncall.schedules.wording import format_people, format_schedule_period
 
 from ..changes import ShiftChange
@@ -36,10 +36,7 @@ def format_absence_start(absence: Absence) -> str:
 
 def write_shift_change_subjects(changes: Sequence[ShiftChange], why: str, now: datetime) -> dict[str, str]:
     """Return a subject for each person who gains or loses a shift. A text message may have room for nothing else."""
-    own: dict[str, list[ShiftChange]] = defaultdict(list)
-    for change in changes:
-        for person in set(change.before) ^ set(change.after):
-            own[person].append(change)
+    own = group_pairs((person, change) for change in changes for person in set(change.before) ^ set(change.after))
     return {person: f"You {_what_changed(person, each, now)}, because {why}" for person, each in own.items()}
 
 

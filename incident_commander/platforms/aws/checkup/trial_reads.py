@@ -1,7 +1,6 @@
 """Makes each kind of read with the readers that an investigation uses, on as little data as shows that it works."""
 
 import asyncio
-from collections import defaultdict
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from datetime import timedelta
@@ -11,6 +10,7 @@ from incident_commander.core.aws.sdk import AwsAccount, AwsError
 from incident_commander.core.base import get_utc_now
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import Window
+from incident_commander.core.utilities.grouping import group_by
 
 from ..telemetry.alarms.firing import read_firing_alarms
 from ..telemetry.alarms.state_changes import AlarmHistory
@@ -149,9 +149,7 @@ def _timings(observer: Observer) -> list[MetricTiming]:
 
 def _from_all_namespaces(wanted: Sequence[WantedStatistic]) -> list[WantedStatistic]:
     """Return up to `MAX_METRICS` statistics, taking one from each namespace in turn."""
-    by_namespace: defaultdict[str, list[WantedStatistic]] = defaultdict(list)
-    for statistic in wanted:
-        by_namespace[statistic.metric.namespace].append(statistic)
+    by_namespace = group_by(wanted, lambda statistic: statistic.metric.namespace)
     in_turn = chain.from_iterable(zip_longest(*by_namespace.values()))
     return [statistic for statistic in in_turn if statistic][:MAX_METRICS]
 

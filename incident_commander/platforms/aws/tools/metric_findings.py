@@ -1,6 +1,5 @@
 """Describes the CloudWatch metrics that a model has asked for."""
 
-from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
 
@@ -10,6 +9,7 @@ from incident_commander.core.aws.lookups.ports import MetricsFound
 from incident_commander.core.aws.lookups.results import CloudWatchMetric, LookupFindings
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import MetricSeries, convert_epoch_to_utc
+from incident_commander.core.utilities.grouping import group_by
 from incident_commander.diagnosis.words import format_rounded_amount
 from incident_commander.llm.investigation.briefing.metric_lines import (
     LEAD_SECONDS,
@@ -56,9 +56,7 @@ def _change(series: MetricSeries, onset: datetime) -> float:
 
 def _catalogue(metrics: Sequence[CloudWatchMetric]) -> Iterator[str]:
     """Yield a line for each namespace and set of dimensions, with its metrics and some of its resources."""
-    groups: defaultdict[tuple[str, tuple[str, ...]], list[CloudWatchMetric]] = defaultdict(list)
-    for metric in metrics:
-        groups[metric.namespace, tuple(sorted(metric.dimensions))].append(metric)
+    groups = group_by(metrics, lambda metric: (metric.namespace, tuple(sorted(metric.dimensions))))
     for (namespace, _), group in sorted(groups.items()):
         names = sorted({metric.name for metric in group})
         resources = sorted({_dimensions(metric) for metric in group})

@@ -1,7 +1,6 @@
 """Observes the configuration files that were changed, removed or given other permissions before the symptoms began."""
 
 import shlex
-from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from fnmatch import fnmatchcase
@@ -10,6 +9,7 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import DefectFix
 from incident_commander.core.hosts import FileChange, Permissions, ServiceEvent
 from incident_commander.core.texts.wording import format_duration, join_with_and
+from incident_commander.core.utilities.grouping import group_by
 from incident_commander.diagnosis.observations.observation import Advice, Observation
 
 from .diffs import has_unnamed_change, is_only_comments, list_changed_settings, reverses_diff
@@ -39,9 +39,7 @@ def observe_changed_files(view: HostView) -> Iterator[Observation]:
 
     If the file was saved several times, each version may be the first bad one, and so gets an observation.
     """
-    by_path: defaultdict[str, list[FileChange]] = defaultdict(list)
-    for change in view.report.file_changes:
-        by_path[change.subject].append(change)
+    by_path = group_by(view.report.file_changes, lambda change: change.subject)
     for changes in by_path.values():
         edit = _last_edit([each for each in changes if not view.is_response(view.time_of(each))])
         if not edit:

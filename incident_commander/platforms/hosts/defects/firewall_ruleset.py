@@ -1,13 +1,13 @@
 """Follows a packet through a host's firewall, as it was before and after each change."""
 
 import re
-from collections import defaultdict
 from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import groupby
 from typing import NamedTuple
 
 from incident_commander.core.hosts import Firewall, FirewallChange, FirewallRule, HostReport
+from incident_commander.core.utilities.grouping import group_by
 
 from .firewall_rules import Clause, Packet, Sets, is_policy, match_clause, parse_rule
 
@@ -166,10 +166,7 @@ def _build_ruleset(firewall: Firewall) -> FirewallRuleset:
 
 
 def _group_by_chain(rules: Iterable[FirewallRule]) -> dict[Chain, list[FirewallRule]]:
-    chains = defaultdict(list)
-    for rule in rules:
-        chains[_chain_of(rule)].append(rule)
-    return dict(chains)
+    return group_by(rules, _chain_of)
 
 
 def _build_isolated_step(changes: Sequence[FirewallChange]) -> FirewallStep:

@@ -21,6 +21,7 @@ from incident_commander.core.telemetry import Change, Window
 from incident_commander.core.texts.host_texts import describe_order_change, describe_release, describe_set_change
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.texts.wording import capitalise_first_letter
+from incident_commander.core.utilities.grouping import group_by
 
 from ..defects.rollouts import find_first_save
 
@@ -68,9 +69,7 @@ def _changes_of(host: HostState, report: HostReport, window: Window, fleet: Sequ
         packages[package.at, _service_of_package(host, report, package.subject)].append(package)
     for (_, service), together in packages.items():
         yield _change(host, together[0], service, "packages", _packages_summary(host, together))
-    rules: dict[datetime, list[FirewallChange]] = defaultdict(list)
-    for rule in filter(counts, report.firewall_changes):
-        rules[rule.at].append(rule)
+    rules = group_by(filter(counts, report.firewall_changes), lambda rule: rule.at)
     for changed in rules.values():
         yield _change(host, changed[0], ServiceName(host.machine), "firewall", _firewall_summary(host, changed))
 

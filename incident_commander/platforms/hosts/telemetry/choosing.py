@@ -1,7 +1,7 @@
 """Chooses the hosts that matter to an incident. An alert only selects among the listed hosts."""
 
 import math
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Collection, Iterable, Sequence
 from itertools import chain, zip_longest
 
@@ -12,6 +12,7 @@ from incident_commander.core.discovery.host_topology import HostsInTopology
 from incident_commander.core.discovery.hosts import Address
 from incident_commander.core.hosts import HostReport, HostState
 from incident_commander.core.telemetry import Topology, Window
+from incident_commander.core.utilities.grouping import group_pairs
 
 MAX_HOSTS = 20
 """How many hosts a diagnosis contacts one by one, and of how many it reads the logs, however many are listed."""
@@ -88,9 +89,7 @@ def choose_relevant_services(topology: Topology, alerts: Sequence[Alert]) -> lis
     """Return the alerting services, the users of those that are queues, and all their dependencies, nearest first."""
     own = [each.service for each in sorted(alerts, key=lambda each: each.starts_at) if each.service]
     own += [name for each in own if topology.kind_of(each) == "queue" for name in topology.callers(each)]
-    callees: dict[ServiceName, list[ServiceName]] = defaultdict(list)
-    for caller, callee in topology.calls:
-        callees[caller].append(callee)
+    callees = group_pairs(topology.calls)
     reached = list(own)
     for name in reached:  # The list grows while it is walked.
         reached += callees.pop(name, ())

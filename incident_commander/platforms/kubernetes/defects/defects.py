@@ -9,6 +9,7 @@ from incident_commander.core.diagnosis.findings import Defect
 from incident_commander.core.kubernetes import ClusterState
 from incident_commander.core.kubernetes.failing_pods import FailingPods
 from incident_commander.core.telemetry import LogRecord
+from incident_commander.core.utilities.grouping import group_by
 from incident_commander.diagnosis.call_graph import find_reachable_services
 from incident_commander.diagnosis.defects.checking import run_checks
 from incident_commander.diagnosis.defects.detected import CERTAIN, DetectedDefect
@@ -89,10 +90,7 @@ def _with_control_plane(defect: DetectedDefect) -> DetectedDefect:
 
 def _with_shared_addresses(defects: list[DetectedDefect]) -> list[DetectedDefect]:
     """Give workloads one shared cause if they stopped reaching the same address at about the same time."""
-    by_address: dict[str, list[DetectedDefect]] = {}
-    for defect in defects:
-        if defect.unreachable:
-            by_address.setdefault(defect.unreachable, []).append(defect)
+    by_address = group_by((defect for defect in defects if defect.unreachable), lambda defect: defect.unreachable)
     return [_with_shared_address(defect, by_address.get(defect.unreachable, [])) for defect in defects]
 
 

@@ -15,6 +15,7 @@ from incident_commander.core.kubernetes import (
     PersistentVolume,
 )
 from incident_commander.core.kubernetes.apps import App
+from incident_commander.core.utilities.grouping import group_by
 
 from .operator_reports import OperatorReport, read_report
 from .used_objects import PASSIVE_KINDS, Key, get_object_key, list_object_and_owner_keys, list_used_objects
@@ -164,10 +165,7 @@ class Operators:
 
     @cached_property
     def _by_name(self) -> Mapping[tuple[str, str], list[Custom]]:
-        by_name: defaultdict[tuple[str, str], list[Custom]] = defaultdict(list)
-        for each in self.objects:
-            by_name[each.namespace, each.name].append(each)
-        return by_name
+        return group_by(self.objects, lambda each: (each.namespace, each.name))
 
     @cached_property
     def _owned(self) -> Mapping[Key, list[Custom]]:

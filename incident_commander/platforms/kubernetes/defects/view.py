@@ -23,6 +23,7 @@ from incident_commander.core.kubernetes import (
 from incident_commander.core.kubernetes.apps import App, list_cluster_apps
 from incident_commander.core.kubernetes.failing_pods import FailingPods, group_failing_pods
 from incident_commander.core.telemetry import LogRecord
+from incident_commander.core.utilities.grouping import group_by
 from incident_commander.diagnosis.first_symptoms import FirstSymptoms
 
 from .addresses import CalledAddress, find_pod_addresses
@@ -241,10 +242,7 @@ class InspectedCluster:
 
     @cached_property
     def _services_by_name(self) -> Mapping[str, list[KubernetesService]]:
-        by_name: defaultdict[str, list[KubernetesService]] = defaultdict(list)
-        for service in self.state.of(KubernetesService):
-            by_name[service.name].append(service)
-        return by_name
+        return group_by(self.state.of(KubernetesService), lambda service: service.name)
 
     @cached_property
     def _apps_by_namespace(self) -> Mapping[str, dict[str, App]]:
@@ -274,10 +272,7 @@ class InspectedCluster:
 
     @cached_property
     def _output(self) -> Mapping[ServiceName, list[LogRecord]]:
-        by_service: defaultdict[ServiceName, list[LogRecord]] = defaultdict(list)
-        for record in self.logs:
-            by_service[record.service].append(record)
-        return by_service
+        return group_by(self.logs, lambda record: record.service)
 
 
 def _is_about_instance(event: KubernetesEvent, about: Object) -> bool:

@@ -10,6 +10,7 @@ from incident_commander.core.discovery.hosts import Address
 from incident_commander.core.discovery.joining import AliasEvidence, Basis, group_equivalent_names, map_to_main_names
 from incident_commander.core.discovery.programs import find_program_by_name, find_program_by_suffix
 from incident_commander.core.telemetry import Topology
+from incident_commander.core.utilities.grouping import group_by
 
 from ..naming import JOB, Naming
 from .other_names import find_program_workloads, find_self_reported_names, find_watched_containers
@@ -156,9 +157,7 @@ class SurveyedComponents:
 
     def _by_name(self, served: Sequence[SurveyedSeries]) -> dict[str, list[SurveyedSeries]]:
         """Group the targets by the name in their labels, and leave out those of monitoring tools."""
-        by_name: dict[str, list[SurveyedSeries]] = defaultdict(list)
-        for each in served:
-            by_name[self.naming.service_of(each.labels)].append(each)
+        by_name = group_by(served, lambda each: self.naming.service_of(each.labels))
         services = {}
         for name, targets in by_name.items():
             is_identified = bool(self._own_metric(targets))

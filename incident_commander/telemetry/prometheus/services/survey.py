@@ -15,6 +15,7 @@ from incident_commander.core.discovery.programs import (
     find_program_by_name,
     get_program,
 )
+from incident_commander.core.utilities.grouping import group_by
 from incident_commander.diagnosis.meaning import Measure, find_metric_pairs, infer_metric_measure, list_peer_labels
 from incident_commander.telemetry.json_api import ApiError
 
@@ -142,9 +143,7 @@ async def take_survey(client: PrometheusClient, match: str, at: float, naming_la
     names, listed = await client.names([f'{{{match},__name__=~".+"}}'], at - 2 * LOOK_BACK_SECONDS, at)
     warnings = list(listed)
     labels = await _label_names(client, at)
-    stored: dict[str, list[str]] = {}
-    for name in sorted(names):
-        stored.setdefault(convert_to_classic_name(name), []).append(name)
+    stored = group_by(sorted(names), convert_to_classic_name)
     metadata = {convert_to_classic_name(name): about for name, about in (await read_metric_metadata(client)).items()}
     measures = await asyncio.to_thread(interpret_metrics, frozenset(stored), metadata)
     of_roles, of_own, of_peers = await asyncio.to_thread(_chosen, measures)

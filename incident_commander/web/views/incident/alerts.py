@@ -10,6 +10,7 @@ from incident_commander.core.base import Fingerprint, Value
 from incident_commander.core.store.repositories.alerts import RuleCounts
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.reader_zone import convert_to_reader_zone
+from incident_commander.core.utilities.grouping import group_by
 from incident_commander.core.utilities.shortening import shorten_text
 from incident_commander.oncall.incident_text import list_alert_links
 
@@ -197,10 +198,7 @@ def _rule(alerts: Sequence[Alert], total: int, shared: Mapping[str, str]) -> Rul
 
 
 def _by_rule(alerts: Iterable[Alert]) -> dict[tuple[str, str], list[Alert]]:
-    rules: dict[tuple[str, str], list[Alert]] = {}
-    for alert in alerts:
-        rules.setdefault((alert.name, alert.service or ""), []).append(alert)
-    return rules
+    return group_by(alerts, lambda alert: (alert.name, alert.service or ""))
 
 
 def _common(alerts: Sequence[Alert]) -> dict[str, str]:

@@ -9,6 +9,7 @@ from incident_commander.core.fixes.ballot import Quarantined, QuorumRule, Voter
 from incident_commander.core.fixes.voter_faults import VoterFault
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
+from incident_commander.core.utilities.grouping import group_pairs
 from incident_commander.fixes.consensus.faults import DESCRIPTIONS
 from incident_commander.incidents.event_text.words import ROUND_WORDS
 
@@ -132,9 +133,7 @@ def cast_rows(votes: Sequence[VoteRow], faults: Mapping[Voter, VoterFault]) -> t
 
 def refused_rows(rejected: Sequence[RejectionRow]) -> tuple[RefusedRow, ...]:
     """Return the rejected ballots, grouped by voter and reason."""
-    alike: dict[tuple[str, str], list[str]] = {}
-    for row in rejected:
-        alike.setdefault((row.voter, row.reason), []).append(row.detail)
+    alike = group_pairs(((row.voter, row.reason), row.detail) for row in rejected)
     return tuple(
         RefusedRow(
             voter=voter,

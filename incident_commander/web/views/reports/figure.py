@@ -12,6 +12,7 @@ from incident_commander.core.telemetry import MetricTrace, Snapshot
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.reader_zone import convert_to_reader_zone, format_local_time, format_zone_name
 from incident_commander.core.times import compute_incident_times
+from incident_commander.core.utilities.grouping import group_by
 from incident_commander.incidents.postmortem.alert_history import FiringPeriod, reconstruct_firings
 
 from ..charts import ChartView, Tick
@@ -63,9 +64,7 @@ def build_postmortem_figure(record: IncidentRecord, snapshot: Snapshot) -> Postm
     times, start = compute_incident_times(record), alerts[0].since
     last = times.resolved_at or times.handed_over_at or record.events[-1].occurred_at
     end = max(last, start + timedelta(seconds=1), *(each.until or each.since for each in alerts))
-    by_name: dict[str, list[FiringPeriod]] = {}
-    for each in alerts:
-        by_name.setdefault(each.name, []).append(each)
+    by_name = group_by(alerts, lambda each: each.name)
     groups = list(by_name.values())
     named = groups if len(groups) <= MAX_LANES else groups[: MAX_LANES - 1]
     lanes = [_lane(text.format_as_one_line(own[0].name, 34) + _count(own), own, start, end) for own in named]

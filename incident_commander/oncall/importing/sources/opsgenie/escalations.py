@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from datetime import timedelta
 
+from incident_commander.core.utilities.grouping import group_pairs
 from incident_commander.oncall.importing.model import ImportedEscalation, ImportedStep, ImportedTarget, ImportFinding
 
 from . import shapes
@@ -32,9 +33,7 @@ class _EscalationReader:
     visited_teams: set[str] = field(default_factory=set)
 
     def escalation(self) -> ImportedEscalation:
-        targets: dict[timedelta, list[ImportedTarget]] = {}
-        for after, target in self._paged_by(self.stored, timedelta()):
-            targets.setdefault(after, []).append(target)
+        targets = group_pairs(self._paged_by(self.stored, timedelta()))
         repeat = self.stored.repeat
         if repeat.close_alert_after_all or repeat.reset_recipient_states:
             self._note(

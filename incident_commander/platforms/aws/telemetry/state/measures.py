@@ -10,6 +10,7 @@ from incident_commander.core.aws.account import Edit, Resource, ResourceMetric
 from incident_commander.core.aws.metric_periods import MINUTE_SECONDS, infer_metric_period
 from incident_commander.core.base import JsonObject
 from incident_commander.core.telemetry import convert_epoch_to_utc
+from incident_commander.core.utilities.grouping import group_by
 from incident_commander.platforms.aws.resource_types.resource_type import Measures
 
 from ..place import AccountRegion
@@ -77,9 +78,7 @@ def count_unread_measures(resources: Sequence[Resource], survey: AccountSurvey, 
 
 def _batches(queries: Sequence[_Query], place: AccountRegion) -> Iterator[tuple[AccountRegion, list[_Query]]]:
     """Yield the queries of each request, with the region to send it to."""
-    by_place: defaultdict[AccountRegion, list[_Query]] = defaultdict(list)
-    for query in queries:
-        by_place[place.home() if query.is_global else place].append(query)
+    by_place = group_by(queries, lambda query: place.home() if query.is_global else place)
     for target, own in by_place.items():
         for first in range(0, len(own), _A_REQUEST):
             yield target, own[first : first + _A_REQUEST]

@@ -1,6 +1,5 @@
 """Checks the addresses in environment variables against the Services of the cluster."""
 
-from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import replace
 
@@ -8,6 +7,7 @@ from incident_commander.core.kubernetes import KubernetesService, PodTemplate, W
 from incident_commander.core.kubernetes.apps import App
 from incident_commander.core.kubernetes.failing_pods import SETTLED
 from incident_commander.core.texts.wording import join_with_and
+from incident_commander.core.utilities.grouping import group_by
 from incident_commander.diagnosis.defects.detected import CERTAIN, LATENT, POSSIBLE, PROBABLE, PROVEN, DetectedDefect
 
 from ..kubectl import (
@@ -33,9 +33,7 @@ def wrong_address(cluster: InspectedCluster) -> Iterator[DetectedDefect]:
     for app in cluster.apps:
         if app.desired_pods and cluster.dependencies.get(app.service):
             yield from _without_cluster_dns(app)
-    by_caller: defaultdict[App, list[ServiceCall]] = defaultdict(list)
-    for call in cluster.calls:
-        by_caller[call.caller].append(call)
+    by_caller = group_by(cluster.calls, lambda call: call.caller)
     for calls in by_caller.values():
         yield from _wrong_addresses(calls, cluster)
 

@@ -1,7 +1,6 @@
 """Checks nodes for resource pressure and for failures of the kubelet, the container runtime and the network plugin."""
 
 import re
-from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import replace
 from datetime import timedelta
@@ -11,6 +10,7 @@ from incident_commander.core.kubernetes import DaemonSet, Node, StatusCondition
 from incident_commander.core.kubernetes.apps import App
 from incident_commander.core.kubernetes.failing_pods import FailingPods
 from incident_commander.core.texts.wording import join_with_and
+from incident_commander.core.utilities.grouping import group_by
 from incident_commander.diagnosis.defects.detected import LATENT, POSSIBLE, PROVEN, DetectedDefect
 
 from ..contrast import get_node_label
@@ -35,13 +35,11 @@ _PRESSURES = {"MemoryPressure": "memory", "DiskPressure": "disk space", "PIDPres
 
 def failed_node(cluster: InspectedCluster) -> Iterator[DetectedDefect]:
     """Find nodes that cannot run pods. All failing pods on a node are reported as one defect."""
-    by_node: defaultdict[str, list[FailingPods]] = defaultdict(list)
-    for failing in cluster.failing_pods:
-        by_node[failing.pod.spec.node_name].append(failing)
+    by_node = group_by(cluster.failing_pods, lambda failing: failing.pod.spec.node_name)
     for node in cluster.nodes:
         problem = min(node.problems, key=lambda condition: condition.type != "Ready", default=None)
         if problem and not _is_retired(node, cluster):
-            yield _by_condition(node, problem, by_node[node.name], cluster)
+            yield _by_condition(node, problem, by_node.get(node.name, []), cluster)
     sandbox_failures = [defect for name, groups in by_node.items() for defect in _by_sandboxes(name, groups, cluster)]
     yield from _with_shared_subnets(sandbox_failures, cluster)
 
