@@ -197,8 +197,8 @@ class Action(Value):
     @classmethod
     def _read_touched_services(cls, stored: object) -> object:
         match stored:
-            case {"arguments": {"also_touches": str(touched), **arguments}}:
-                return {**stored, "arguments": arguments, "also_touches": _TOUCHED_SERVICES.validate_json(touched)}
+            case {"arguments": {"also_touches": str(touched), **arguments}, **fields}:
+                return {**fields, "arguments": arguments, "also_touches": _TOUCHED_SERVICES.validate_json(touched)}
         return stored
 
     @model_serializer(mode="wrap")  # A return type would replace the class's schema in the API.

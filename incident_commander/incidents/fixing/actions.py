@@ -133,9 +133,9 @@ async def roll_back_run(context: StageContext, gate: Gate, run: FixRun, because:
         else:
             request = {"action": undo, "idempotency_key": key, "reason": because}
             await _note_request(context, "rollback.requested", plan, position, request)
-            run = partial(gate.undo, plan, certificate, context.incident, context.environment, key, position)
+            send = partial(gate.undo, plan, certificate, context.incident, context.environment, key, position)
             earlier = _recall_failure(context, "rollback", plan, position)
-            said = (earlier or await _once(context, "rollback", plan, position, key, run)).said
+            said = (earlier or await _once(context, "rollback", plan, position, key, send)).said
         outcomes.append(f"Step {position + 1}: {said}" if plan.steps else said)
     return " ".join(outcomes)
 

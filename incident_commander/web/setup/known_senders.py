@@ -121,7 +121,7 @@ class KnownSenders:
             self._unsaved.pop(key, None)
             self._stored = await _read_senders(unit)
             if sender := self._stored.pop(key, None):
-                await unit.values.put(_SENDERS, dict(self._stored))
+                await unit.values.put(_SENDERS, dict[str, KnownSender | None](self._stored))
                 change = f"removed {sender.program} from the known senders of {sender.endpoint}"
                 await record_manual_change(unit, INSTALLATION, "settings.changed", by, {"change": change})
 
@@ -148,7 +148,7 @@ class KnownSenders:
             if unreported := _list_unreported(senders, now):
                 await self._notify_admins(unit, unreported)
                 senders |= {sender.key: sender.model_copy(update={"notified_at": now}) for sender in unreported}
-            await unit.values.put(_SENDERS, dict(senders))
+            await unit.values.put(_SENDERS, dict[str, KnownSender | None](senders))
         self._stored = senders
         if unreported:
             self._notifications.courier.wake()

@@ -35,7 +35,7 @@ async def test_a_fix_holds_from_its_verification_until_the_incident_is_reopened(
     await idle.world.run("deliberate", "authorise", "execute")
     assert await shown(running) == ("None tried", "The model proposed a fix in 1 of 1 incident.")
 
-    await idle.alert_is("resolved")
+    await idle.alert_is("resolved" if held else "firing")
     await idle.world.run("verify")
     await write(database, status(INCIDENT, "resolved", 10), status(INCIDENT, "closed", 11, **{"from": "resolved"}))
     assert (await shown(running))[0] == f"{held} of 1"

@@ -37,10 +37,10 @@ async def alert_is(at, status):
         await unit.alerts.save(alert(status=status), INCIDENT)
 
 
-async def to_the_end(at):
+async def to_the_end(at, alert_after="resolved"):
     await alert_is(at, "firing")
     await at.run("deliberate", "authorise", "execute")
-    await alert_is(at, "resolved")
+    await alert_is(at, alert_after)
     return await at.run("verify")
 
 
@@ -65,7 +65,7 @@ async def test_an_order_runs_without_a_vote_and_is_checked(at):
 async def test_an_order_that_does_not_help_is_rolled_back_and_costs_the_agents_no_trust(at):
     at.gauges.latency, before = (400.0, lambda _: 400.0), await at.trusted("scale_out")
     await give(at)
-    record = await to_the_end(at)
+    record = await to_the_end(at, "firing")
     assert (record.actions_taken, record.incident.status) == ((SCALED, plan().undo), "escalated")
     assert await at.trusted("scale_out") == before
 

@@ -1,5 +1,7 @@
 """Builds the page of one incident."""
 
+from typing import Any
+
 import reflex as rx
 
 from incident_commander.web.ui.components.badges import render_chip
@@ -63,7 +65,7 @@ def render_incident_page() -> rx.Component:
 def _tabs() -> rx.Component:
     is_incident = LiveState.about.kind != "fix"
     has_postmortem = is_incident & ((LiveState.about.ended & ~people.IS_MERGED) | (LiveState.tab == "postmortem"))
-    only_if = {"investigate": is_incident, "postmortem": has_postmortem}
+    only_if: dict[str, Any] = {"investigate": is_incident, "postmortem": has_postmortem}
     return render_tabs(TABS["incident"], LiveState.tab, "?tab=", "Parts of the incident", **only_if)
 
 
