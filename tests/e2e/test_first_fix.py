@@ -99,6 +99,7 @@ def admin(browser, axe, tmp_path):
         yield Admin(server, viewer, push, axe)
 
 
+@pytest.mark.timeout(1500)  # It may have to wait for the pages to be built.
 def test_a_new_admin_gets_a_host_fixed_from_the_pages_alone(host, admin):
     with host.sshd("UsePAM no\n") as sshd, forwarded_port(host, admin.server.port):
         alerts_path = connect_alerts(admin)

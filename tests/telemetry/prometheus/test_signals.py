@@ -13,9 +13,10 @@ from incident_commander.core.fixes.plan import Check, Registered
 from incident_commander.core.ports import Environment
 from incident_commander.core.telemetry import AlertSignal, Observations, convert_epoch_to_utc
 from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.fixes.verification import judge_checks
 from incident_commander.incidents.backtest.past import PastClock
 from incident_commander.incidents.collecting.observe import collect_telemetry
-from incident_commander.incidents.fixing.verification import watch_checks
+from incident_commander.incidents.fixing.check_data import read_check_data
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource
 from incident_commander.telemetry.sources import Sources, add_prometheus_source
 from tests.loopback.monitoring import Rule
@@ -226,9 +227,9 @@ async def test_a_storm_of_rules_gets_a_bounded_number_of_queries(server, live) -
     assert reasons(found).count("have used all 19 queries") == 1
 
 
-@pytest.mark.parametrize(("name", "is_met"), [("Memory", True), ("Removed", False)])
+@pytest.mark.parametrize(("name", "is_read"), [("Memory", True), ("Removed", False)])
 async def test_a_fix_is_verified_by_the_rule_of_a_resolved_alert_and_never_by_its_link(
-    server, live, name, is_met
+    server, live, name, is_read
 ) -> None:
     past, fixed = server[0], convert_epoch_to_utc(server[0].start + FIXED)
     sent = alert(past, name, "resident_bytes > 500", pod="old").updated({"status": "resolved"})
@@ -240,16 +241,15 @@ async def test_a_fix_is_verified_by_the_rule_of_a_resolved_alert_and_never_by_it
         deadline_seconds=420,
         alert=AlertSignal.of(sent).key,
     )
-    context = AsyncMock(
-        environment=replace(live, clock=PastClock(fixed + timedelta(minutes=8))),
-        findings=Mock(registered=(Registered(check=check, before=900),), check_outcomes=()),
+    now = fixed + timedelta(minutes=8)
+    context = Mock(
+        environment=replace(live, clock=PastClock(now)),
         incident=Mock(began_at=sent.starts_at),
         list_watched_alerts=AsyncMock(return_value=(sent,)),
-        stage="verify",
-        gaps=(),
     )
-    no_new_alerts = Mock(find_harm=AsyncMock(return_value=None))
 
-    (outcome,) = await watch_checks(context, Mock(completed_at=fixed), no_new_alerts)
+    series, _, gap = await read_check_data(context, [check], now)
+    (outcome,) = judge_checks([Registered(check=check, before=900)], series, fixed, now, gap)
 
-    assert (outcome.met, outcome.seen) == (is_met, is_met)
+    assert any(metric.metric == name for metric in series) == is_read
+    assert (outcome.met, outcome.seen) == (False, False), "the series of a replaced pod ends, which proves nothing"
