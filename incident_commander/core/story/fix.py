@@ -102,6 +102,8 @@ def _build_from_run(run: FixRun) -> StoryFix:
     if not run.has_failed and (summary := _SUMMARIES_WITHOUT_FAILURE.get(run.state)):
         label = "Fix reverted" if run.verdict.was_reverted else ""
         fix = fix.updated({"summary": summary.format(fix=fix.description), "label": label})
+    elif run.state == "unproven" and run.verdict.result == "passed" and run.is_judged and run.since.incident.ended_at:
+        fix = fix.updated({"summary": f"This fix passed its checks: {fix.description}.", "label": "Checks passed"})
     return fix.updated({"reason": _explain_result(run), "checks": tuple(_list_checks(run))})
 
 

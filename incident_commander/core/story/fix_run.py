@@ -6,7 +6,7 @@ from functools import cached_property
 from ..base import Digest
 from ..event import Event
 from ..fixes.plan import Action, Plan, Receipt
-from ..fixes.verdict import FixVerdict, find_verdict
+from ..fixes.verdict import FixVerdict, find_verdict, read_event_verdict
 from ..record import IncidentRecord
 from .model import FixState
 
@@ -54,6 +54,11 @@ class FixRun:
     def verdict(self) -> FixVerdict:
         """The result of the verification, which is unknown if there has been none."""
         return find_verdict(self.since) or FixVerdict(result="unknown")
+
+    @property
+    def is_judged(self) -> bool:
+        """Whether the verdict is final."""
+        return any(map(read_event_verdict, self.since.events))
 
     @property
     def is_undone(self) -> bool:

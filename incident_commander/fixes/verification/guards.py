@@ -8,6 +8,7 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.fixes.plan import Check
 from incident_commander.core.telemetry import MetricSeries, Observations
 from incident_commander.diagnosis.anomalies.deviations import clean_series
+from incident_commander.diagnosis.call_graph import find_reachable_services
 from incident_commander.diagnosis.meaning.metric_kinds import infer_metric_meaning
 
 from .samples import compute_current_value, extend_period_for_samples, select_samples_between
@@ -32,7 +33,7 @@ def build_action_guards(target: ServiceName, telemetry: Observations) -> tuple[C
     suitable metrics, the checks watch the services that the edge services call.
     """
     topology = telemetry.topology
-    edges = sorted(service.name for service in topology.services if service.kind == "edge")
+    edges = list_guarded_edges(target, telemetry)
     behind_edges = sorted({callee for edge in edges for callee in topology.callees(edge)})
     guards = (
         _request_guards_of_all(edges, telemetry)
@@ -41,6 +42,15 @@ def build_action_guards(target: ServiceName, telemetry: Observations) -> tuple[C
         or _request_guards_of_all(behind_edges, telemetry)
     )
     return tuple(guards[:MAX_GUARDS])
+
+
+def list_guarded_edges(target: ServiceName, telemetry: Observations) -> list[ServiceName]:
+    """Return the edge services that are the target or depend on it, the target first. If none is known, return all."""
+    topology = telemetry.topology
+    edges = sorted(service.name for service in topology.services if service.kind == "edge")
+    callers = {callee: frozenset(topology.callers(callee)) for _, callee in topology.calls}
+    exposed = dict.fromkeys((target, *sorted(find_reachable_services(target, callers))))
+    return [name for name in exposed if name in edges] or edges
 
 
 def build_request_guards(service: ServiceName, telemetry: Observations) -> list[Check]:

@@ -125,7 +125,7 @@ async def roll_back_run(context: StageContext, gate: Gate, run: FixRun, because:
     certificate = run.before.order or (tally.certificate if tally else None)
     outcomes = []
     for position in reversed(range(run.applied_steps)):
-        undo, key = plan.all_steps[position].undo, build_step_key(first_key, position) + UNDO
+        undo, key = run.before.undo_of(plan.all_steps[position]), build_step_key(first_key, position) + UNDO
         if undo is None:
             said = "This action cannot be rolled back."
         elif context.environment.executor is None:

@@ -9,7 +9,7 @@ from incident_commander.core.fixes.setbacks import Setback as Setback
 from incident_commander.core.reason_codes import CodedReason
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit
-from incident_commander.core.texts.wording import join_sentences
+from incident_commander.core.texts.wording import describe_plan, join_sentences
 
 from ..stage_context import StageContext, read_present_record
 from .logged_reason import quote_logged_reason
@@ -38,6 +38,8 @@ async def report_fix_setback(context: StageContext, setback: Setback, reason: st
 async def _record_setback(context: StageContext, setback: Setback, reason: str, holds_open: bool, unit: Unit) -> None:
     record = await read_present_record(unit, context.incident.id)
     incident, now = record.incident, await context.environment.clock.now()
+    if incident.id != context.incident.id and (plan := context.record.chosen):
+        reason = f"{reason} This is about a fix of the merged incident {context.incident.id}: {describe_plan(plan)}."
 
     async def append(kind: EventKind, actor: str, payload: JsonObject) -> None:
         await unit.ledger.append(

@@ -31,8 +31,12 @@ async def request_undo(orders: Orders, incident_id: IncidentId, by: str, asked: 
         if record.is_acting(now) or any(fix.is_permitted for fix in list_fixes_in_progress(record, now)):
             raise NotPossible("another action is pending, running or being verified; wait for its result")
         run = find_last_run(record)
-        if run is None or run.plan.digest != asked.plan or not run.may_be_undone:
-            raise NotPossible("you can undo only the incident's last fix, and it must be in place but unverified")
+        if run is None or run.plan.digest != asked.plan:
+            raise NotPossible("you can undo only the incident's last fix, and this is not the digest of its plan")
+        if not run.undos:
+            raise NotPossible("this fix has no undo on its target, or its undo has already run")
+        if not run.may_be_undone:
+            raise NotPossible("this fix has passed its verification or is no longer in place, so it cannot be undone")
         if (decided := run.before.authorisation) and decided.approvers and by not in decided.approvers:
             raise NotPossible(f"the policy lets only {join_with_and(decided.approvers)} decide about this fix")
         if stopped := describe_kill_switch_block(await read_kill_switch(unit)):

@@ -18,6 +18,7 @@ from incident_commander.fixes.verification import (
     judge_checks,
     record_check_baselines,
 )
+from incident_commander.fixes.verification.guards import build_action_guards
 
 DONE = datetime(2026, 11, 23, 10, 0, tzinfo=UTC)
 CHECK = Check(
@@ -274,3 +275,12 @@ def test_what_nothing_would_guard_is_not_proposed() -> None:
     observations = without(observed(), "error_ratio", "latency_p99_ms")
     found = find_deviations(observations.metrics, DONE.timestamp())
     assert build_action_checks(ServiceName("search"), load_catalogue()["scale_out"], found, observations) == ()
+
+
+@pytest.mark.parametrize("target", ["search", "gateway"])
+def test_the_guards_watch_the_edge_that_depends_on_the_target_and_no_unrelated_one(target: str) -> None:
+    seen, others = observed(), ("admin", "blog")
+    services = (*seen.topology.services, *(Service(name=name, kind="edge", tier=1) for name in others))
+    metrics = (*seen.metrics, *(replace(seen.metrics[-1], service=name) for name in others))
+    seen = replace(seen, metrics=metrics, topology=seen.topology.updated({"services": services}))
+    assert [guard.service for guard in build_action_guards(target, seen)] == ["gateway"]

@@ -124,7 +124,7 @@ async def test_an_undo_reopens_the_incident_says_first_that_the_service_is_down_
     assert (incident.status, incident.silenced_until, len(night.undos)) == ("escalated", None, 1)
     assert "did not work" not in (await night.story()).fix.summary
     assert await night.trusted("scale_out") == "auto"
-    with pytest.raises(NotPossible, match="only the incident's last fix"):
+    with pytest.raises(NotPossible, match="its undo has already run"):
         await night.undo()
     assert await night.apply((60, "alert clears")) == []
     assert (await night.story()).fix.state == "fixed"
@@ -183,3 +183,8 @@ async def test_an_internal_error_during_verification_pages_and_offers_the_undo(n
     await context.finish(await night._stages().give_up(context, "a bug"))
     assert await night.shop.settle() == ["ana: CRITICAL, the fix could not be verified, needs you"]
     assert (await night.last_run()).may_be_undone
+
+
+async def test_a_fix_that_passes_after_its_incident_was_closed_says_so_and_pages_nobody(night):
+    assert await night.apply((30, "close"), (60, "alert clears")) == []
+    assert (await night.story()).fix.label == "Checks passed"

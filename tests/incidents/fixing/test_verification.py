@@ -77,7 +77,7 @@ async def test_what_cannot_be_seen_during_verification_proves_nothing(tmp_path: 
         record = await world.run()
         assert record.incident.status == "escalated"
         assert (await reason(world)).startswith(
-            "The fix could not be verified. Latency p99 of orders has no data since the action: access was denied; "
+            "The fix could not be verified. Latency p99 of orders cannot be read: access was denied; "
             "allow it. The fix was not undone. "
         )
         assert any(each.startswith("Check had no data: ") for each in await titles(world))
@@ -98,7 +98,7 @@ async def test_what_a_source_leaves_out_is_said_to_be_missing_and_why(tmp_path: 
         record = await world.run("verify")
         assert record.incident.status == "escalated"
         assert (await reason(world)).startswith(
-            "The fix could not be verified. Error ratio of gateway has no data since the action: "
+            "The fix could not be verified. Error ratio of gateway cannot be read: "
             "access was denied; allow it. The fix was not undone. "
         )
 

@@ -11,7 +11,7 @@ from incident_commander.core.telemetry import MetricSeries, Observations
 from incident_commander.diagnosis.anomalies.deviations import find_significant_deviations
 from incident_commander.fixes.actions.platform_action import FixContext
 from incident_commander.fixes.catalogue import ActionSpec
-from incident_commander.fixes.verification.guards import MAX_GUARDS, build_error_guards
+from incident_commander.fixes.verification.guards import MAX_GUARDS, build_error_guards, list_guarded_edges
 from incident_commander.fixes.verification.recovery_checks import build_any_symptom_check, build_recovery_checks
 from incident_commander.fixes.verification.samples import (
     UP_OR_DOWN_METRICS,
@@ -109,7 +109,6 @@ def _guards(services: tuple[ServiceName, ...], telemetry: Observations) -> Itera
     Latency is not guarded, because requests that failed at once take longer when they succeed again.
     """
     target, *relieved = services
-    edges = sorted(each.name for each in telemetry.topology.services if each.kind == "edge")
-    for service in dict.fromkeys((*edges, *relieved)):
+    for service in dict.fromkeys((*list_guarded_edges(target, telemetry), *relieved)):
         if service != target:
             yield from build_error_guards(service, telemetry)
