@@ -333,7 +333,7 @@ def _has_other_reason(change: Observation, content: ChangeTraits, link: _Link, c
     needed = changed | dependencies | context.components.machines_of(change.about)
     callers = set(graph.dependents(change.about)) - needed
     own_effects = _list_own_effects(content, link)
-    for other in context.symptoms:
+    for other in _list_possible_rivals(change, link, needed, context):
         if other.about in changed and other.kind in own_effects:
             continue
         if link.is_specific:
@@ -347,6 +347,20 @@ def _has_other_reason(change: Observation, content: ChangeTraits, link: _Link, c
         if is_rival:
             return True
     return False
+
+
+def _list_possible_rivals(
+    change: Observation, link: _Link, needed: set[ServiceName], context: _Context
+) -> Sequence[Observation]:
+    """Return the symptoms that may explain a link instead. Most can, through a call that nobody knows of.
+
+    An exception in the new code of an alerting service is explained only by a data store, or over an observed link.
+    """
+    if (change.kind, link.symptom) != ("released", "exception") or change.about not in context.alerting:
+        return context.symptoms
+    linked = {other.about for other in context.symptoms if other.source in needed or change.about in other.victims}
+    linked |= needed
+    return [other for other in context.symptoms if other.about in linked or context.components.is_store(other.about)]
 
 
 def _list_own_effects(content: ChangeTraits, link: _Link) -> frozenset[str]:

@@ -78,10 +78,13 @@ def walk_from_alerts(
     by_timing = _linked_by_timing(linked, states, reading)
     linked |= by_timing
     possibly_linked = starts.union(*map(dependencies.possible, starts))
+    alerts_have_own_events = bool(reading.alerted) and reading.alerted <= by_timing
 
     def path_weight(name: ServiceName) -> float:
         if name in linked:
             return 1.0
+        if alerts_have_own_events and _failed_after_event(states[name], reading):
+            return _NO_PATH_WEIGHT  # Each has its own explanation, so these are two faults.
         if name in possibly_linked:
             return POSSIBLE_PATH_WEIGHT
         return _NO_PATH_WEIGHT if reading.components.are_calls_known(*linked) else _UNKNOWN_PATH_WEIGHT

@@ -2,7 +2,7 @@
 
 import pytest
 
-from incident_commander.core.telemetry import Window
+from incident_commander.core.telemetry import Service, Topology, Window
 from incident_commander.platforms.hosts.telemetry.changes import list_host_changes
 
 from .test_hosts import NOW, at, diagnose, errors, host, stop
@@ -53,6 +53,20 @@ def test_a_harmless_release_is_only_listed():
     assert found.title == "postgres was killed by SIGKILL at 12:03 UTC"
     (change,) = list_host_changes([worker], Window(start=at(-3600), end=NOW))
     assert change.summary == "The symlink /srv/w/current of worker on app1 was switched from r/1 to r/2"
+
+
+@pytest.mark.parametrize(("alerting", "check"), [("worker", "released"), ("proxy", "down")])
+def test_a_bad_release_and_an_unrelated_crash_each_explain_their_own_alert(alerting, check):
+    killed = host("proxy", {"state": "failed"}, service_events=[stop("proxy", reason="signal SIGKILL")])
+    services = tuple(Service(name=name, kind="api") for name in ("worker", "proxy"))
+    topology = Topology(services=services).with_unknown_calls()
+    cause = diagnose(host("worker", releases=[LINK]), killed, logs=BUG, topology=topology, alerting=alerting).cause
+    assert (cause.service, cause.defect.check) == (alerting, check)
+
+
+def test_the_crash_of_a_dependency_explains_an_exception_after_a_release():
+    killed = host("postgres", {"state": "failed"}, service_events=[stop("postgres", reason="signal SIGKILL")])
+    assert diagnose(host("worker", releases=[LINK]), killed, logs=BUG, alerting="worker").cause.service == "postgres"
 
 
 def test_a_release_whose_range_begins_before_the_symptoms_is_no_response():

@@ -64,7 +64,7 @@ def errors(service, message):
 COMPLAINTS = errors("worker", "cannot use /etc/worker/app.conf")
 
 
-def diagnose(*hosts, logs=(), topology=TOPOLOGY, metrics=()):
+def diagnose(*hosts, logs=(), topology=TOPOLOGY, metrics=(), alerting="proxy"):
     others = [host(service) for service, name in HOSTS.items() if name not in {each.name for each in hosts}]
     routine = [LogRecord(at(seconds), name, "INFO", "ok") for seconds in range(-3000, -100, 100) for name in HOSTS]
     telemetry = Observations(
@@ -73,10 +73,10 @@ def diagnose(*hosts, logs=(), topology=TOPOLOGY, metrics=()):
         logs=tuple(sorted((*routine, *logs), key=lambda record: record.at)),
         topology=topology,
         discovered=metrics,
-        alerts=(AlertSignal("SiteErrors", "proxy", ALERT),),
+        alerts=(AlertSignal("SiteErrors", alerting, ALERT),),
         hosts=(*hosts, *others),
     )
-    return analyse_incident(telemetry, {"proxy": ALERT}).diagnosis
+    return analyse_incident(telemetry, {alerting: ALERT}).diagnosis
 
 
 def test_a_service_that_stopped_after_an_edit_is_cured_by_restoring_the_file():
