@@ -24,6 +24,7 @@ ARGUMENTS = [
     "--disable-dev-shm-usage",
     "--disable-background-networking",
     "--no-first-run",
+    "--host-resolver-rules=MAP ic.example 127.0.0.1",  # a public address for a server on this machine
 ]
 START_SECONDS = 400.0
 """A first build installs the pages' packages; a later one takes a few seconds."""
