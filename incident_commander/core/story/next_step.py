@@ -14,6 +14,7 @@ MAX_STEP_CHARACTERS = 1200
 """A limit for absurd input only. A next step that is cut short cannot be followed."""
 _FIND_ANOTHER_FIX = "Check the evidence, and look for another fix."
 _AFTER_UNDO = {
+    "undone": "Check whether the problem is back. If it is, run the fix again or look for another one.",
     "down_after_undo": "Bring the service back: run the fix again, or repair it by hand.",
     "reverted": "Find out why the fix was reverted. If a tool did it, change its source before you run the fix again.",
 }

@@ -5,6 +5,7 @@ from functools import partial
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.fixes.verdict import is_symptom_check
 from incident_commander.core.store import Unit
 from incident_commander.core.story.fix_run import FixRun, find_last_run
 from incident_commander.core.texts.wording import describe_actions, join_sentences, join_with_and
@@ -99,11 +100,13 @@ async def _check_services(context: StageContext, plan: Plan) -> tuple[list[Servi
     """Return the services that are down after an undo, and a sentence about the state of the fix's target."""
     clock = context.environment.clock
     undone_at = await clock.now()
+    symptoms = list(filter(is_symptom_check, plan.checks))  # A process can run although all its requests fail.
     for wait in CHECK_UNDO_AFTER:
         await clock.advance_to(undone_at + wait)
         series, clusters, _ = await read_check_data(context, plan.checks, await clock.now())
         down = list_down_services(plan, series, clusters, undone_at)
-        state = next(describe_present_values(plan.checks, series, clusters, undone_at), "")
-        if down or state:
-            return down, state
-    return [], "There has been no data since the undo, so check the service yourself."
+        measured = next(describe_present_values(symptoms or plan.checks, series, clusters, undone_at), "")
+        if down or measured:
+            return down, measured
+    state = next(describe_present_values(plan.checks, series, clusters, undone_at), "")
+    return [], join_sentences("No data since the undo shows whether the problem is back, so check it yourself.", state)

@@ -133,7 +133,7 @@ async def test_an_undo_reopens_the_incident_says_first_that_the_service_is_down_
 async def test_a_fix_can_run_again_after_its_undo_although_there_is_still_no_data(night):
     await night.apply((15, "metrics stop"))
     (page,) = await night.undo()
-    assert "There has been no data since the undo" in page.body
+    assert "No data since the undo shows" in page.body
     await night.apply()
     assert night.is_fixed
 
