@@ -29,6 +29,17 @@ def identify_screen(address: str) -> tuple:
     return parts.path.rstrip("/"), parse_qs(parts.query).get("tab")
 
 
+def load_page(page: Page, address: str) -> None:
+    """Load an address, even if the last press is about to load another one, as signing out does."""
+    try:
+        page.goto(address)
+    except Error as error:
+        if "interrupted by another navigation" not in error.message and "ERR_ABORTED" not in error.message:
+            raise
+        page.wait_for_load_state()
+        page.goto(address)
+
+
 class Presser:
     """Explores pages in one tab.
 
@@ -67,7 +78,7 @@ class Presser:
                 self.gone.append(f"{state}: {name}")
             if errors := self._uncaught.take():
                 self.errors.append(f"{state}, at {self._path}, after pressing {way}:\n{errors[0]}")
-                self.page.goto("about:blank")
+                load_page(self.page, "about:blank")
                 self._open(prepare())
 
     def forget_frame(self) -> None:
@@ -96,7 +107,7 @@ class Presser:
     def _open(self, path: str) -> None:
         self._path = path
         if not self._evaluate(GO_WITHOUT_LOADING, path):
-            self.page.goto(self._url + path)
+            load_page(self.page, self._url + path)
         self._look()
 
     def _press(self, name: str) -> bool:

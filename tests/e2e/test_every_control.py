@@ -13,7 +13,7 @@ from incident_commander.web.ui.on_call.loading import TABS as ON_CALL_TABS
 from incident_commander.web.ui.transparency.address import TABS as RECORDING_TABS
 from incident_commander.web.views.pages.address import INCIDENT_VIEWS, PATHS, TABS
 from tests.e2e.conftest import Server
-from tests.e2e.controls import Presser
+from tests.e2e.controls import Presser, load_page
 from tests.e2e.test_approvals import SCENARIO, SEED, waiting
 from tests.e2e.test_investigate import unexplained_incident
 from tests.e2e.test_pages import alert_body
@@ -53,7 +53,7 @@ class Site:
         if not self.page.context.cookies():
             signed_in = self.page.request.post(f"{self.server.url}/api/session", data={"name": "Ada", "token": TOKEN})
             assert signed_in.ok, signed_in.text()
-            self.page.goto("about:blank")
+            load_page(self.page, "about:blank")
         return path
 
     def add_team(self) -> None:
@@ -171,6 +171,7 @@ def test_no_control_of_any_page_causes_an_uncaught_error(site, uncaught):
     presser = Presser(site.page, site.server.url, site.stub.url, uncaught)
     for state, prepare in list_states(site, presser):
         presser.explore(state, prepare)
+        print(f"{state}: {len(presser.pressed[state])} pressed, {len(presser.gone)} gone so far", *presser.errors)
 
     assert not presser.errors, "\n\n".join(presser.errors)
     count = sum(map(len, presser.pressed.values()))

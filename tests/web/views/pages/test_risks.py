@@ -144,7 +144,7 @@ async def test_only_a_verified_or_confirmed_fix_shows_as_fixed_and_only_a_confir
     for result, shown, stays in (
         ("verifying", ("Being verified", False, False), True),
         ("verified", ("Verified", True, False), True),
-        ("failed", ("Did not work", True, True), False),  # a person has confirmed a fix since
+        ("failed", ("Failed or not verified", True, True), False),  # a person has confirmed a fix since
     ):
         pages = await pages_with(team, risk.updated({"fix_result": result, "fixed_at": risk.at, "fixed_by": "Ada"}))
         (row,) = (await pages.page(PageAddress("list"))).risks
