@@ -62,7 +62,7 @@ class ByFile(LoadFileScheduling):
     def _split_scope(self, nodeid: str) -> str:
         if nodeid.startswith("tests/loopback/kubernetes"):
             return "kubernetes"  # they share one cluster
-        if nodeid.startswith(("tests/e2e/test_shop_", "tests/e2e/test_first_fix", "tests/e2e/test_every_control")):
+        if nodeid.removeprefix("tests/e2e/test_").startswith(("shop_", "first_fix", "every_control", "bad_night")):
             return unit_of(nodeid)  # it waits for minutes, during which the other browser tests can run
         return "e2e" if nodeid.startswith("tests/e2e") else unit_of(nodeid)
 

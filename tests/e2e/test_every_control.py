@@ -2,10 +2,13 @@
 
 import os
 import re
+import signal
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from functools import partial
 
+import psutil
 import pytest
 
 from incident_commander.core.access.overview import ACCOUNT_PATH, CHECKLIST_PATH
@@ -55,6 +58,13 @@ class Site:
             assert signed_in.ok, signed_in.text()
             load_page(self.page, "about:blank")
         return path
+
+    def stop_backtests(self) -> None:
+        """Stop a backtest that a press has started. It would compute for minutes, and outlive the server."""
+        for child in psutil.Process(self.server._running.pid).children(recursive=True):
+            with suppress(psutil.NoSuchProcess, ProcessLookupError):
+                if "backtest" in child.cmdline():
+                    os.killpg(child.pid, signal.SIGKILL)
 
     def add_team(self) -> None:
         url, team = self.stub.url.replace("http", "json"), routes()
@@ -171,6 +181,7 @@ def test_no_control_of_any_page_causes_an_uncaught_error(site, uncaught):
     presser = Presser(site.page, site.server.url, site.stub.url, uncaught)
     for state, prepare in list_states(site, presser):
         presser.explore(state, prepare)
+        site.stop_backtests()
         print(f"{state}: {len(presser.pressed[state])} pressed, {len(presser.gone)} gone so far", *presser.errors)
 
     assert not presser.errors, "\n\n".join(presser.errors)
