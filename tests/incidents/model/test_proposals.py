@@ -146,7 +146,7 @@ async def test_it_runs_only_as_the_approvers_order_and_leaves_trust_alone(idle, 
     await idle.answer(asked, by="Ben")
     assert (await idle.pending(), await idle.states()) == (None, ["approved"])
     await idle.world.run("deliberate", "authorise", "execute")
-    await idle.alert_is("resolved")
+    await idle.alert_is("resolved" if state == "held" else "firing")
     record = await idle.world.run("verify")
     await idle.stages.trust.record_success(record)
     assert (record.order.by, record.approval.scope, len(record.of_kind("order.given"))) == ("Ada", "plan", 1)
