@@ -104,11 +104,11 @@ async def test_an_action_after_peoples_own_is_no_evidence(database: Database) ->
     assert (await confirmed(database, RIGHT, at=at(600))).evidence[0].agreed == 0
 
 
-async def test_the_time_before_a_demotion_does_not_undo_it(database: Database) -> None:
+async def test_the_time_before_a_failure_earns_no_trust(database: Database) -> None:
     async with database.write() as unit:
         await LADDER.record_failure(unit, Mock(id="inc-x", traits=LIVE), "0" * 64, "rollback", "it made things worse")
     await confirmed(database, RIGHT, paged_at=NOON.replace(year=2020))
-    assert await standing(database) == ("advise", 0)
+    assert await standing(database) == ("approve", 0)
 
 
 async def test_only_the_report_that_was_seen_is_confirmed(database: Database) -> None:
