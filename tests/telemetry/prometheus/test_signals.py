@@ -227,9 +227,9 @@ async def test_a_storm_of_rules_gets_a_bounded_number_of_queries(server, live) -
     assert reasons(found).count("have used all 19 queries") == 1
 
 
-@pytest.mark.parametrize(("name", "is_read"), [("Memory", True), ("Removed", False)])
+@pytest.mark.parametrize(("name", "is_met"), [("Memory", True), ("Removed", False)])
 async def test_a_fix_is_verified_by_the_rule_of_a_resolved_alert_and_never_by_its_link(
-    server, live, name, is_read
+    server, live, name, is_met
 ) -> None:
     past, fixed = server[0], convert_epoch_to_utc(server[0].start + FIXED)
     sent = alert(past, name, "resident_bytes > 500", pod="old").updated({"status": "resolved"})
@@ -251,5 +251,5 @@ async def test_a_fix_is_verified_by_the_rule_of_a_resolved_alert_and_never_by_it
     series, _, gap = await read_check_data(context, [check], now)
     (outcome,) = judge_checks([Registered(check=check, before=900)], series, fixed, now, gap)
 
-    assert any(metric.metric == name for metric in series) == is_read
-    assert (outcome.met, outcome.seen) == (False, False), "the series of a replaced pod ends, which proves nothing"
+    assert any(metric.metric == name for metric in series) == is_met
+    assert (outcome.met, outcome.seen) == (is_met, is_met)
