@@ -8,7 +8,7 @@ import pytest
 from incident_commander.core.fixes.plan import Action
 from incident_commander.fixes.policy.policy import FilePolicy
 from incident_commander.fixes.policy.rules import Rule
-from incident_commander.web.ui.ops.incident.commands import _order, run_incident_command
+from incident_commander.web.ui.ops.incident.commands import read_order_form, run_incident_command
 from incident_commander.web.views.pages.address import PageAddress
 from incident_commander.web.views.pages.candidates import find_target_incidents
 from incident_commander.web.views.pages.incident.page import build_incident_header
@@ -153,6 +153,6 @@ async def test_only_actions_that_are_set_up_and_allowed_are_offered(team):
 
 def test_an_order_takes_the_fields_of_its_own_action_only():
     form = {"plan": "", "action": "scale_out", "target": "shop", "reason": "load", "argument:rollback:reference": "v2"}
-    assert _order({**form, "argument:scale_out:factor": "3"}).arguments == {"factor": 3.0}
+    assert read_order_form({**form, "argument:scale_out:factor": "3"}).arguments == {"factor": 3.0}
     with pytest.raises(ValueError, match="Factor must be a number"):
-        _order({**form, "argument:scale_out:factor": "many"})
+        read_order_form({**form, "argument:scale_out:factor": "many"})
