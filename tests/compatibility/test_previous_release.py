@@ -272,6 +272,7 @@ def test_an_escalation_an_approval_and_a_running_action_of_the_previous_release_
     old.kill()
     assert team.inboxes["ben"] == []
 
+    site.client.timeout = 180  # Verifying the ledger starts a process, which takes long on a busy machine.
     site.start()
     (request,) = site.get("/api/approvals").raise_for_status().json()["approvals"]
     approved = request["incident_id"]
