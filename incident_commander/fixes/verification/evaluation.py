@@ -1,5 +1,6 @@
 """Registers a plan's checks when its action starts, and evaluates them afterwards."""
 
+import math
 from collections.abc import Sequence
 from datetime import datetime
 
@@ -100,6 +101,11 @@ def _register_metric_check(check: Check, series: MetricSeries | None, now: datet
     before = compute_current_value(series, now)
     if check.guard and series is not None and before is not None:
         check = check.model_copy(update={"threshold": compute_guard_threshold(series, before)})
+        # If the problem has only just begun, the median is still the healthy value, and a helpful fix would fail.
+        latest = select_samples_between(series, -math.inf, now.timestamp())[-1].value
+        if not satisfies_check(check, latest):
+            before = latest
+            check = check.model_copy(update={"threshold": compute_guard_threshold(series, latest)})
     return Registered(check=check, before=before)
 
 

@@ -284,3 +284,9 @@ def test_the_guards_watch_the_edge_that_depends_on_the_target_and_no_unrelated_o
     metrics = (*seen.metrics, *(replace(seen.metrics[-1], service=name) for name in others))
     seen = replace(seen, metrics=metrics, topology=seen.topology.updated({"services": services}))
     assert [guard.service for guard in build_action_guards(target, seen)] == ["gateway"]
+
+
+def test_a_guard_of_a_fix_in_the_first_minute_starts_from_the_outage_and_not_from_the_time_before() -> None:
+    just_broken = before([0.002] * 20 + [0.4] * 3, "gateway", "error_ratio")
+    (registered,) = record_check_baselines((GUARD,), [just_broken], DONE)
+    assert (registered.check.threshold, registered.before) == (0.6, 0.4)

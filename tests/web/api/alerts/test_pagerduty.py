@@ -1,7 +1,6 @@
 """PagerDuty's doors as its own client and Alertmanager use them: what is sent becomes incidents and evidence."""
 
 from collections.abc import AsyncIterator
-from contextlib import AsyncExitStack
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -235,10 +234,9 @@ async def test_only_the_integrations_set_may_send(services: ApiServices) -> None
 async def test_the_routing_keys_set_are_those_that_may_send(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("IC_PAGERDUTY_ROUTING_KEYS", f'["{KEY}"]')
     commander = build_commander(Settings(data_dir=tmp_path))
-    await commander.database.open()  # It has the alert secret.
-    client = httpx.AsyncClient(transport=httpx.ASGITransport(commander.api), base_url="http://test")
-    async with AsyncExitStack() as stack, client:
-        stack.push_async_callback(commander.database.close)
+    commander.operations.setup.senders.secret.is_loaded = True  # There is no database to read Setup's secret from.
+    api = commander.api
+    async with httpx.AsyncClient(transport=httpx.ASGITransport(api), base_url="http://test") as client:
         for route in ("/v2/enqueue", "/v2/change/enqueue"):
             answer = await client.post(route, json=event(routing_key=OTHER_KEY))
             assert "not allowed here" in assert_refused(answer, 400, "routing_key")["problem"]
