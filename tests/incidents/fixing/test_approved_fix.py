@@ -20,7 +20,7 @@ from tests.llm.scripted import choosing
 
 from ..model.test_model_investigations import ALERT, serving_with
 from ..model.test_proposed_fix import LeakingMill, blaming_a_leak, requested
-from ..serving import ended, first, post
+from ..serving import ended, first, handed_over, post
 from . import approving_process
 
 pytestmark = pytest.mark.usefixtures("processes")
@@ -46,6 +46,13 @@ def hang_in(monkeypatch, stage):
     return reached
 
 
+async def wait_for_request(serving, incident):
+    """Return the request for approval once the first investigation has ended. The request can come before that."""
+    asked = await requested(serving)
+    await handed_over(serving, incident)
+    return asked
+
+
 async def approve(serving, asked):
     await serving.operations.approvals.answer(asked.incident_id, asked.plan, "approved", "Ada", "")
 
@@ -69,7 +76,7 @@ async def test_it_bypasses_the_queue_and_the_analysis_and_the_timeline_says_so(m
     mill = LeakingMill()
     async with serving_with(model, mill, tmp_path) as serving:
         (incident,) = await post(serving, ALERT)
-        asked = await requested(serving)
+        asked = await wait_for_request(serving, incident)
         monkeypatch.setattr(InvestigationQueue, "_next", lambda _: None)
         await approve(serving, asked)
         record = await ended(serving, incident)
@@ -97,7 +104,7 @@ async def test_it_interrupts_an_investigation_that_is_running(model, tmp_path, m
     mill = LeakingMill()
     async with serving_with(model, mill, tmp_path) as serving:
         (incident,) = await post(serving, ALERT)
-        asked = await requested(serving)
+        asked = await wait_for_request(serving, incident)
         reached = hang_in(monkeypatch, stage)
         await serving.manual.investigate(incident, "Ben", "look again")
         await reached.wait()
@@ -117,7 +124,7 @@ async def test_it_does_not_run_if_the_alerts_cleared_while_the_server_was_busy(m
 
     async with serving_with(model, mill, tmp_path) as serving:
         (incident,) = await post(serving, ALERT)
-        asked = await requested(serving)
+        asked = await wait_for_request(serving, incident)
         monkeypatch.setattr(Stages, "authorise", authorise_after_recovery)
         await approve(serving, asked)
         record = await ended(serving, incident)
