@@ -61,7 +61,9 @@ class _Stored(Value):
 _DIFFS = KeyFamily("diffs/{}", _Stored)
 
 
-async def store_file_diffs(database: Database, incident_id: IncidentId, found: Diagnosis, seen: Observations) -> None:
+async def store_file_diffs(
+    database: Database, incident_id: IncidentId, found: Diagnosis | None, seen: Observations
+) -> None:
     """Add the changes of the files that the hosts' policy files name. The blamed and the newest ones are kept."""
     changes = ((host.name, change) for host in seen.hosts if host.report for change in host.report.file_changes)
     read = [FileDiff(host=host, change=change) for host, change in changes if change.version]
@@ -75,8 +77,10 @@ async def store_file_diffs(database: Database, incident_id: IncidentId, found: D
         await unit.values.put(_DIFFS.of(incident_id), _Stored(diffs=tuple(ranked[:MAX_DIFFS])))
 
 
-async def read_file_diffs(database: Database, who: Operator, incident_id: IncidentId) -> list[FileDiff]:
-    """Return the changes that an incident's current plans undo, oldest first.
+async def read_file_diffs(
+    database: Database, who: Operator, incident_id: IncidentId, draft: Plan | None = None
+) -> list[FileDiff]:
+    """Return the changes that an incident's current plans, or else the `draft` of an order, undo, oldest first.
 
     If no plan restores the file that the diagnosis blames, its changes are included, except the host probe's own.
     The result is empty unless `who` is signed in and may read the incident. A limited role gets only the changes of
@@ -92,15 +96,17 @@ async def read_file_diffs(database: Database, who: Operator, incident_id: Incide
             record = IncidentRecord(incident, await unit.ledger.of_incident(incident_id))
     except UnknownIncident:
         return []
-    readable = (diff for diff in _relevant(stored, record) if _is_of_own_service(diff, record, who.log_access))
+    plans = [draft] if draft else _current_plans(record)
+    relevant = _relevant(stored, plans, record)
+    readable = (diff for diff in relevant if _is_of_own_service(diff, plans, record, who.log_access))
     return sorted(readable, key=lambda diff: diff.at)
 
 
-def _is_of_own_service(diff: FileDiff, record: IncidentRecord, access: LogAccess) -> bool:
+def _is_of_own_service(diff: FileDiff, plans: list[Plan], record: IncidentRecord, access: LogAccess) -> bool:
     """Return whether the reader's role covers a service whose fix undoes a change, or whose fault it is blamed for."""
     if access is None:
         return True
-    actions = [action for plan in _current_plans(record) for action in plan.actions]
+    actions = [action for plan in plans for action in plan.actions]
     services = [
         action.listed_target
         for action in actions
@@ -116,8 +122,8 @@ def _current_plans(record: IncidentRecord) -> list[Plan]:
     return [option.plan for option in list_shown_options(record)] or list(filter(None, [record.chosen]))
 
 
-def _relevant(stored: tuple[FileDiff, ...], record: IncidentRecord) -> list[FileDiff]:
-    undone = _undone_by(_current_plans(record), stored)
+def _relevant(stored: tuple[FileDiff, ...], plans: list[Plan], record: IncidentRecord) -> list[FileDiff]:
+    undone = _undone_by(plans, stored)
     restored_files = {each.file for each in undone}
     blamed = (each for each in stored if each.is_blamed_by(record.diagnosis) and not each.change.is_by_probe)
     return [*undone, *(each for each in blamed if each.file not in restored_files)]

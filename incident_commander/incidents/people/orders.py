@@ -34,6 +34,7 @@ from incident_commander.fixes.policy.former_targets import is_listed
 from incident_commander.fixes.policy.gate import Gate
 from incident_commander.fixes.verification import build_order_checks
 
+from ..collecting.file_diffs import store_file_diffs
 from ..collecting.observe import collect_telemetry, find_wave_start
 from ..fixing.authorisation import explain_policy_refusal
 from .requests import OrderAsked
@@ -78,7 +79,7 @@ class Orders:
         return await self.sign(order, rights)
 
     async def draft(self, incident_id: IncidentId, by: str, asked: OrderAsked, rights: Rights | None = None) -> Order:
-        """Resolve a request into an unsigned order, whose plan names all that it will touch. Nothing is recorded.
+        """Resolve a request into an unsigned order, whose plan names all that it will touch. It leaves no event.
 
         Args:
             rights: The person's rights, or None if they may approve fixes for all services.
@@ -99,7 +100,7 @@ class Orders:
         else:
             action = self.catalogue.action(asked.action, ServiceName(asked.target), asked.arguments)
             action = _on_present_service(action, record.incident, environment)
-            plan = await self._plan(record.incident, action, f"Ordered by {by}: {asked.reason}", environment)
+            plan = await self._plan(record, action, f"Ordered by {by}: {asked.reason}", environment)
         order = Order(
             incident_id=incident_id, plan=plan, by=by, reason=asked.reason, given_at=now, expires_at=now + ORDER_LIFE
         )
@@ -138,7 +139,8 @@ class Orders:
         if refused := explain_order_refusal(decided, order):
             raise NotPossible(refused)
 
-    async def _plan(self, incident: Incident, action: Action, rationale: str, environment: Environment) -> Plan:
+    async def _plan(self, record: IncidentRecord, action: Action, rationale: str, environment: Environment) -> Plan:
+        incident = record.incident
         may_run_on_hosts = runs_on_hosts(action, environment)
         if not may_run_on_hosts:
             _require_offered(action, environment)
@@ -153,6 +155,8 @@ class Orders:
         if is_planned_by_platform and (plan := await asyncio.to_thread(plan_order_on_platform, action, context)):
             if not plan.checks:
                 raise NotPossible(_UNVERIFIABLE)
+            # A file may have changed since the last diagnosis, and the order's review shows its diff.
+            await store_file_diffs(self.database, incident.id, record.diagnosis, seen)
             return add_resource_sharers(plan.updated({"rationale": rationale}), environment.listing, seen)
         _require_offered(action, environment)
         spec = self.catalogue[action.name]

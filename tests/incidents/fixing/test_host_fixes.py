@@ -34,6 +34,7 @@ from incident_commander.web.ui.ops.incident.approvals import render_approval_opt
 from incident_commander.web.views.card.content import summary_of_record
 from incident_commander.web.views.card.review import render_approval_page
 from incident_commander.web.views.incident.file_diffs import build_diff_row
+from incident_commander.web.views.incident.order_review import build_order_review
 from incident_commander.web.views.operator import approval_row, build_approval_rows
 from tests.core.store.databases import incident, opened
 from tests.fixes.agents.cases import case_of
@@ -316,6 +317,18 @@ async def test_the_approval_shows_the_diff_from_the_present_file_to_the_restored
     card = render_approval_page(summary_of_record(record, [ALERT], Snapshot()), options, "Ada", "/ops", [row])
     lines = '<span class="removed">-port = eighty</span><span class="added">+port = 8080</span>'
     assert lines in card.partition('id="approve"')[0]
+
+
+async def test_the_review_of_an_order_shows_a_change_that_was_made_after_the_diagnosis(waiting, monkeypatch):
+    scripted, _ = await waiting(host())
+    monkeypatch.setattr(orders, "collect_telemetry", AsyncMock(return_value=(observed(host(changes=(EDIT,))), None)))
+    desk = orders.Orders(scripted.database, scripted, CATALOGUE, scripted._stages().gate, AsyncMock())
+    draft = await desk.draft(INCIDENT, "Ada", OrderAsked(action="restore_file", target="app", reason="Try it."))
+
+    diffs = await read_file_diffs(scripted.database, ADA, INCIDENT, draft.plan)
+    (file,) = (await build_order_review(draft, await scripted.environment(None), diffs)).files
+    assert [line.text for line in file.changed_lines] == ["-port = eighty", "+port = 8080"]
+    assert await read_file_diffs(scripted.database, replace(ADA, log_access=("edge",)), INCIDENT, draft.plan) == []
 
 
 async def test_every_place_says_that_part_of_a_fix_cannot_be_shown(waiting, monkeypatch):

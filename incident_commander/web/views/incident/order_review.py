@@ -1,5 +1,7 @@
 """Describes an order's resolved plan to the person who is about to sign it."""
 
+from collections.abc import Sequence
+
 from incident_commander.core.base import Value
 from incident_commander.core.fixes.manual import Order
 from incident_commander.core.ports import Environment
@@ -7,6 +9,9 @@ from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.proposal_texts import describe_irreversibility
 from incident_commander.fixes.actions.kind import get_action_kind
 from incident_commander.fixes.policy.irreversible import PersonForIrreversible
+from incident_commander.incidents.collecting.file_diffs import FileDiff
+
+from .file_diffs import DiffView, build_diff_row
 
 
 class OrderReview(Value):
@@ -18,12 +23,13 @@ class OrderReview(Value):
     heading: str = ""
     effect: str = ""
     warnings: tuple[str, ...] = ()
+    files: tuple[DiffView, ...] = ()
     undo: str = ""
     checks: tuple[str, ...] = ()
 
 
-async def build_order_review(draft: Order, environment: Environment) -> OrderReview:
-    """Return the review of a draft."""
+async def build_order_review(draft: Order, environment: Environment, diffs: Sequence[FileDiff]) -> OrderReview:
+    """Return the review of a draft. `diffs` has the changes of files that its reader may see."""
     plan, policy = draft.plan, environment.policy
     (action,) = plan.actions
     is_lasting = plan.undo is None or (
@@ -38,6 +44,7 @@ async def build_order_review(draft: Order, environment: Environment) -> OrderRev
         heading=text.describe_plan(plan),
         effect=get_action_kind(action).describe_disruption(action.target, action.host_names),
         warnings=(*dry_run, *plan.warnings),
+        files=tuple(build_diff_row(diff).restore for diff in diffs if diff.plans),
         undo=describe_irreversibility(1)
         if is_lasting
         else f"If it fails, it is undone: {text.describe_plan_undo(plan)}.",

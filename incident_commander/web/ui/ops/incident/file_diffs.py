@@ -64,6 +64,12 @@ def render_changed_files(plan: str) -> rx.Component:
     return rx.cond(SIGNED_IN, rx.el.div(rx.foreach(DiffsState.rows, render_file), class_name="changed-files"))
 
 
+def render_file_change(diff: DiffView) -> rx.Component:
+    """Render a file's name, and the lines that a fix removes and adds. The plan itself has the warnings."""
+    summary = render_muted_text(f"{diff.title}: {diff.summary}")
+    return rx.el.div(summary, _lines(diff.changed_lines), class_name="file-change wide")
+
+
 def render_step_changes(option: FixOption, step: FixStepRow, *, is_brief: bool) -> rx.Component:
     """Render the lines that one step of a fix removes and adds. If `is_brief`, only the first ones are shown."""
     files, warnings = rx.Var.create(step.files), rx.Var.create(option.warnings)

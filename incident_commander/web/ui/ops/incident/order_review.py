@@ -7,6 +7,7 @@ from incident_commander.core.base import IncidentId
 from incident_commander.core.fixes.manual import Order
 from incident_commander.core.store.manual_changes import NotPossible
 from incident_commander.core.texts import wording as text
+from incident_commander.incidents.collecting.file_diffs import read_file_diffs
 from incident_commander.incidents.people.orders import OUTDATED_REVIEW
 from incident_commander.web.ui.components.dialogs import render_dialog
 from incident_commander.web.ui.components.operator import (
@@ -31,6 +32,7 @@ from incident_commander.web.views.incident.order_review import OrderReview, buil
 from incident_commander.web.views.operations import Operations
 
 from .commands import read_order_form
+from .file_diffs import render_file_change
 
 REVIEW_CONTROL = "review-order"
 _SIGN_CONTROL = f"{TOAST}sign-order"
@@ -54,7 +56,8 @@ class OrderState(OperatorState):
         async def work(operations: Operations, by: str) -> str:
             asked = read_order_form(answers)
             draft = await operations.orders.draft(IncidentId(answers["incident"]), by, asked, CALLER.get().rights)
-            shown = await build_order_review(draft, await operations.environments.environment(None))
+            diffs = await read_file_diffs(operations.orders.database, CALLER.get(), draft.incident_id, draft.plan)
+            shown = await build_order_review(draft, await operations.environments.environment(None), diffs)
             async with self:
                 self._draft, self.shown = draft, localise_for_viewer(self, shown)
             return ""
@@ -83,6 +86,7 @@ def render_order_review_dialog() -> rx.Component:
         render_hidden_field("target", shown.target),
         rx.el.p(rx.el.span(shown.heading), rx.el.span(shown.effect), class_name="offered"),
         rx.foreach(shown.warnings, lambda warning: render_warning(rx.el.p(warning), "callout wide")),
+        rx.foreach(shown.files, render_file_change),
         render_muted_text(shown.undo),
         render_expandable(
             "How the result is checked", rx.el.ul(rx.foreach(shown.checks, lambda check: rx.el.li(check)))
