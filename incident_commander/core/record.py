@@ -3,7 +3,8 @@
 Payloads, by event kind (`reason_codes.py` describes the fields that accompany a `reason`):
 
 - `incident.status_changed`: `{from, to, reason}`, plus `began_at` if an alert reopened the incident, or
-  `silenced_until` if a person closed it while alerts were firing;
+  `silenced_until` if a person closed it while alerts were firing, or `fix_of` if it is escalated because a fix of
+  that merged incident went wrong;
   `stage.started`: `{stage, round}`;
   `stage.finished`: `{stage, round, next, wall_ms, clock_seconds, gaps: [Gap], error}`, plus `verdict: FixVerdict` after
   a verification and `setback` if people were paged about the fix; `agent.ran`: AgentRun

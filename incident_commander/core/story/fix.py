@@ -63,6 +63,9 @@ def _choose_fix(record: IncidentRecord, run: FixRun | None, cause: StoryCause) -
 def _explain_wait(record: IncidentRecord, run: FixRun | None, cause: StoryCause) -> StoryFix:
     """Return the fix of an open incident in which nothing is running or waiting for approval."""
     needs_person = record.incident.status == "escalated"
+    if needs_person and (change := record.latest("incident.status_changed")) and "fix_of" in change.payload:
+        summary = f"The fix of the merged incident {change.payload['fix_of']} needs your attention."
+        return StoryFix(state="blocked", summary=summary, reason=read_status_reason(change))
     if needs_person and (blocked := find_blocked_fix(record, run)):
         return blocked
     if run is not None:

@@ -61,6 +61,8 @@ async def _record_setback(context: StageContext, setback: Setback, reason: str, 
         await unit.incidents.update(opened.updated({"status": status, "taken_by": "", "snoozed_until": None}))
         if status == "escalated":
             change: JsonObject = {"from": incident.status, "to": status, **CodedReason().fields()}
+            if incident.id != context.incident.id:
+                change["fix_of"] = context.incident.id
             await append("incident.status_changed", "response", change)
     await append("incident.released", PAGER, {"by": incident.taken_by, "before": incident.taken_by})
 

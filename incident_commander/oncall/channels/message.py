@@ -58,7 +58,6 @@ class ReplyPrompt:
 @dataclass(frozen=True, slots=True)
 class ListSummary:
     """What a text message or a call says about a list that has urgent messages.
-        is_merged: Whether an incident ends only because it was merged, which is no good news.
 
     Attributes:
         subjects: The newest subject of each incident or notice with a page or an urgent message, most severe first.
@@ -85,6 +84,7 @@ class Message:
         prompt: Set if the message is a page that can be answered through Twilio.
         report_url: Where Twilio sends its delivery report, if it can reach this server.
         listing: Set if the message is a list that has urgent messages.
+        is_merged: Whether an incident ends only because it was merged, which is no good news.
     """
 
     subject: str

@@ -113,6 +113,9 @@ async def test_the_failure_of_a_merged_incident_goes_to_the_one_that_has_its_ale
         await shop.merge("Errors", "Locks")
         await shop.acknowledge("Errors")
         assert await report(shop, incident=merged) == [f"ana: {FAILED}"]
+        body = shop.attempts[-1].message.body
+        assert f"The fix of the merged incident {merged.id} needs your attention." in body
+        assert "No fix has run" not in body
         assert await report(shop, incident=merged) == []
         assert (await load_record(shop.database, merged.id)).incident.status == "closed"
 
