@@ -4,6 +4,7 @@ from collections.abc import Iterable
 
 from ..base import ServiceName
 from ..telemetry import Inference, Service, ServiceKind, Topology
+from ..utilities.graphs import list_reachable
 from ..utilities.grouping import group_pairs
 from .hosts import WEB_PORTS, Address, Hosts
 from .joining import AliasEvidence, group_equivalent_names
@@ -237,12 +238,7 @@ class TopologyDraft:
 
     def depends_on(self, caller: ServiceName, callee: ServiceName) -> bool:
         """Return whether one service calls another, directly or not."""
-        reached, waiting = {caller}, [caller]
-        while waiting:
-            here = waiting.pop()
-            new = {other for one, other in self.calls if one == here} - reached
-            reached |= new
-            waiting += new
+        reached = list_reachable([caller], lambda here: (other for one, other in self.calls if one == here))
         return callee in reached
 
     def _add_server(self, key: str, reason: str, machine: str = "") -> ServiceName | None:

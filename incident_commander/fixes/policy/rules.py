@@ -15,6 +15,7 @@ from incident_commander.core.fixes.policy import Circumstances, Notice, PastActi
 from incident_commander.core.incident import Incident
 from incident_commander.core.telemetry import ServiceKind, Topology
 from incident_commander.core.texts.wording import format_count, format_utc_date_time
+from incident_commander.core.utilities.graphs import list_reachable
 from incident_commander.core.utilities.hours import HoursList
 
 Decision = Literal["allow", "needs_approval", "deny"]
@@ -322,11 +323,6 @@ def _measure_blast_radius(service: ServiceName, topology: Topology | None) -> Bl
     """Return the blast radius of a service, or None if the topology is unknown or does not contain the service."""
     if topology is None or all(each.name != service for each in topology.services):
         return None
-    found: set[ServiceName] = set()
-    waiting = [service]
-    while waiting:
-        new = set(topology.callers(waiting.pop())) - found - {service}
-        found |= new
-        waiting += sorted(new)
+    found = set(list_reachable([service], topology.callers)) - {service}
     known = {each.name for each in topology.services} | found
     return BlastRadius(tuple(sorted(found)), len(known) - 1)

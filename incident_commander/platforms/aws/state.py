@@ -16,6 +16,8 @@ from incident_commander.core.aws.api_calls import HEALTH, summarise_api_call
 from incident_commander.core.base import ServiceName
 from incident_commander.core.ports import AccountPort, Environment, KnownTopologyPort, SourceUnavailable, read_or
 from incident_commander.core.telemetry import Change, Observations, Topology, Window
+from incident_commander.core.utilities.graphs import list_reachable
+from incident_commander.core.utilities.grouping import group_pairs
 from incident_commander.diagnosis.call_graph import find_reachable_services
 
 from .defects.named_resources import add_named_resources
@@ -73,13 +75,8 @@ def find_alert_accounts(alerts: Sequence[Alert], topology: Topology) -> frozense
         waiting += [alert.service] if alert.service and alert.service in known else hosted[account]
         if alert.service and topology.kind_of(alert.service) == "queue":  # it fills up if its consumer fails
             waiting += topology.callers(alert.service)
-    callees: dict[str, list[str]] = {}
-    for caller, callee in topology.calls:
-        callees.setdefault(caller, []).append(callee)
-    reached: set[str] = set()
-    while waiting:
-        reached.add(name := waiting.pop())
-        waiting += callees.pop(name, ())
+    callees: dict[str, list[str]] = group_pairs(topology.calls)
+    reached = set(list_reachable(waiting, lambda name: callees.get(name, ())))
     return frozenset(own | {account for account, services in hosted.items() if not reached.isdisjoint(services)})
 
 

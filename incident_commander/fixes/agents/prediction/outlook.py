@@ -4,6 +4,7 @@ from pydantic import Field
 
 from incident_commander.core.base import ServiceName, Value
 from incident_commander.core.diagnosis.findings import Prediction
+from incident_commander.core.utilities.graphs import list_reachable
 
 from .loads import ResourceLoad
 
@@ -69,9 +70,5 @@ class Outlook(Value):
 
     def find_reachable_services(self, service: ServiceName) -> set[ServiceName]:
         """Return a service and all services that a request to it can reach."""
-        reached: set[ServiceName] = set()
-        layer = {service}
-        while layer:
-            reached |= layer
-            layer = {callee for caller, callee in self.calls if caller in layer} - reached
-        return reached
+        reached = list_reachable([service], lambda here: (callee for caller, callee in self.calls if caller == here))
+        return set(reached)

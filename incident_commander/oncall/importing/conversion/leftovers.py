@@ -2,6 +2,7 @@
 
 from collections.abc import Collection, Iterable
 
+from incident_commander.core.utilities.graphs import list_reachable
 from incident_commander.oncall.routes.documents import Document
 
 from ..model import ImportFinding
@@ -45,14 +46,9 @@ def settle_leftovers(merge: Merge, in_overrides: Collection[str]) -> None:
 
 
 def _reachable(names: Iterable[str], entries: dict[str, tuple[str, Document]]) -> set[str]:
-    found: set[str] = set()
-    waiting = list(names)
-    while waiting:
-        if (name := waiting.pop()) not in found and name in entries:
-            found.add(name)
-            key, entry = entries[name]
-            waiting += list_referenced_names(entry) if key != "people" else ()
-    return found
+    references = {name: entry for name, (key, entry) in entries.items() if key != "people"}
+    reached = list_reachable(names, lambda name: list_referenced_names(references[name]) if name in references else ())
+    return entries.keys() & reached
 
 
 def _finding(tool: str, key: str, name: str, *, is_used: bool) -> ImportFinding:

@@ -6,6 +6,7 @@ from datetime import datetime
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import AlertSignal, Window, convert_epoch_to_utc
+from incident_commander.core.utilities.graphs import list_reachable
 from incident_commander.diagnosis.defects.detected import DetectedDefect
 from incident_commander.diagnosis.first_symptoms import FirstSymptoms, SymptomSpan, find_symptom_start, is_clearly_after
 from incident_commander.incidents.collecting.observe import LOOKBACK, MAX_WAVE_DURATION, SAME_WAVE
@@ -78,11 +79,7 @@ def find_underlying_alarms(name: str, children: Mapping[str, Sequence[str]]) -> 
     Args:
         children: The firing alarms that the rule of each alarm names.
     """
-    reached, unvisited = {name: None}, [name]
-    while unvisited:
-        new_children = [child for child in children.get(unvisited.pop(), ()) if child not in reached]
-        reached |= dict.fromkeys(new_children)
-        unvisited += new_children
+    reached = list_reachable([name], lambda alarm: children.get(alarm, ()))
     return [alarm for alarm in reached if not children.get(alarm)] or [name]
 
 

@@ -1,0 +1,17 @@
+"""Walks a directed graph."""
+
+from collections.abc import Callable, Hashable, Iterable
+from typing import TypeVar
+
+Node = TypeVar("Node", bound=Hashable)
+
+
+def list_reachable(starts: Iterable[Node], list_neighbours: Callable[[Node], Iterable[Node]]) -> list[Node]:
+    """Return the starts and every node that can be reached from them, once each and in the order of discovery."""
+    reached = dict.fromkeys(starts)
+    unvisited = list(reached)
+    while unvisited:
+        new = [node for node in list_neighbours(unvisited.pop()) if node not in reached]
+        reached |= dict.fromkeys(new)
+        unvisited += new
+    return list(reached)
