@@ -5,7 +5,7 @@ If no source answers, SourceUnavailable is raised.
 """
 
 import asyncio
-from collections.abc import Awaitable, Callable, Hashable, Iterable, Sequence
+from collections.abc import Awaitable, Hashable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from typing import TypeVar
 
@@ -29,6 +29,7 @@ from incident_commander.core.telemetry import (
     Topology,
     Window,
 )
+from incident_commander.core.utilities.grouping import deduplicate_by_key, group_by
 
 from .topology.assumed_calls import add_assumed_calls
 from .topology.latest import LatestTopology
@@ -49,9 +50,9 @@ class MergedMetrics:
 
     async def metrics(self, window: Window) -> tuple[MetricSeries, ...]:
         answers, gaps = await _all(source.metrics(window) for source in self.sources)
-        found: dict[Hashable, list[MetricSeries]] = {}
-        for series in (each for answer in answers for each in answer):
-            found.setdefault((series.service, series.metric), []).append(series)
+        found = group_by(
+            (series for answer in answers for series in answer), lambda series: (series.service, series.metric)
+        )
         return _told((_with_others(several) for several in found.values()), gaps)
 
 
@@ -203,14 +204,6 @@ def _gaps(answer: object) -> tuple[Gap, ...]:
 
 def _told(read: Iterable[T], gaps: tuple[Gap, ...]) -> tuple[T, ...]:
     return Incomplete(read, gaps) if gaps else tuple(read)
-
-
-def deduplicate_by_key(read: Iterable[T], key: Callable[[T], Hashable]) -> list[T]:
-    """Return the first item for each key, in order."""
-    found: dict[Hashable, T] = {}
-    for each in read:
-        found.setdefault(key(each), each)
-    return list(found.values())
 
 
 def _with_others(several: Sequence[MetricSeries]) -> MetricSeries:

@@ -19,6 +19,7 @@ from incident_commander.core.alert import SEVERITIES
 from incident_commander.core.incident import Incident
 from incident_commander.core.store import GroupingDecision, SenderCounts, Tie
 from incident_commander.core.telemetry import Topology
+from incident_commander.core.utilities.grouping import group_by
 
 from ..naming.aws_resources import AwsResources
 from ..naming.identity import AlertIdentity, are_stages_apart, extract_name_words, load_identity_rules
@@ -222,10 +223,7 @@ def find_best_incident_match(
         counts: How often the alert's values occur among the sender's alerts.
         decisions: Earlier manual grouping decisions about alerts of the same rule.
     """
-    by_incident: dict[str, list[Tie]] = {}
-    for tie in ties:
-        if not _is_apart(tie, new, decisions):
-            by_incident.setdefault(tie.incident.id, []).append(tie)
+    by_incident = group_by((tie for tie in ties if not _is_apart(tie, new, decisions)), lambda tie: tie.incident.id)
     ways = paths.within_reach(new.about.service)
     matches = [
         match

@@ -9,6 +9,8 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from enum import IntEnum, auto
 
+from ..utilities.grouping import group_pairs
+
 
 class Basis(IntEnum):
     """What shows that two names mean the same, from the strongest to the weakest. Similar spelling is no basis."""
@@ -69,10 +71,7 @@ def map_to_main_names(evidence: Iterable[AliasEvidence]) -> dict[str, str]:
 
 def _leads(evidence: Iterable[AliasEvidence]) -> dict[str, AliasEvidence]:
     """Return the strongest evidence for each alias, unless equally strong evidence leads to another name."""
-    by_alias: dict[str, list[AliasEvidence]] = defaultdict(list)
-    for each in evidence:
-        if each.alias and each.name:
-            by_alias[each.alias.lower()].append(each)
+    by_alias = group_pairs((clue.alias.lower(), clue) for clue in evidence if clue.alias and clue.name)
     leads = {}
     for alias, several in by_alias.items():
         strongest = min(several, key=lambda each: each.basis)

@@ -7,6 +7,7 @@ from datetime import datetime
 from functools import cached_property
 
 from ..base import ServiceName
+from ..utilities.grouping import group_pairs
 from . import (
     KINDS,
     ClusterState,
@@ -111,13 +112,10 @@ def _workloads(state: ClusterState, unaliased: ClusterState) -> dict[tuple[str, 
 
 
 def _attach_revisions(apps: Iterable[App], state: ClusterState) -> None:
-    by_owner: defaultdict[str, list[StoredRevision]] = defaultdict(list)
-    for revision in state.of(StoredRevision):
-        if revision.owner:
-            by_owner[revision.owner.uid].append(revision)
+    by_owner = group_pairs((revision.owner.uid, revision) for revision in state.of(StoredRevision) if revision.owner)
     for app in apps:
         if app.owner.metadata.uid:
-            app.stored = by_owner[app.owner.metadata.uid]
+            app.stored = by_owner.get(app.owner.metadata.uid, [])
 
 
 def _by_controller_uid(apps: Iterable[App]) -> dict[str, App]:

@@ -21,3 +21,11 @@ def group_pairs(pairs: Iterable[tuple[K, T]]) -> dict[K, list[T]]:
     for key, value in pairs:
         groups.setdefault(key, []).append(value)
     return groups
+
+
+def deduplicate_by_key(items: Iterable[T], key: Callable[[T], Hashable]) -> list[T]:
+    """Return the first item for each key, in order."""
+    first: dict[Hashable, T] = {}
+    for item in items:
+        first.setdefault(key(item), item)
+    return list(first.values())

@@ -11,6 +11,7 @@ from incident_commander.core.diagnosis.findings import Defect, FaultKind
 from incident_commander.core.fixes.possible_fixes import MeasuredFact
 from incident_commander.core.telemetry import Change, MetricSeries, Observations
 from incident_commander.core.texts.wording import add_full_stop, describe_utc_time_range, format_service_metric
+from incident_commander.core.utilities.grouping import deduplicate_by_key, group_by
 from incident_commander.diagnosis.anomalies.deviations import Deviation
 from incident_commander.diagnosis.call_graph import build_call_graph
 from incident_commander.diagnosis.clues import Lead
@@ -150,14 +151,11 @@ class ComponentFacts:
     def about(self, service: ServiceName) -> list[ComponentFact]:
         """Return the facts about a component, with the clearest of each sort first."""
         if service not in self._by_service:
-            by_sign: dict[str, list[ComponentFact]] = {}
-            distinct: dict[tuple[str, str], ComponentFact] = {}
             own = (known for known in self._all if known.service == service)
-            for fact in (*own, *map(self._reword, self._series(service))):
-                distinct.setdefault((fact.text, fact.sign), fact)
-            for fact in distinct.values():
-                if not (fact.sign in STOPPED and service in self._running):
-                    by_sign.setdefault(fact.sign, []).append(fact)
+            facts = (*own, *map(self._reword, self._series(service)))
+            distinct = deduplicate_by_key(facts, lambda fact: (fact.text, fact.sign))
+            current = (fact for fact in distinct if not (fact.sign in STOPPED and service in self._running))
+            by_sign = group_by(current, lambda fact: fact.sign)
             self._by_service[service] = [fact for same in by_sign.values() for fact in _without_repetitions(same)]
         return self._by_service[service]
 

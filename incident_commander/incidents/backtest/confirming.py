@@ -11,6 +11,7 @@ from incident_commander.core.store import Database, Unit
 from incident_commander.core.telemetry import Window
 from incident_commander.core.texts.wording import format_count
 from incident_commander.core.traits import World
+from incident_commander.core.utilities.grouping import group_pairs
 from incident_commander.fixes.policy.ladder import Ladder
 
 from .folder import Backtest
@@ -73,10 +74,7 @@ async def collect_backtest_evidence(unit: Unit, report: BacktestReport, world: W
     # A failed verification lowers the level on one service only, but outdates earlier successes just the same.
     failures = (change for change in changes if change.cause == "demoted" or change.by == "verification")
     demoted = {change.action: change.at for change in failures if change.world == world}
-    rows: dict[ActionName, list[EvaluatedEpisode]] = {}
-    for row in report.rows:
-        if row.episode.action is not None:
-            rows.setdefault(row.episode.action.name, []).append(row)
+    rows = group_pairs((row.episode.action.name, row) for row in report.rows if row.episode.action is not None)
     return tuple(
         ClassEvidence(
             action=action,

@@ -7,6 +7,7 @@ from incident_commander.core.alert import Alert
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.memory import Cause, Similar
 from incident_commander.core.telemetry import Change, LogRecord, Observations, Topology
+from incident_commander.core.utilities.grouping import group_pairs
 
 Successors = Mapping[ServiceName, tuple[ServiceName, ...]]
 """The alerting services that replace each original service, in the order in which their alerts began."""
@@ -14,9 +15,8 @@ Successors = Mapping[ServiceName, tuple[ServiceName, ...]]
 
 def find_successor_services(alerts: Sequence[Alert], topology: Topology | None = None) -> Successors:
     """Return the services of some alerts, by the names that they had in those alerts or in the topology."""
-    in_metrics: dict[ServiceName, list[ServiceName]] = {}
-    for each in topology.former_names if topology else ():
-        in_metrics.setdefault(each.service, []).append(each.name)
+    former_names = topology.former_names if topology else ()
+    in_metrics = group_pairs((former.service, former.name) for former in former_names)
     found: dict[ServiceName, dict[ServiceName, None]] = {}
     for alert in sorted(alerts, key=lambda each: each.starts_at):
         if (service := alert.service) is None:

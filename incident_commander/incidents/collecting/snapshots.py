@@ -20,6 +20,7 @@ from incident_commander.core.telemetry import (
     Window,
 )
 from incident_commander.core.texts.wording import mentions_metric
+from incident_commander.core.utilities.grouping import deduplicate_by_key
 from incident_commander.diagnosis.call_graph import build_call_graph
 from incident_commander.diagnosis.downsampling import downsample_series
 from incident_commander.diagnosis.meaning.metric_kinds import NO_TROUBLE, infer_metric_meaning
@@ -151,10 +152,8 @@ def select_anomalies_to_plot(anomalies: Iterable[Anomaly], found: Diagnosis | No
         return -weight, kind in NO_TROUBLE, kind not in ("latency", "errors"), -anomaly.score
 
     ranked = sorted(anomalies, key=rank)
-    others: dict[str, Anomaly] = {}
-    for anomaly in ranked[1:]:
-        others.setdefault(anomaly.service, anomaly)
-    return [*ranked[:1], *others.values()][:PLOTS]
+    others = deduplicate_by_key(ranked[1:], lambda anomaly: anomaly.service)
+    return [*ranked[:1], *others][:PLOTS]
 
 
 def _select_cited_metrics(

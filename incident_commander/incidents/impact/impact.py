@@ -3,7 +3,6 @@
 The cost is each service's share of lost requests multiplied by that service's prices in the cost file.
 """
 
-from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
@@ -29,6 +28,7 @@ from incident_commander.core.provenance import Provenance
 from incident_commander.core.telemetry import FloatArray, MetricSeries, Window
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.core.utilities.grouping import group_by
 
 from .degradation import NOTICEABLE_SHARE, LossCurve, compute_loss_curve, compute_worst_curve
 
@@ -107,9 +107,7 @@ class Outage:
 
 def assess_outage_cost(outage: Outage, costs: Costs) -> Assessment:
     """Compute an incident's cost and the cost that its fix avoided."""
-    series: dict[str, list[MetricSeries]] = defaultdict(list)
-    for each in outage.metrics:
-        series[each.service.lower()].append(each)
+    series = group_by(outage.metrics, lambda metric: metric.service.lower())
     spans = (Window(start=_onset(outage, series), end=outage.spans[0].end), *outage.spans[1:])
     times, minutes = _steps(spans)
     prices = _prices(costs, outage.alerting)

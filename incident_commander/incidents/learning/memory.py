@@ -45,6 +45,7 @@ from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.missing_data import describe_missing_data
 from incident_commander.core.texts.titles import format_capitalised_title
 from incident_commander.core.traits import World, get_environment_traits
+from incident_commander.core.utilities.grouping import deduplicate_by_key
 from incident_commander.core.utilities.time_slices import iterate_in_time_slices
 from incident_commander.diagnosis.learning import similar_incidents as recollection
 from incident_commander.diagnosis.learning.track_record import (
@@ -245,10 +246,9 @@ async def recall_similar_incidents(memory: MemoryPort, record: IncidentRecord, a
 
 
 def _most_similar(found: Iterable[Similar]) -> tuple[Similar, ...]:
-    best: dict[IncidentId, Similar] = {}
-    for each in sorted(found, key=lambda each: -each.likeness):
-        best.setdefault(each.memory.remembered.id, each)
-    return tuple(best.values())[: recollection.MAX_SIMILAR_INCIDENTS]
+    ranked = sorted(found, key=lambda similar: -similar.likeness)
+    best = deduplicate_by_key(ranked, lambda similar: similar.memory.remembered.id)
+    return tuple(best)[: recollection.MAX_SIMILAR_INCIDENTS]
 
 
 def summarise_for_memory(record: IncidentRecord, alerts: Sequence[Alert]) -> Remembered:

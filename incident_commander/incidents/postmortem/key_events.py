@@ -15,6 +15,7 @@ from incident_commander.core.story.fix_purpose import is_guess
 from incident_commander.core.telemetry import Change
 from incident_commander.core.texts import wording as text
 from incident_commander.core.times import IncidentTimes, NamedTime, find_first_failing_measurement, is_response
+from incident_commander.core.utilities.grouping import deduplicate_by_key
 
 from ..event_text import describe_ledger_event, is_closure, parse_closing_event
 from ..event_text.words import describe_label_action
@@ -116,10 +117,8 @@ def _moment(moment: NamedTime, response: Event | None, end: Event | None) -> str
 
 
 def _later_alerts(alerts: Sequence[FiringPeriod]) -> Iterator[KeyEvent]:
-    first: dict[str, FiringPeriod] = {}
-    for each in alerts:
-        first.setdefault(each.fingerprint, each)
-    if later := list(first.values())[1:]:
+    first = deduplicate_by_key(alerts, lambda alert: alert.fingerprint)
+    if later := first[1:]:
         span = (later[-1].since - later[0].since).total_seconds()
         within = f" within {text.format_duration(round(span))}" if span >= 1 else ""
         names = format_name_counts((each.name for each in later), 2)

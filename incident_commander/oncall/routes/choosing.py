@@ -10,6 +10,7 @@ from datetime import datetime
 from itertools import takewhile
 
 from incident_commander.core.alert import URGENT
+from incident_commander.core.utilities.grouping import deduplicate_by_key
 
 from ..matching import ENVIRONMENTS, SERVICES, RouteCriteria
 from ..sent_fields import TEAM
@@ -31,11 +32,8 @@ def choose_routes(routes: Sequence[Route], alert: RouteCriteria, now: datetime) 
 
 def _paging(routes: Iterable[Route]) -> tuple[Route, ...]:
     """Return the routes that notify somebody, with only the first of those that have the same recipients."""
-    paging: dict[str, Route] = {}
-    for each in routes:
-        if not each.mutes:
-            paging.setdefault(each.key, each)
-    return tuple(paging.values())
+    paging = (route for route in routes if not route.mutes)
+    return tuple(deduplicate_by_key(paging, lambda route: route.key))
 
 
 def _routes_of_service(routes: Sequence[Route], alert: RouteCriteria, now: datetime) -> tuple[Route, ...]:

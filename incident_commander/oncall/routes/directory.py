@@ -10,6 +10,7 @@ from typing import Protocol
 
 from incident_commander.core.access.rights import Rights
 from incident_commander.core.privacy.log_access import LogAccess
+from incident_commander.core.utilities.grouping import deduplicate_by_key
 
 from ..channels.addresses import ContactAddress, Method, parse_contact_address
 from ..channels.channel import BadChannel, Channel, create_channels
@@ -101,10 +102,7 @@ class Recipient:
     @property
     def distinct_addresses(self) -> tuple[PagedAddress, ...]:
         """The first use of each address. A person may, for example, be called twice on the same number."""
-        first: dict[ContactAddress, PagedAddress] = {}
-        for each in self.addresses:
-            first.setdefault(each.address, each)
-        return tuple(first.values())
+        return tuple(deduplicate_by_key(self.addresses, lambda paged: paged.address))
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,6 +7,8 @@ from datetime import date, datetime, timedelta
 import icalendar
 import recurring_ical_events
 
+from incident_commander.core.utilities.grouping import group_pairs
+
 from .ical_text import CalendarComponent, CalendarProperty, CalendarText
 from .ical_zones import Zones
 from .shifts import AHEAD, BEHIND, Attendee, CalendarShifts, CalendarUnreadable, Shift
@@ -75,9 +77,7 @@ def find_recurrence_problem(rule: str) -> str | None:
 
 def _series(events: Sequence[CalendarComponent]) -> Iterator[list[CalendarComponent]]:
     """Yield the latest version of each event, together with the changes to its individual occurrences."""
-    by_id: dict[str, list[CalendarComponent]] = {}
-    for number, event in enumerate(events):
-        by_id.setdefault(event.value("UID") or f"\n{number}", []).append(event)
+    by_id = group_pairs((event.value("UID") or f"\n{number}", event) for number, event in enumerate(events))
     for group in by_id.values():
         changes = _latest([event for event in group if event.line("RECURRENCE-ID")])
         # Some exports give several shifts the same UID. They are versions of one shift only if SEQUENCE says so.

@@ -2,11 +2,11 @@
 
 import math
 import re
-from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from incident_commander.core.utilities.grouping import group_by
 from incident_commander.diagnosis.meaning.exception_lines import is_exception_line
 
 from ..log_parsing.access_logs import find_request_in_text
@@ -64,9 +64,7 @@ def sample(entries: list[LogEntry], most: int) -> list[LogEntry]:
     """Return at most `most` entries, keeping the proportions over time and the first entry of each rare message."""
     if len(entries) <= most:
         return entries
-    similar = defaultdict[str, list[LogEntry]](list)
-    for entry in sorted(entries):
-        similar[re.sub(r"\d\w*", "", entry.text[:200])].append(entry)
+    similar = group_by(sorted(entries), lambda entry: re.sub(r"\d\w*", "", entry.text[:200]))
     rare = {group[0] for group in sorted(similar.values(), key=len)[: most // 5]}
     even = [entry for group in similar.values() for entry in group][:: math.ceil(len(entries) / (most - len(rare)))]
     return [*even, *sorted(rare.difference(even))]

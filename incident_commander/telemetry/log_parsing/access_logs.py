@@ -10,6 +10,7 @@ from pydantic import field_validator
 
 from incident_commander.core.base import Value
 from incident_commander.core.files.toml import load_toml
+from incident_commander.core.utilities.grouping import group_pairs
 
 from ..fields import Fields, coerce_text
 from .level_table import Level
@@ -77,10 +78,8 @@ def find_request_in_text(line: str) -> LoggedRequest | None:
 
 def find_request_in_fields(named: Fields) -> LoggedRequest | None:
     """Return the request that flattened fields describe, or None if they have no status."""
-    values: dict[_Role, list[str]] = {}
     candidates = [(rank, role, name) for name in named for rank, role in _roles(name)]
-    for _, role, name in sorted(candidates):
-        values.setdefault(role, []).append(coerce_text(named[name]))
+    values = group_pairs((role, coerce_text(named[name])) for _, role, name in sorted(candidates))
     if not values:
         return None
     return (

@@ -11,10 +11,9 @@ from typing import NamedTuple
 from incident_commander.core.base import ServiceName
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import Gap, Incomplete, MetricSeries, Topology, Window
-from incident_commander.core.utilities.grouping import group_by
+from incident_commander.core.utilities.grouping import deduplicate_by_key, group_by
 
 from ..json_api import ApiError
-from ..merging import deduplicate_by_key
 from ..source import build_metric_gaps
 from ..ttl_cache import TtlCache
 from .client import PARTIAL_REMEDY, PrometheusClient, RangeAnswer, RangeSeries, Warnings, convert_warnings_to_gaps

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Evidence, Prediction
 from incident_commander.core.telemetry import Observations
+from incident_commander.core.utilities.grouping import group_by
 from incident_commander.diagnosis.anomalies.deviations import Deviation, find_significant_deviations
 from incident_commander.diagnosis.call_graph import build_call_graph
 from incident_commander.diagnosis.clues import Leads
@@ -112,10 +113,7 @@ def examine(case: Case) -> PredictionFindings:
 
 def _problem_onsets(deviations: Sequence[Deviation]) -> dict[ServiceName, float]:
     """Return when the problem of each unhealthy service began, in seconds since the epoch."""
-    by_service: dict[ServiceName, list[Deviation]] = {}
-    for deviation in deviations:
-        if is_problem(deviation):
-            by_service.setdefault(deviation.series.service, []).append(deviation)
+    by_service = group_by(filter(is_problem, deviations), lambda deviation: deviation.series.service)
     return {service: find_deviation_onset(tuple(problems)) for service, problems in by_service.items()}
 
 

@@ -8,6 +8,7 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.diagnosis.telemetry_summary import Item, ServiceState, ServiceSummary, TelemetrySummary
 from incident_commander.core.telemetry import Observations, Window, convert_epoch_to_utc
+from incident_commander.core.utilities.grouping import deduplicate_by_key
 from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
 from incident_commander.llm.investigation.briefing.coverage import list_true_gaps
 from incident_commander.llm.investigation.briefing.onset import estimate_incident_onset
@@ -75,10 +76,8 @@ def _window_with_data(seen: Observations, onset: datetime) -> Window:
 
 def sort_summary_items(*items: Item) -> tuple[Item, ...]:
     """Put the alerts' metrics first and the others in order of weight. Of items with the same ID, keep the first."""
-    distinct: dict[str, Item] = {}
-    for item in sorted(items, key=lambda each: (not (each.kind == "metric" and each.alert), -each.weight)):
-        distinct.setdefault(item.id, item)
-    return tuple(distinct.values())
+    ranked = sorted(items, key=lambda item: (not (item.kind == "metric" and item.alert), -item.weight))
+    return tuple(deduplicate_by_key(ranked, lambda item: item.id))
 
 
 def _services(reading: IncidentReading, items: Sequence[Item]) -> Iterator[ServiceSummary]:

@@ -10,6 +10,7 @@ from incident_commander.core.aws.account import ApiCall
 from incident_commander.core.aws.arn import get_last_arn_part
 from incident_commander.core.aws.sdk import Camel, Denied
 from incident_commander.core.telemetry import Change, ReleaseStep, build_release_steps
+from incident_commander.core.utilities.grouping import group_pairs
 
 from ..resource_types.resource_type import join_non_empty
 from .estate import AwsInventory, DescribedEcsService, EcsDeployment
@@ -68,9 +69,8 @@ async def read_ecs_changes(place: AccountRegion, inventory: AwsInventory, start:
         AwsError: The deployments cannot be read.
     """
     source = await place.source("ecs")
-    by_cluster: dict[str, list[str]] = {}
-    for service in sorted(inventory.services, key=_last_deployed, reverse=True)[:MAX_SERVICES]:
-        by_cluster.setdefault(service.cluster_arn, []).append(service.service_name)
+    latest = sorted(inventory.services, key=_last_deployed, reverse=True)[:MAX_SERVICES]
+    by_cluster = group_pairs((service.cluster_arn, service.service_name) for service in latest)
     asked = [
         {"cluster": cluster, "services": services[first : first + _DESCRIBED]}
         for cluster, services in by_cluster.items()

@@ -8,6 +8,7 @@ from dataclasses import replace
 from incident_commander.core.aws.permission import Where
 from incident_commander.core.aws.sdk.listed import ExtraRead
 from incident_commander.core.base import ServiceName
+from incident_commander.core.utilities.grouping import group_by
 
 from .estate import AwsInventory
 from .names import AwsServiceNames
@@ -93,9 +94,8 @@ class AwsServiceDirectory:
         read = [each for other in self._drafts.values() for each in other.members.values()]
         seen = {(each.name, each.account) for each in read if each.is_listed}
         unseen = (each for each in listed if (each.service, each.account) not in seen)
-        namesakes: dict[str, list[ServiceResource]] = {}
-        for each in (*read, *(ServiceResource(each.service, each.account, is_listed=True) for each in unseen)):
-            namesakes.setdefault(each.name, []).append(each)
+        only_listed = (ServiceResource(each.service, each.account, is_listed=True) for each in unseen)
+        namesakes = group_by((*read, *only_listed), lambda resource: resource.name)
         services = {key: self._name(each, namesakes[each.name], namesakes) for key, each in draft.members.items()}
         groups: dict[ServiceName, str] = {}
         versions: dict[str, set[ServiceName]] = {}

@@ -1,6 +1,5 @@
 """Describes the changes of files, code, packages and firewall rules on hosts. No change holds the content of a file."""
 
-from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime
 
@@ -64,9 +63,10 @@ def _changes_of(host: HostState, report: HostReport, window: Window, fleet: Sequ
     for release in filter(counts, report.releases):
         if release.form != "package":  # It is listed with the other packages of the same upgrade.
             yield _release_change(host, release)
-    packages: dict[tuple[datetime, ServiceName], list[PackageChange]] = defaultdict(list)
-    for package in filter(counts, report.package_changes):
-        packages[package.at, _service_of_package(host, report, package.subject)].append(package)
+    packages = group_by(
+        filter(counts, report.package_changes),
+        lambda package: (package.at, _service_of_package(host, report, package.subject)),
+    )
     for (_, service), together in packages.items():
         yield _change(host, together[0], service, "packages", _packages_summary(host, together))
     rules = group_by(filter(counts, report.firewall_changes), lambda rule: rule.at)

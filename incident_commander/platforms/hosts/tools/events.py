@@ -1,10 +1,9 @@
 """Describes what has happened to a host, and to its services, files, code, packages and firewall."""
 
-from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import replace
 
-from incident_commander.core.hosts import FileChange, FirewallChange, ProbeEvent, ServiceEvent
+from incident_commander.core.hosts import FileChange, FirewallChange, ProbeEvent
 from incident_commander.core.texts.host_texts import (
     describe_limit_change,
     describe_order_change,
@@ -13,6 +12,7 @@ from incident_commander.core.texts.host_texts import (
     format_file_permissions,
 )
 from incident_commander.core.texts.wording import append_time_range
+from incident_commander.core.utilities.grouping import group_by
 from incident_commander.llm.investigation.briefing.platform_states import HostFact
 
 from ..defects.firewall_excerpts import describe_changed_chains
@@ -55,9 +55,9 @@ def describe_host_events(host: InspectedHost) -> Iterator[HostFact]:
 
 
 def _service_events(host: InspectedHost) -> Iterator[HostFact]:
-    alike: defaultdict[tuple[object, ...], list[ServiceEvent]] = defaultdict(list)
-    for event in host.report.service_events:
-        alike[event.subject, event.what, event.reason, event.is_by_probe].append(event)
+    alike = group_by(
+        host.report.service_events, lambda event: (event.subject, event.what, event.reason, event.is_by_probe)
+    )
     for events in alike.values():
         first, last = events[0], events[-1]
         reason = f" ({first.reason})" if first.reason else ""

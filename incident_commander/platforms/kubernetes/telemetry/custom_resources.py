@@ -3,6 +3,7 @@
 import asyncio
 
 from incident_commander.core.kubernetes import Custom, Object
+from incident_commander.core.utilities.grouping import group_by
 from incident_commander.telemetry.ttl_cache import TtlCache
 
 from ..client.client import Kube
@@ -35,9 +36,8 @@ class CustomResources:
         ]
         self._mirrors = {key: self._mirrors.get(key) or ObjectMirror(kube, Custom, *key) for key in keys}
         answers = await asyncio.gather(*map(_read_mirror, self._mirrors.values()))
-        objects: dict[str, list[Object]] = {}
-        for found in (each for answer in answers if isinstance(answer, list) for each in answer):
-            objects.setdefault(found.qualified_kind, []).append(found)
+        found = (resource for answer in answers if isinstance(answer, list) for resource in answer)
+        objects: dict[str, list[Object]] = group_by(found, lambda resource: resource.qualified_kind)
         return objects, [answer for answer in answers if isinstance(answer, KubeError)]
 
     def close(self) -> None:

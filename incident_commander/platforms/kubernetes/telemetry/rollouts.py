@@ -18,6 +18,7 @@ from incident_commander.core.kubernetes.revisions import (
 )
 from incident_commander.core.privacy.secret_patterns import HIDDEN
 from incident_commander.core.telemetry import Change, ChangeKind, ReleaseStep, Window, build_release_steps
+from incident_commander.core.utilities.grouping import group_by
 from incident_commander.diagnosis.changes.managers import find_gitops_owner
 
 from ..client.redaction import is_setting
@@ -39,16 +40,13 @@ def list_rollouts(state: ClusterState, window: Window) -> Iterator[Change]:
     stored = _revisions_by_owner(state)
     active_pods = _active_pods_by_owner(state)
     for workload in state.of(Workload):
-        stored_revisions = stored[workload.metadata.uid]
+        stored_revisions = stored.get(workload.metadata.uid, [])
         pods = [pod for owner in (workload, *stored_revisions) for pod in active_pods[owner.metadata.uid]]
         yield from _rollouts_of(state, workload, list_workload_revisions(workload, stored_revisions), pods, window)
 
 
-def _revisions_by_owner(state: ClusterState) -> defaultdict[str, list[StoredRevision]]:
-    revisions: defaultdict[str, list[StoredRevision]] = defaultdict(list)
-    for each in state.of(StoredRevision):
-        revisions[each.owner.uid if each.owner else ""].append(each)
-    return revisions
+def _revisions_by_owner(state: ClusterState) -> dict[str, list[StoredRevision]]:
+    return group_by(state.of(StoredRevision), lambda revision: revision.owner.uid if revision.owner else "")
 
 
 def _active_pods_by_owner(state: ClusterState) -> defaultdict[str, list[Pod]]:

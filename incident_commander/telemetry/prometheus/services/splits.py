@@ -14,6 +14,7 @@ from incident_commander.core.discovery.hosts import Address
 from incident_commander.core.discovery.programs import find_program_by_name, split_lower_case_words
 from incident_commander.core.telemetry import FormerName, Gap
 from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.core.utilities.grouping import group_by
 
 from ..naming import JOB, WITHOUT_NUMBER, Naming, ServiceLabel, Split
 from ..selectors import escape_regex, list_name_spellings, underscore_name
@@ -138,9 +139,8 @@ def _workloads(members: Iterable[_Member], naming: Naming) -> Iterator[_Member]:
 
 
 def _by_name(members: Iterable[_Member], splits: Sequence[Split]) -> dict[str, list[_Member]]:
-    naming, groups = Naming((), splits=tuple(splits)), defaultdict[str, list[_Member]](list)
-    for each in members:
-        groups[naming.part_of(each.name, each.labels)].append(each)
+    naming = Naming((), splits=tuple(splits))
+    groups = group_by(members, lambda member: naming.part_of(member.name, member.labels))
     return {name: same for name, same in sorted(groups.items()) if name}
 
 

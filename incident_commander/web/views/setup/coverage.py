@@ -6,6 +6,7 @@ from incident_commander.core.telemetry import Gap, Inference
 from incident_commander.core.terminal.layout import wrap_paragraph
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.texts.wording import format_as_one_line
+from incident_commander.core.utilities.grouping import group_pairs
 from incident_commander.web.setup.corrections import TopologyClaim
 from incident_commander.web.setup.coverage import (
     COSTS,
@@ -92,9 +93,8 @@ def list_service_facts(service: ServiceCoverage, coverage: Coverage) -> list[str
 
 def describe_non_services(coverage: Coverage) -> list[str]:
     """Return sentences about what is not shown as a service."""
-    lists: dict[str, list[str]] = {}
-    for group, name in sorted((group, each.service) for each in coverage.services for group in each.groups):
-        lists.setdefault(f"Services in the group {group}", []).append(name)
+    members = sorted((group, each.service) for each in coverage.services for group in each.groups)
+    lists: dict[str, list[str]] = group_pairs((f"Services in the group {group}", name) for group, name in members)
     lists = dict(list(lists.items())[:MAX_SHOWN_ITEMS])
     lists |= {"Machines": [each.name for each in coverage.machines], "Ignored names": list(coverage.ignored)}
     more = (

@@ -1,9 +1,9 @@
 """Converts Grafana OnCall's users, their notification rules and their teams."""
 
-from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import timedelta
 
+from incident_commander.core.utilities.grouping import group_by
 from incident_commander.oncall.channels.addresses import Method
 from incident_commander.oncall.importing import model
 
@@ -46,10 +46,8 @@ def convert_grafana_users(
     findings: list[model.ImportFinding],
 ) -> tuple[model.ImportedPerson, ...]:
     """Return the users as people, and report the notification rules that cannot be converted."""
-    rules_by_user = defaultdict(list)
-    for rule in sorted(rules, key=lambda each: each.position):
-        rules_by_user[rule.user_id].append(rule)
-    methods = [(user.username, {rule.type for rule in rules_by_user[user.id]}) for user in users]
+    rules_by_user = group_by(sorted(rules, key=lambda rule: rule.position), lambda rule: rule.user_id)
+    methods = [(user.username, {rule.type for rule in rules_by_user.get(user.id, [])}) for user in users]
     if names := [name for name, used in methods if used - {*_BY_PHONE, *_BY_PUSH, _BY_EMAIL, "wait", None}]:
         problem = "Personal notifications in chat apps, such as Slack and Telegram, or by webhook became emails."
         findings.append(
@@ -61,8 +59,8 @@ def convert_grafana_users(
             name=user.username,
             email=user.email or "",
             aliases=(user.slack.user_id,) if user.slack and user.slack.user_id else (),
-            contacts=_contacts(user.email or "", rules_by_user[user.id], important=False),
-            urgent_contacts=_contacts(user.email or "", rules_by_user[user.id], important=True),
+            contacts=_contacts(user.email or "", rules_by_user.get(user.id, []), important=False),
+            urgent_contacts=_contacts(user.email or "", rules_by_user.get(user.id, []), important=True),
         )
         for user in users
     )

@@ -12,6 +12,7 @@ from incident_commander.core.aws.permission import Where
 from incident_commander.core.aws.sdk import AwsError, Denied, NotFound
 from incident_commander.core.base import JsonObject, get_utc_now
 from incident_commander.core.telemetry import Gap, Signal
+from incident_commander.core.utilities.grouping import group_by
 from incident_commander.platforms.aws.resource_types.document import Document, UnexpectedAnswer
 from incident_commander.platforms.aws.resource_types.resource_type import Read
 
@@ -130,10 +131,7 @@ class CallRound:
     def gaps(self, signal: Signal) -> list[Gap]:
         """Return the failures as gaps. All missing permissions are named in one gap."""
         denied = [error for error in self.failed.values() if isinstance(error, Denied)]
-        by_type: dict[type[AwsError], list[AwsError]] = {}
-        for error in self.failed.values():
-            if not isinstance(error, Denied):
-                by_type.setdefault(type(error), []).append(error)
+        by_type = group_by((error for error in self.failed.values() if not isinstance(error, Denied)), type)
         gaps = [self._place.denial(signal, denied)] if denied else []
         gaps += [self._failure_gap(signal, errors) for errors in by_type.values()]
         for problem, labels in list(self.unexpected.items())[:MAX_UNEXPECTED_GAPS]:

@@ -7,6 +7,7 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.kubernetes import Namespace, NetworkPolicy
 from incident_commander.core.kubernetes.apps import App
 from incident_commander.core.kubernetes.network import Peer, PolicyRule
+from incident_commander.core.utilities.grouping import group_by
 from incident_commander.diagnosis.defects.detected import CERTAIN, POSSIBLE, DetectedDefect
 
 from ..kubectl import format_object_command
@@ -25,9 +26,7 @@ def blocking_policy(cluster: InspectedCluster) -> Iterator[DetectedDefect]:
     policies = _policies_by_app(cluster)
     if not policies:
         return
-    by_service: defaultdict[ServiceName, list[App]] = defaultdict(list)
-    for app in cluster.apps:
-        by_service[app.service].append(app)
+    by_service = group_by(cluster.apps, lambda app: app.service)
     running = [app for app in cluster.apps if app.desired_pods]
     for caller in running:
         yield from _blocked_dns(caller, policies[caller, "Egress"], cluster)
@@ -48,10 +47,11 @@ def _policies_by_app(cluster: InspectedCluster) -> _Policies:
     return policies
 
 
-def _callees(caller: App, by_service: defaultdict[ServiceName, list[App]], cluster: InspectedCluster) -> Iterator[App]:
+def _callees(caller: App, by_service: dict[ServiceName, list[App]], cluster: InspectedCluster) -> Iterator[App]:
     """Yield the workloads that a workload calls, except where several workloads could be meant."""
     for name in sorted(cluster.dependencies.get(caller.service, ())):
-        candidates = [app for app in by_service[name] if app.namespace == caller.namespace] or by_service[name]
+        apps = by_service.get(name, [])
+        candidates = [app for app in apps if app.namespace == caller.namespace] or apps
         if len(candidates) == 1:
             yield candidates[0]
 

@@ -22,6 +22,7 @@ from incident_commander.core.privacy.redaction import redact_text
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.telemetry import Gap, MetricTrace, Snapshot, Window
 from incident_commander.core.texts.wording import append_time_range
+from incident_commander.core.utilities.grouping import deduplicate_by_key
 from incident_commander.llm.masking import Masks
 from incident_commander.web.views.limited import Within
 
@@ -110,14 +111,12 @@ def _derive_summary(record: IncidentRecord, snapshot: Snapshot) -> TelemetrySumm
     causes = found.hypotheses if found else ()
     facts = (_fact(each.defect, each.probability, masks) for each in causes if each.defect)
     every: list[Item] = [*_metrics(snapshot, record.anomalies, masks), *facts, *events]
-    items: dict[str, Item] = {}
-    for item in every:
-        items.setdefault(item.id, item)
-    abnormal = [each for each in items.values() if each.weight and not (each.kind == "metric" and each.alert)]
+    items = deduplicate_by_key(every, lambda item: item.id)
+    abnormal = [each for each in items if each.weight and not (each.kind == "metric" and each.alert)]
     return TelemetrySummary(
         window=_window(snapshot, onset),
         onset=onset,
-        items=tuple(items.values()),
+        items=tuple(items),
         clues=tuple(each.id for each in sorted(abnormal, key=lambda each: each.kind != "fact")[:_MAX_CLUES]),
         services=tuple(_services(record, snapshot)),
         calls=snapshot.calls,

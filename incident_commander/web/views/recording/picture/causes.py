@@ -10,6 +10,7 @@ from incident_commander.core.telemetry import MetricTrace
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.missing_data import describe_missing_data, is_missing_data
 from incident_commander.core.texts.titles import format_capitalised_title
+from incident_commander.core.utilities.grouping import deduplicate_by_key
 from incident_commander.web.views.incident.sparklines import draw_sparkline
 
 from ..cause_names import blames_same_change, format_cause_heading
@@ -138,11 +139,12 @@ def _by_importance(diagnosis: Diagnosis) -> Iterator[tuple[Hypothesis, Evidence]
 
 def _strongest_per_signal(cause: Hypothesis) -> list[Evidence]:
     """Return the strongest support from each kind of telemetry. A repetition of the alert or the cause is left out."""
-    strongest: dict[str, Evidence] = {}
-    for each in _strongest(cause.evidence):
-        if each.signal != "alerts" and not each.what.startswith(_RESTATEMENTS):
-            strongest.setdefault(each.signal, each)
-    return list(strongest.values())
+    support = (
+        evidence
+        for evidence in _strongest(cause.evidence)
+        if evidence.signal != "alerts" and not evidence.what.startswith(_RESTATEMENTS)
+    )
+    return deduplicate_by_key(support, lambda evidence: evidence.signal)
 
 
 def _strongest(evidence: Sequence[Evidence]) -> list[Evidence]:
