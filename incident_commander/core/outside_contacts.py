@@ -13,6 +13,7 @@ from .event import Event
 from .privacy.masking import Identify, mask_payload, walk_texts
 from .privacy.quotations import find_quotations
 from .privacy.redaction import find_contacts, redact_contacts
+from .utilities.json_texts import map_json_texts
 
 _KINDS_OF_ANALYSIS = ("anomalies.detected", "diagnosis.made", "evidence.cited")
 _KINDS_THAT_REPEAT = (
@@ -47,15 +48,9 @@ def find_responders(events: Iterable[Event]) -> set[str]:
 
 def mask_contacts(payload: JsonObject, contacts: frozenset[str]) -> JsonObject:
     """Return a payload without these contact details."""
-    return {name: _mask_json(value, contacts) for name, value in payload.items()}
-
-
-def _mask_json(value: JsonValue, contacts: frozenset[str]) -> JsonValue:
-    if isinstance(value, dict):
-        return mask_contacts(value, contacts)
-    if isinstance(value, list):
-        return [_mask_json(item, contacts) for item in value]
-    return redact_contacts(value, contacts) if isinstance(value, str) else value
+    return {
+        name: map_json_texts(value, lambda text: redact_contacts(text, contacts)) for name, value in payload.items()
+    }
 
 
 def _walk_outside_texts(value: JsonValue) -> Iterator[str]:

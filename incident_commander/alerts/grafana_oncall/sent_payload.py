@@ -8,6 +8,7 @@ from pydantic import JsonValue
 
 from incident_commander.core.alert import SENT_PAYLOAD, Alert
 from incident_commander.core.base import JsonObject
+from incident_commander.core.utilities.json_texts import map_json_texts
 
 from ..parsing.bad_alert import Parsed
 from ..parsing.limits import MAX_TEXT_CHARACTERS
@@ -65,16 +66,8 @@ def _encode_parts_of_group(alerts: Sequence[Alert], group: JsonObject, limit: in
 def _encode_within(payload: JsonValue, limit: int) -> str:
     """Return a payload as JSON, with shortened texts if necessary, or an empty string if it still exceeds the limit."""
     if len(text := json.dumps(payload)) > limit:
-        text = json.dumps(_shorten_texts(payload))
+        text = json.dumps(map_json_texts(payload, lambda part: part[:MAX_SHORTENED_CHARACTERS]))
     return text if len(text) <= limit else ""
-
-
-def _shorten_texts(value: JsonValue) -> JsonValue:
-    if isinstance(value, dict):
-        return {name: _shorten_texts(part) for name, part in value.items()}
-    if isinstance(value, list):
-        return [_shorten_texts(part) for part in value]
-    return value[:MAX_SHORTENED_CHARACTERS] if isinstance(value, str) else value
 
 
 def _identify_entry(labels: JsonValue) -> frozenset[tuple[str, str]]:

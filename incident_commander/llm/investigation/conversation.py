@@ -17,6 +17,7 @@ from incident_commander.core.base import JsonObject
 from incident_commander.core.llm.investigation import ConversationStep
 from incident_commander.core.llm.requests import Asked, MeteredAnswer
 from incident_commander.core.texts.wording import format_clause_as_sentence, join_sentences
+from incident_commander.core.utilities.json_texts import list_json_texts
 
 from ..chat import ANSWER, MAX_SLIP_REPEATS, TOO_LITTLE_ROOM, Chat, ChatTurn, TurnRequest
 from ..converse import replace_json_strings
@@ -369,7 +370,7 @@ class _Conversation(Generic[A, T]):
         except ToolError as error:
             result = ToolResult(self._with.masks.hide(remove_control_characters(str(error)))[:500], refused=True)
         else:
-            echo = " ".join(_texts_in(arguments)) if tool.is_external and section.repeats_arguments else ""
+            echo = " ".join(list_json_texts(arguments)) if tool.is_external and section.repeats_arguments else ""
             section = replace(section, name=f"{section.name}, from {call[:300]}", echo=echo)
             room = min(tool.max_result_bytes, self._sizing.free_bytes(self._message_bytes) // 2)
             result = ToolResult(self._shown.show([section], room) or "Nothing was found.")
@@ -400,12 +401,6 @@ class _Conversation(Generic[A, T]):
         return (
             len(self._calls) < MAX_TOOL_CALLS and self._sizing.free_bytes(self._message_bytes) >= 2 * MIN_OPENING_BYTES
         )
-
-
-def _texts_in(part: JsonValue) -> list[str]:
-    if isinstance(part, dict):
-        part = list(part.values())
-    return [text for each in part for text in _texts_in(each)] if isinstance(part, list) else [str(part)]
 
 
 def _without_nulls(part: JsonValue) -> JsonValue:

@@ -9,6 +9,7 @@ from pydantic import JsonValue
 
 from incident_commander.core.base import JsonObject
 
+from ...utilities.json_texts import list_json_texts
 from .calls import LIST_SUFFIX, ListedCall, get_call_service, load_allowed_calls
 from .ports import LookupRefused
 
@@ -59,7 +60,7 @@ def validate_call_parameters(name: str, given: JsonObject) -> JsonObject:
 
 def check_scope(parameters: JsonValue, account: str) -> None:
     """Raise LookupRefused if a parameter refers to another account, or is a URL other than that of an SQS queue."""
-    for text in map(unquote, _texts_in(parameters)):
+    for text in map(unquote, list_json_texts(parameters)):
         if "//" in text and not _QUEUE_URL.fullmatch(text):
             raise LookupRefused("The only URL that is allowed is https://sqs.REGION.amazonaws.com/ACCOUNT/NAME.")
         if set(_ACCOUNT_ID.findall(text)) - {account}:
@@ -85,16 +86,6 @@ def _check_filters(name: str, filters: JsonValue) -> None:
     for entry in filters if isinstance(filters, list) else ():
         if not isinstance(entry, dict) or entry.get("Name") not in allowed:
             raise LookupRefused("One of the filters is not allowed.")
-
-
-def _texts_in(value: JsonValue) -> Iterator[str]:
-    if isinstance(value, dict):
-        value = list(value.values())
-    if isinstance(value, list):
-        for item in value:
-            yield from _texts_in(item)
-    else:
-        yield str(value)
 
 
 def _plain(name: str) -> str:

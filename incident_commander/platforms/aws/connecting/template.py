@@ -9,6 +9,7 @@ from pydantic import JsonValue
 from incident_commander.core.aws.arn import parse_arn
 from incident_commander.core.aws.permission import IamStatement, Where, build_iam_policy, merge_iam_statements
 from incident_commander.core.base import JsonObject
+from incident_commander.core.utilities.json_texts import map_json_texts
 from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.platforms.connecting import AwsStackPart
 
@@ -123,8 +124,4 @@ def _build_passing_policy() -> JsonObject:
 
 def _substitute(value: JsonValue) -> JsonValue:
     """Return a value in which CloudFormation fills in the account, the region and the partition."""
-    if isinstance(value, dict):
-        return {key: _substitute(item) for key, item in value.items()}
-    if isinstance(value, list):
-        return [_substitute(item) for item in value]
-    return {"Fn::Sub": value} if isinstance(value, str) and "${AWS::" in value else value
+    return map_json_texts(value, lambda text: {"Fn::Sub": text} if "${AWS::" in text else text)

@@ -1,0 +1,25 @@
+"""Reads and changes the texts inside a JSON value."""
+
+from collections.abc import Callable, Iterator
+
+from pydantic import JsonValue
+
+
+def map_json_texts(value: JsonValue, change: Callable[[str], JsonValue]) -> JsonValue:
+    """Return a copy in which each string is replaced by the result of `change`. The keys of objects are kept."""
+    if isinstance(value, dict):
+        return {key: map_json_texts(item, change) for key, item in value.items()}
+    if isinstance(value, list):
+        return [map_json_texts(item, change) for item in value]
+    return change(value) if isinstance(value, str) else value
+
+
+def list_json_texts(value: JsonValue) -> Iterator[str]:
+    """Yield every value that is not an object or a list, converted with `str`. The keys of objects are left out."""
+    if isinstance(value, dict):
+        value = list(value.values())
+    if isinstance(value, list):
+        for item in value:
+            yield from list_json_texts(item)
+    else:
+        yield str(value)
