@@ -102,11 +102,8 @@ def _verify_in_worker(access: DatabaseAccess) -> tuple[tuple[LedgerReport, Chain
 
     async def verify() -> tuple[LedgerReport, ChainPosition | None]:
         database = Database(access.url, access.key)
-        await database.open()
-        try:
+        async with database.keep_open():
             return await verify_from_checkpoint(database)
-        finally:
-            await database.close()
 
     cpu_at_start = time.process_time()
     return asyncio.run(verify()), time.process_time() - cpu_at_start

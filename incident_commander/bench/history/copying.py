@@ -68,15 +68,12 @@ async def copy_incidents(originals_dir: Path, data_dir: Path, opened_at: Sequenc
         _fill(store, _read_originals(originals_dir), opened_at, chain)
         store.executescript("PRAGMA journal_mode=WAL")
     database = build_database(settings)
-    await database.open()
-    try:
+    async with database.keep_open():
         await move_checkpoint(database, chain.position)
         await mask_earlier_texts(database)
         await note_missing_postmortems(database)
         await LocalMemory(database, settings.memory).store_totals()
         await LedgerResults(database).count_all(store=True)
-    finally:
-        await database.close()
 
 
 class _Text(NamedTuple):

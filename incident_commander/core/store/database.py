@@ -259,6 +259,15 @@ class Database:
             await engines.dispose()
 
     @asynccontextmanager
+    async def keep_open(self, *, accept_newer_data: bool = False) -> AsyncIterator[None]:
+        """Open the database, and close it when the block ends. The argument and the errors are those of `open`."""
+        await self.open(accept_newer_data=accept_newer_data)
+        try:
+            yield
+        finally:
+            await self.close()
+
+    @asynccontextmanager
     async def write(self, after: Unit | None = None, *, urgent: bool = False) -> AsyncIterator[Unit]:
         """Open a serialised transaction. It is committed at the end of the block, or rolled back if the block raises.
 

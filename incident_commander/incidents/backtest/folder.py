@@ -97,11 +97,8 @@ class Folder:
     async def database(self, now: Callable[[], datetime] = get_utc_now) -> AsyncIterator[Database]:
         """Open the backtest's database for the duration of the block."""
         database = Database(self.url, self.keys / "ledger.pem", now)
-        await database.open()
-        try:
+        async with database.keep_open():
             yield database
-        finally:
-            await database.close()
 
     def backtest(self) -> Backtest:
         """Load the backtest's state. Raises UnknownBacktest if it is missing or unreadable."""

@@ -67,11 +67,8 @@ def has_database(settings: Settings) -> bool:
 async def open_database(settings: Settings, *, accept_newer_data: bool = False) -> AsyncIterator[Database]:
     """Open the configured database until the block ends. Raises the errors of `Database.open`."""
     database = build_database(settings)
-    await database.open(accept_newer_data=accept_newer_data)
-    try:
+    async with database.keep_open(accept_newer_data=accept_newer_data):
         yield database
-    finally:
-        await database.close()
 
 
 def resolve_person_name(by: str) -> str:

@@ -72,11 +72,8 @@ async def _usage_database(settings: Settings) -> AsyncIterator[Database]:
         url = f"sqlite:///{Path(folder) / 'usage.db'}"
         await asyncio.to_thread(upgrade_schema, url)
         database = Database(url, Path(folder) / "ledger.key")
-        await database.open()
-        try:
+        async with database.keep_open():
             yield database
-        finally:
-            await database.close()
 
 
 def _endpoint_rows(settings: Settings) -> tuple[HealthRow, ...]:
