@@ -64,7 +64,7 @@ class RunbookPlanner(RunbookKind):
             terms = terms.updated({"undo": runbook.undo, "undo_parameters": _select_undo_values(fix)})
         return action.updated({"runbook": terms})
 
-    def list_runbook_warnings(self, fix: RunbookFix) -> Iterator[str]:
+    def list_harms(self, action: Action, fix: RunbookFix, telemetry: Observations) -> Iterator[str]:
         """Yield the harm that a runbook can do, followed by what its values mean and what it is for."""
         runbook = fix.runbook
         if runbook.harm:
@@ -98,7 +98,7 @@ class RunbookPlanner(RunbookKind):
                 blocked_by="" if runbook.propose or not example.action else self.explain_closed(example.action),
             )
 
-    def rate_runbook_recovery(self, fix: RunbookFix) -> Rating:
+    def rate_recovery(self, fix: RunbookFix, case: Case) -> Rating:
         if fix.runbook.is_shipped:
             return Rating(SHOWN, f"The runbook {fix.runbook.name} removes this defect: {fix.sign}")
         return Rating(PLAUSIBLE, f"An admin has described the runbook {fix.runbook.name} as a fix for this fault.")

@@ -75,14 +75,8 @@ class ListedRunbooks(RunbookPlanner, PlatformAction[RunbookFix, AwsTarget]):
     def explain_closed(self, action: Action) -> str:
         return f"Add `propose = true` to the runbook {action.arguments['name']} in the resources file."
 
-    def list_harms(self, action: Action, fix: RunbookFix, telemetry: Observations) -> Iterator[str]:
-        return self.list_runbook_warnings(fix)
-
     def rate_problem(self, fix: RunbookFix, case: Case) -> Rating:
         return Rating(SHOWN, fix.sign)
-
-    def rate_recovery(self, fix: RunbookFix, case: Case) -> Rating:
-        return self.rate_runbook_recovery(fix)
 
     def rate_relief(self, fix: RunbookFix, case: Case) -> Rating:
         return rate_alert_relief(fix.service, None, case)

@@ -21,8 +21,6 @@ from incident_commander.fixes.actions.runbooks import (
     find_only_values,
     find_runbook_proof,
 )
-from incident_commander.fixes.agents.case import Case
-from incident_commander.fixes.agents.preference import Rating
 from incident_commander.fixes.catalogue import Catalogue, OutOfBounds
 
 from ..base import HostAction, HostFix
@@ -139,12 +137,6 @@ class HostRunbook(RunbookPlanner, HostAction[HostRunbookFix]):
     def explain_closed(self, action: Action) -> str:
         section, hosts = f"[runbook {action.arguments['name']}]", join_with_and(action.host_names)
         return f"Add `propose = yes` under {section} in the host probe's policy file on {hosts}."
-
-    def list_harms(self, action: Action, fix: HostRunbookFix, telemetry: Observations) -> Iterator[str]:
-        return self.list_runbook_warnings(fix)
-
-    def rate_recovery(self, fix: HostRunbookFix, case: Case) -> Rating:
-        return self.rate_runbook_recovery(fix)
 
     def build_request(self, action: Action, step: HostStep) -> JsonObject:
         """Return only the runbook's name unless it is described, because the probe of version 0.5 takes no more."""
