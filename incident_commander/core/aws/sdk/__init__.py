@@ -5,7 +5,7 @@ No other module creates an AWS client. The official client reads endpoints from 
 """
 
 from .account import AwsAccount
-from .answers import AwsResponse, Camel, Pascal
+from .answers import AwsResponse, AwsTag, Camel, Pascal
 from .client import Aws, AwsCallLimits, AwsIdentity, Handlers, ServiceEndpoint
 from .errors import (
     AwsError,
@@ -27,6 +27,7 @@ __all__ = [
     "AwsError",
     "AwsIdentity",
     "AwsResponse",
+    "AwsTag",
     "BadAnswer",
     "Camel",
     "Denied",

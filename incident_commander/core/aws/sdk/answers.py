@@ -19,6 +19,13 @@ class Pascal(BaseModel):
     model_config = ConfigDict(alias_generator=to_pascal, frozen=True)
 
 
+class AwsTag(Pascal):
+    """One tag of a resource."""
+
+    key: str
+    value: str = ""
+
+
 class _Metadata(BaseModel):
     request_id: str = Field(default="", alias="RequestId")
 

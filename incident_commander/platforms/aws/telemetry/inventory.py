@@ -10,7 +10,7 @@ from pydantic import BaseModel, Field, ValidationError
 
 from incident_commander.core.aws.account import AccountSnapshot
 from incident_commander.core.aws.permission import Where
-from incident_commander.core.aws.sdk import AwsError, Pascal
+from incident_commander.core.aws.sdk import AwsError, AwsTag, Pascal
 from incident_commander.core.base import ServiceName, get_utc_now
 from incident_commander.core.store import Database
 from incident_commander.core.telemetry import Gap
@@ -231,14 +231,9 @@ def _validate_entry(entry: ResourceEntry, model: type[A]) -> A | None:
         return None
 
 
-class _Tag(Pascal):
-    key: str
-    value: str = ""
-
-
 class _TaggedResource(BaseModel):
     resource_arn: str = Field(alias="ResourceARN")
-    tags: tuple[_Tag, ...] = Field(default=(), alias="Tags")
+    tags: tuple[AwsTag, ...] = Field(default=(), alias="Tags")
 
     @property
     def by_key(self) -> dict[str, str]:

@@ -9,7 +9,7 @@ from functools import cached_property
 from pydantic import AliasPath, Field
 
 from incident_commander.core.aws.sdk.accounts import AwsClients, WrongAccount
-from incident_commander.core.aws.sdk.answers import Pascal
+from incident_commander.core.aws.sdk.answers import AwsTag, Pascal
 from incident_commander.core.aws.sdk.errors import AwsError
 from incident_commander.core.telemetry import Gap, Incomplete
 
@@ -28,18 +28,13 @@ _LISTED_STATES = ("running", "stopping", "stopped")
 """A stopped instance is listed, because it may be the cause of an incident."""
 
 
-class _Tag(Pascal):
-    key: str
-    value: str = ""
-
-
 class _Instance(Pascal):
     instance_id: str
     state: str = Field(validation_alias=AliasPath("State", "Name"))
     platform: str = ""
     private_dns_name: str = ""
     private_ip_address: str = ""
-    tags: tuple[_Tag, ...] = ()
+    tags: tuple[AwsTag, ...] = ()
 
     @property
     def name_tag(self) -> str:

@@ -7,7 +7,7 @@ from typing import Literal
 from pydantic import BaseModel, Field
 
 from incident_commander.core.aws.permission import IamStatement, Where
-from incident_commander.core.aws.sdk import Aws, AwsAccount, AwsCallLimits, AwsError, Pascal
+from incident_commander.core.aws.sdk import Aws, AwsAccount, AwsCallLimits, AwsError, AwsTag, Pascal
 from incident_commander.core.base import Value
 from incident_commander.core.fixes.plan import ActionName
 from incident_commander.core.texts.wording import join_with_and
@@ -31,14 +31,9 @@ class IamVerdict(Value):
     detail: str = ""
 
 
-class _Tag(Pascal):
-    key: str
-    value: str = ""
-
-
 class _Tagged(BaseModel):
     arn: str = Field(default="", alias="ResourceARN")
-    tags: tuple[_Tag, ...] = Field(default=(), alias="Tags")
+    tags: tuple[AwsTag, ...] = Field(default=(), alias="Tags")
 
 
 class _TaggedResources(Pascal):
