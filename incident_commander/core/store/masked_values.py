@@ -18,6 +18,7 @@ from ..privacy.masking import PLACEHOLDER_START, mask_alert, mask_payload, resto
 from .dialect import insert_rows_in_bulk
 from .earlier_workers import has_earlier_worker
 from .ledger_key import LedgerKey
+from .repository import Repository
 from .tables import ValueRow
 
 PREFIX = "masked_values/"
@@ -108,6 +109,14 @@ class MaskedValues:
         except (InvalidToken, ValueError):  # The alert must still page, by the routes that match its masked text.
             _log.error("name=<%s> | the masked values of an alert cannot be decrypted", name)
             return {}
+
+
+class MaskingRepository(Repository):
+    """A repository whose rows can contain masked values."""
+
+    def __init__(self, session: AsyncSession, masked: MaskedValues) -> None:
+        super().__init__(session)
+        self._masked = masked
 
 
 def may_have_originals(document: str) -> bool:

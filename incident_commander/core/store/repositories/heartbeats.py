@@ -5,14 +5,12 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 from sqlalchemy import delete, func, select
-from sqlalchemy.ext.asyncio import AsyncSession
 from sqlmodel import col
 
 from incident_commander.core.alert import Alert
 from incident_commander.core.base import Fingerprint
 
-from ..masked_values import MaskedValues
-from ..repository import Repository
+from ..masked_values import MaskingRepository
 from ..tables import HeartbeatRow
 
 
@@ -35,12 +33,8 @@ class Heartbeat:
     missing: bool
 
 
-class Heartbeats(Repository):
+class Heartbeats(MaskingRepository):
     """Provides access to the heartbeats within one transaction."""
-
-    def __init__(self, session: AsyncSession, masked: MaskedValues) -> None:
-        super().__init__(session)
-        self._masked = masked
 
     async def find(self, fingerprint: Fingerprint) -> Heartbeat | None:
         """Return the heartbeat with this fingerprint, or None if it was never received."""

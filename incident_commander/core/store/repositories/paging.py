@@ -7,7 +7,6 @@ from typing import NamedTuple, cast
 
 from pydantic_core import from_json
 from sqlalchemy import Executable, bindparam, case, func, or_, select, union
-from sqlalchemy.ext.asyncio import AsyncSession
 
 from incident_commander.core.alert import Alert, Severity
 from incident_commander.core.base import Fingerprint, IncidentId, JsonObject
@@ -16,8 +15,7 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.oncall.notification import NotifiedState
 from incident_commander.core.privacy.masking import ORIGINALS
 
-from ..masked_values import MaskedValues, may_have_originals
-from ..repository import Repository
+from ..masked_values import MaskingRepository, may_have_originals
 from ..tables import EventRow
 from .incident_list import IS_REAL, NOT_A_FIX
 
@@ -65,12 +63,8 @@ class CurrentAlert(NamedTuple):
     is_firing: bool
 
 
-class PagingFacts(Repository):
+class PagingFacts(MaskingRepository):
     """Reads the data that paging needs, within one transaction."""
-
-    def __init__(self, session: AsyncSession, masked: MaskedValues) -> None:
-        super().__init__(session)
-        self._masked = masked
 
     async def newest_sequence(self) -> int:
         """Return the sequence number of the ledger's last event."""

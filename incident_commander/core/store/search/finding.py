@@ -25,8 +25,7 @@ from incident_commander.core.base import IncidentId
 from incident_commander.core.privacy.redaction import redact_secrets
 from incident_commander.core.utilities.shortening import flatten_text
 
-from ..masked_values import MaskedValues
-from ..repository import Repository
+from ..masked_values import MaskingRepository
 from ..sqlite import SCANS
 from .index import TEXTS, has_term
 from .words import Term, build_pair_term, build_search_terms, fold_case_and_accents, hash_label
@@ -79,12 +78,8 @@ async def build_search_condition(
     return condition
 
 
-class Matches(Repository):
+class Matches(MaskingRepository):
     """Finds where in an incident a search matched, within one read transaction."""
-
-    def __init__(self, session: AsyncSession, masked: MaskedValues) -> None:
-        super().__init__(session)
-        self._masked = masked
 
     async def first(self, incident_id: IncidentId, words: Collection[str]) -> Alert | str | None:
         """Return an incident's first alert or note that contains all these words. A note is returned as its text."""
