@@ -65,8 +65,8 @@ class BudgetRow(Value):
     href: str = ""
 
 
-class PeriodLink(Value):
-    """A period that can be chosen with one click."""
+class ChoiceLink(Value):
+    """A period, or a version of a report, that can be chosen with one click."""
 
     label: str
     href: str
@@ -97,20 +97,12 @@ class PeriodView(Value):
     progress: str = ""
     first_day: str = ""
     last_day: str = ""
-    presets: tuple[PeriodLink, ...] = ()
+    presets: tuple[ChoiceLink, ...] = ()
     team: Verbatim = ""
     teams: Annotated[tuple[str, ...], VERBATIM] = ()
     overview_href: str = ""
     results_href: str = ""
     report_href: str = ""
-
-
-class VersionLink(Value):
-    """One version of a report."""
-
-    label: str
-    href: str
-    shown: bool
 
 
 class ExecutiveView(Value):
@@ -127,7 +119,7 @@ class ExecutiveView(Value):
     query: str = ""
     revision: int = 0
     is_edited: bool = False
-    versions: tuple[VersionLink, ...] = ()
+    versions: tuple[ChoiceLink, ...] = ()
 
 
 def describe_reporting_period(trend: Trend) -> str:

@@ -4,14 +4,13 @@ import reflex as rx
 
 from incident_commander.web.views.insights.listing import CountedIncidentRow
 from incident_commander.web.views.pages.address import PATHS, TABS
-from incident_commander.web.views.results import PeriodLink
 
 from ..components.icons import render_icon
 from ..components.operator import render_hidden_field
 from ..components.panels import render_empty_state, render_panel
 from ..ops.frame import render_live_page, render_page_title
 from ..ops.state import LiveState, OpsState
-from .results import render_report_tab, render_results_tab
+from .results import render_choice_link, render_report_tab, render_results_tab
 from .tables import render_insight_tables, render_sign_in_request
 
 
@@ -77,16 +76,12 @@ def _choices() -> rx.Component:
         ),
     )
     return rx.el.div(
-        rx.el.nav(rx.foreach(period.presets, _preset), class_name="statuses", aria_label="Period"),
+        rx.el.nav(rx.foreach(period.presets, render_choice_link), class_name="statuses", aria_label="Period"),
         # The key makes the browser fill in the dates of another period.
         rx.foreach(rx.Var.create([period.name]), lambda name: rx.el.div(dates, key=name)),
         rx.cond(rx.Var.create(period.teams).length() + rx.Var.create(period.team).length() > 0, team),
         class_name="period",
     )
-
-
-def _preset(link: PeriodLink) -> rx.Component:
-    return rx.el.a(link.label, href=link.href, aria_current=link.shown, prevent_scroll_reset=True)
 
 
 def _counted() -> rx.Component:

@@ -8,7 +8,7 @@ from incident_commander.incidents.impact.periods import parse_reporting_period
 from incident_commander.incidents.people.requests import MAX_POSTMORTEM_LENGTH, PostmortemAsked
 from incident_commander.web.views.operations import Operations
 from incident_commander.web.views.reports.executive import edit_executive_report
-from incident_commander.web.views.results import BUDGETS_COUNT, BudgetRow, TrendRow, VersionLink
+from incident_commander.web.views.results import BUDGETS_COUNT, BudgetRow, ChoiceLink, TrendRow
 
 from ..components.badges import render_chip, render_provenance
 from ..components.bars import render_bar_plots
@@ -117,7 +117,7 @@ def render_report_tab() -> rx.Component:
         rx.html(shown.html_below),
         class_name="prose report",
     )
-    versions = rx.el.nav(rx.foreach(shown.versions, _version), class_name="statuses", aria_label="Versions")
+    versions = rx.el.nav(rx.foreach(shown.versions, render_choice_link), class_name="statuses", aria_label="Versions")
     return _of_period(
         rx.cond(shown.versions, versions),
         render_panel("Report", text, name="report", aside=buttons),
@@ -175,7 +175,8 @@ def _budget(row: BudgetRow) -> rx.Component:
     )
 
 
-def _version(link: VersionLink) -> rx.Component:
+def render_choice_link(link: ChoiceLink) -> rx.Component:
+    """Render a link that chooses a period or a version, and mark it if that one is shown."""
     return rx.el.a(link.label, href=link.href, aria_current=link.shown, prevent_scroll_reset=True)
 
 

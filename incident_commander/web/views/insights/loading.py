@@ -14,7 +14,7 @@ from incident_commander.incidents.insights.tables import InsightsReader, load_in
 from ..operations import Operations
 from ..ops import OpsView
 from ..pages.address import PageAddress
-from ..results import PeriodLink, PeriodView
+from ..results import ChoiceLink, PeriodView
 from .listing import CountedIncidentsView, build_missing_figure, build_sign_in_request, load_counted_incidents
 from .overview import build_tables_view, find_figure
 from .results import load_report_tab, load_results_tab
@@ -88,7 +88,7 @@ def _build_choices(operations: Operations, address: PageAddress, written: str) -
     return PeriodView(
         written=written,
         presets=tuple(
-            PeriodLink(label=label, href=address.replace_insights(window=name).href, shown=name == written)
+            ChoiceLink(label=label, href=address.replace_insights(window=name).href, shown=name == written)
             for name, label in presets.items()
         ),
         team=address.get("team"),

@@ -19,10 +19,10 @@ from ..ops import OpsView
 from ..pages.address import PageAddress
 from ..reports.executive import load_executive_report
 from ..results import (
+    ChoiceLink,
     ExecutiveView,
     PeriodView,
     TrendRow,
-    VersionLink,
     build_error_budget_row,
     build_risk_trend_rows,
     build_trend_rows,
@@ -136,7 +136,7 @@ async def _report(operations: Operations, address: PageAddress, period: Period) 
         revision=len(report.edits),
         is_edited=report.version > 0 and bool(report.edits[report.version - 1].markdown),
         versions=tuple(
-            VersionLink(label=label, href=f"?tab=report&{query(number)}", shown=number == report.version)
+            ChoiceLink(label=label, href=f"?tab=report&{query(number)}", shown=number == report.version)
             for number, label in enumerate(labels if report.edits else ())
         ),
     )
