@@ -11,7 +11,6 @@ Voter = Literal["detection", "diagnosis", "prediction", "resolution", "communica
 AgentName = Literal["detection", "diagnosis", "prediction", "resolution", "communication", "verification"]
 
 VOTERS: tuple[Voter, ...] = ("detection", "diagnosis", "prediction", "resolution", "communication")
-AGENTS: tuple[AgentName, ...] = (*VOTERS, "verification")
 
 
 class Judgement(Value):

@@ -315,14 +315,6 @@ class LedgerResults:
         return results.model_copy(update={"live": live}) if found else results
 
 
-def results_of(history: ImpactHistory, period: Period, within: Within = None, amounts: Amounts = "measured") -> Results:
-    """Return the results for the incidents opened in a period.
-
-    A merged incident counts as part of the incident that it was merged into.
-    """
-    return _compute_results(history, _sum_period(history, period, within, None, {}), period, within, amounts)
-
-
 def _sum_period(
     history: ImpactHistory,
     period: Period,
@@ -350,6 +342,10 @@ def _compute_results(
     amounts: Amounts,
     team: TeamScope | None = None,
 ) -> Results:
+    """Return the results for the incidents opened in a period.
+
+    A merged incident counts as part of the incident that it was merged into.
+    """
     real, demos = totals.real, totals.demo
     costs = [(since, each) for since, each in history.costs if since < period.end]
     spend = {"infrastructure_spend": _infrastructure(costs if within is None and team is None else (), period)}

@@ -16,7 +16,7 @@ from incident_commander.core.telemetry import MetricSeries, Window
 from incident_commander.incidents.impact.cost_file import read_costs
 from incident_commander.incidents.impact.facts import Amounts, ImpactHistory
 from incident_commander.incidents.impact.periods import parse_reporting_period
-from incident_commander.incidents.impact.results import Results, results_of
+from incident_commander.incidents.impact.results import Results, _compute_results, _sum_period
 
 START = datetime(2026, 11, 2, 9, 0, tzinfo=UTC)
 COST_FILE = """service,item,low,high,currency,source
@@ -107,7 +107,8 @@ def results(*events: NewEvent, window: str = "2026-11", amounts: Amounts = "meas
     history = ImpactHistory()
     for number, e in enumerate(events):
         history.add(Milestone(number, e.key, e.incident_id, e.kind, e.occurred_at, e.occurred_at, e.payload))
-    return results_of(history, parse_reporting_period(window, START), amounts=amounts)
+    period = parse_reporting_period(window, START)
+    return _compute_results(history, _sum_period(history, period, None, None, {}), period, None, amounts)
 
 
 async def write(database: Database, *events: NewEvent) -> None:

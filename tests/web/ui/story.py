@@ -8,7 +8,6 @@ from incident_commander.core.base import Digest, Fingerprint, IncidentId, JsonOb
 from incident_commander.core.diagnosis.findings import Diagnosis, Evidence, Hypothesis, Prediction, PredictionOutcome
 from incident_commander.core.event import AgentRun, Event, EventKind, Update
 from incident_commander.core.fixes.ballot import (
-    AGENTS,
     VOTERS,
     Ballot,
     Certificate,
@@ -295,7 +294,7 @@ def view(until: int = len(TOLD), shown: Incident | None = None) -> OpsView:
     """The view after the first events of the story; with none, of a quiet installation."""
     subject = shown or incident()
     board = OpsView(
-        agents=tuple(build_agent_statistics_row(name, [RUN] if until else []) for name in AGENTS),
+        agents=tuple(build_agent_statistics_row(name, [RUN] if until else []) for name in (*VOTERS, "verification")),
         figures=tuple(TrendRow(**dict(build_figure_row(each)), key=each.name) for each in FIGURES),
         health=HEALTH,
         ai=build_ai_view(
