@@ -5,9 +5,9 @@ match their hashes, so the result is only for display.
 """
 
 import re
-from ipaddress import ip_address
 from urllib.parse import urlsplit
 
+from incident_commander.core.access.bind import is_loopback
 from incident_commander.core.base import JsonObject
 from incident_commander.core.event import Event
 from incident_commander.core.llm.investigation import ConversationStep, ModelInvestigation
@@ -94,8 +94,4 @@ def _usage(usage: Usage) -> Usage:
 
 
 def _is_this_machine(host: str) -> bool:
-    name = urlsplit(f"//{host}").hostname or ""
-    try:
-        return ip_address(name).is_loopback
-    except ValueError:
-        return name == "localhost"
+    return is_loopback(urlsplit(f"//{host}").hostname or "")
