@@ -159,7 +159,10 @@ def _to_failing_dependency(observation: Observation, context: _Context) -> Obser
     known = _known_dependencies(source, context.components)
     same_kind = context.observations.of_kind(observation.kind)
     is_repeated_by_caller = any(source in context.components.callees(each.source) for each in same_kind)
-    suspects = context.showing_faults({observation.kind}) & (known | context.components.may_call(source))
+    # Of two services that may call each other and both fail to name a dependency, neither explains the other.
+    unsure = {other.source for other in same_kind if not other.is_placed}
+    peers = {name for name in unsure if source in context.components.may_call(name)}
+    suspects = context.showing_faults({observation.kind}) & (known | (context.components.may_call(source) - peers))
     # A dependency's other faults explain neither a missing permission nor an error that the source gives its callers.
     if not suspects and observation.kind != "forbidden" and not is_repeated_by_caller:
         suspects = context.showing_faults() & known

@@ -179,7 +179,9 @@ class IncidentReading:
         topology = self.telemetry.topology
         known = self.with_telemetry.union(self.traced, topology.main_names().values(), *topology.calls)
         numbered = {name.rstrip("0123456789-_") for name in known}  # `shop2` is an instance of `shop`
-        if not self.alerts or self.alerted & (known | numbered) or self.alerted_machines:
+        prefixes = tuple(name + separator for name in known for separator in "-_")  # `shop-cron` is a part of `shop`
+        is_known = (name in known or name in numbered or name.startswith(prefixes) for name in self.alerted)
+        if not self.alerts or any(is_known) or self.alerted_machines:
             return False
         # A platform can tell whether a defect explains the alerts only if it knows their service.
         return all(defect.explains_alert is None or defect.is_global for defect in self.defects)

@@ -126,6 +126,25 @@ def test_a_login_that_fails_after_the_clients_file_was_changed_is_the_clients_fa
     assert "password authentication failed" in found.headline
 
 
+@pytest.mark.parametrize("alerting", ["shop", "blog"])
+def test_two_services_with_the_same_mistake_in_their_own_files_do_not_blame_each_other(monkeypatch, alerting):
+    monkeypatch.setitem(HOSTS, "shop", "app2")
+    monkeypatch.setitem(HOSTS, "blog", "app3")
+    names, typo = ("shop", "blog"), "@@ -1 +1 @@\n-db_host = db\n+db_host = db-typo"
+    topology = Topology(services=tuple(Service(name=name, kind="api") for name in names)).with_unknown_calls()
+    hosts = [host(name, file_changes=[edit(name, diff=typo)]) for name in names]
+    logs = [line for name in names for line in errors(name, "cannot resolve db_host db-typo")]
+    cause = diagnose(*hosts, logs=logs, topology=topology, alerting=alerting).cause
+    assert (cause.service, cause.defect.object) == (alerting, f"/etc/{alerting}/app.conf")
+
+
+@pytest.mark.parametrize(("alerting", "is_explained"), [("worker-cron", True), ("workers", False), ("checkout", False)])
+def test_an_alert_that_is_named_after_a_part_of_a_service_identifies_that_service(alerting, is_explained):
+    killed = host("worker", {"state": "failed"}, service_events=[stop("worker", reason="signal SIGKILL")])
+    found = diagnose(killed, alerting=alerting)
+    assert (found.cause is not None, found.has_path) == (is_explained, False)
+
+
 def test_a_changed_dependency_explains_an_error_that_its_caller_reports_as_its_own():
     changed = host("postgres", file_changes=[edit("postgres", diff="@@ -1 +1 @@\n-column = net_total\n+column = sum")])
     found = diagnose(changed, logs=errors("worker", "KeyError: 'net_total'"))
