@@ -20,6 +20,8 @@ def determine_final_status(record: IncidentRecord) -> tuple[IncidentStatus, str]
     expiries = (read_coded_reason(each.kind, each.payload).code for each in record.of_kind("alert.expired"))
     if not tried and "never_resolved" in expiries:
         return "closed", "No alert is firing, but one only expired: its sender did not report that the problem is over."
+    if not tried and record.latest("action.requested"):
+        return "closed", "All alerts have cleared, although the fix could not be applied."
     if not tried:
         return "closed", "All alerts cleared before any action was taken."
     done = text.describe_actions(tried[-1].steps)
@@ -28,4 +30,6 @@ def determine_final_status(record: IncidentRecord) -> tuple[IncidentStatus, str]
         return "closed", f"An alert expired without a reported recovery, so this fix is not confirmed: {done}."
     if tried[-1].proven:
         return "resolved", f"The fix worked: {done}. Its checks passed, and all alerts have cleared."
+    if tried[-1].has_failed:
+        return "closed", f"All alerts have cleared, although this fix had failed: {done}."
     return "closed", f"All alerts have cleared, but it is not confirmed that this action was the reason: {done}."

@@ -9,15 +9,19 @@ from typing import Literal
 from ..event import PAGER, Event
 from ..record import IncidentRecord
 
-Setback = Literal["failed", "unverified", "undone", "undo_failed", "down_after_undo", "reverted"]
+Setback = Literal[
+    "failed", "not_started", "unverified", "undone", "undo_failed", "down_after_undo", "reverted", "cleared_unseen",
+]  # fmt: skip
 
 _TITLES = {
     "failed": "the fix failed",
+    "not_started": "the fix could not start",
     "unverified": "the fix could not be verified",
     "undone": "the fix was undone",
     "undo_failed": "the fix could not be undone",
     "down_after_undo": "down after the fix was undone",
     "reverted": "the fix was reverted",
+    "cleared_unseen": "the recovery cannot be confirmed",
 }
 
 

@@ -105,6 +105,10 @@ def _build_from_run(run: FixRun) -> StoryFix:
     if not run.has_failed and (summary := _SUMMARIES_WITHOUT_FAILURE.get(run.state)):
         label = "Fix reverted" if run.verdict.was_reverted else ""
         fix = fix.updated({"summary": summary.format(fix=fix.description), "label": label})
+    elif run.state == "unproven" and run.is_being_checked:
+        fix = fix.updated(
+            {"summary": f"This fix is still being checked: {fix.description}.", "label": "Checking the fix"}
+        )
     elif run.state == "unproven" and run.verdict.result == "passed" and run.is_judged and run.since.incident.ended_at:
         fix = fix.updated({"summary": f"This fix passed its checks: {fix.description}.", "label": "Checks passed"})
     return fix.updated({"reason": _explain_result(run), "checks": tuple(_list_checks(run))})
@@ -123,7 +127,7 @@ def _list_checks(run: FixRun) -> Iterator[StoryCheck]:
     checks = {check.content_digest(): check for check in run.before.checks or run.plan.checks}
     # An alert that the fix has caused is judged without having been registered.
     checks |= {key: outcome.check for key, outcome in results.items()}
-    is_waiting = run.state in ("running", "recovering")
+    is_waiting = run.state in ("running", "recovering") or (run.state == "unproven" and run.is_being_checked)
     for key, check in checks.items():
         condition = _describe_goal(check)
         outcome, decides = results.get(key), is_decisive(check, tuple(checks.values()))

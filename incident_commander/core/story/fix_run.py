@@ -61,6 +61,11 @@ class FixRun:
         return any(map(read_event_verdict, self.since.events))
 
     @property
+    def is_being_checked(self) -> bool:
+        """Whether the verification is running. It goes on after a person has closed the incident."""
+        return self.since.incident.stage == "verify" and not self.is_judged
+
+    @property
     def is_undone(self) -> bool:
         """Whether every step that was applied has been rolled back."""
         receipts = self.since.of_kind("rollback.received")

@@ -33,16 +33,16 @@ def list_down_services(
 def describe_present_values(
     checks: Sequence[Check], series: Sequence[MetricSeries], clusters: Sequence[ClusterState], undone_at: datetime
 ) -> Iterator[str]:
-    """Yield a sentence for each check that has data since the undo."""
+    """Yield a sentence for each check that has data since the undo. Later messages may repeat it."""
     by_name = {(metric.service, metric.metric): metric for metric in series}
     for check in checks:
         samples = select_samples_between(by_name.get((check.service, check.metric)), undone_at.timestamp(), math.inf)
         if check.workload and (found := find_running_workload(clusters, check.service)):
-            yield f"{found.name} now has {found.workload.readiness}."
+            yield f"{found.name} had {found.workload.readiness} after the undo."
         elif samples and not check.units:
             value = text.format_quantity(samples[-1].value, text.check_unit(check))
-            yield f"{text.check_subject(check)} is now {value}."
+            yield f"{text.check_subject(check)} was {value} after the undo."
         elif samples and check.goal:
-            yield f"{text.check_subject(check)} is now {'met' if samples[-1].value else 'not met'}."
+            yield f"{text.check_subject(check)} was {'met' if samples[-1].value else 'not met'} after the undo."
         elif samples and samples[-1].value:
-            yield f"The service {check.service} is running."
+            yield f"The service {check.service} was running after the undo."

@@ -5,9 +5,13 @@ from datetime import datetime
 from functools import partial
 
 from incident_commander.core.fixes.plan import Check
+from incident_commander.core.fixes.setbacks import find_last_setback
+from incident_commander.core.fixes.verdict import is_symptom_check
 from incident_commander.core.kubernetes import ClusterState
 from incident_commander.core.ports import read_or
+from incident_commander.core.story.fix_run import find_newest_run
 from incident_commander.core.telemetry import Gap, MetricSeries, Window
+from incident_commander.core.texts.wording import format_clause_as_sentence, join_sentences
 
 from ..collecting.alert_signals import reread_alert_signal
 from ..collecting.observe import LOOKBACK
@@ -35,6 +39,26 @@ async def read_check_data(
         gaps += read.gaps
     context.note_gaps(gaps)
     return found, clusters, "; ".join(f"{gap.reason}; {gap.remedy}" for gap in gaps)
+
+
+async def explain_unseen_recovery(context: StageContext) -> str:
+    """Return why the end of the alerts proves nothing after a fix has gone wrong, or an empty string.
+
+    When Prometheus stops, Alertmanager reports its alerts as resolved a few minutes later.
+    """
+    run = find_newest_run(context.record)
+    if run is None or find_last_setback(run.since) is None or not context.incident.traits.staffed:
+        return ""
+    symptoms, now = list(filter(is_symptom_check, run.plan.checks)), await context.environment.clock.now()
+    series, _, gap = await read_check_data(context, symptoms, now)
+    checked = {(check.service, check.metric) for check in symptoms}
+    if not gap or any((metric.service, metric.metric) in checked for metric in series):
+        return ""
+    return join_sentences(
+        "The alerts have ended, but their metrics cannot be read, so the problem may continue.",
+        format_clause_as_sentence(gap),
+        "Check the service, and resolve the incident if it has recovered.",
+    )
 
 
 async def _host_states(context: StageContext, checks: Sequence[Check], gaps: list[Gap]) -> tuple[MetricSeries, ...]:

@@ -29,11 +29,12 @@ _OF_SYSTEMD = re.compile(r"\S+\.service: |Failed to start \S+\.service")
 log = logging.getLogger(__name__)
 
 
-async def quote_logged_reason(context: StageContext, known: str) -> str:
+async def quote_logged_reason(context: StageContext, known: str, *, is_about_undo: bool = False) -> str:
     """Return a sentence with the last of the most severe errors that the fix's services have logged since it began.
 
     It is empty if there is no such error, or if the text `known` already has it. The sentence names the service in the
-    form by which `concealment.py` decides who may read the quotation.
+    form by which `concealment.py` decides who may read the quotation. An undo brings the old errors back, so lines
+    since an undo count only if the message `is_about_undo`.
     """
     run = find_newest_run(context.record)
     if run is None or (context.stage == "execute" and not context.has_noted("action.requested", "1")):
@@ -45,7 +46,9 @@ async def quote_logged_reason(context: StageContext, known: str) -> str:
         _read_in_time(partial(environment.logs.logs, window)),
         _read_in_time(partial(_read_host_logs, context, services, window)),
     )
-    own = (line for line in (*collected, *on_hosts) if line.service in services and line.at >= start)
+    undo = None if is_about_undo else next(iter(run.since.of_kind("rollback.requested")), None)
+    recent = (line for line in (*collected, *on_hosts) if line.service in services and line.at >= start)
+    own = (line for line in recent if undo is None or line.at < undo.occurred_at.replace(microsecond=0))
     errors = sorted(filter(_is_own_error, own), key=lambda line: (_RANKS.get(line.level, 0), line.at))
     error = errors[-1] if errors else None
     if error is None or _select_reason(error) in known:

@@ -31,7 +31,7 @@ async def report_fix_setback(context: StageContext, setback: Setback, reason: st
             await context.note("incident.released", PAGER, {"by": "", "reason": reason, "setback": setback}, setback)
         return
     if setback in ("failed", "down_after_undo"):
-        reason = join_sentences(reason, await quote_logged_reason(context, reason))
+        reason = join_sentences(reason, await quote_logged_reason(context, reason, is_about_undo=setback != "failed"))
     context.last_writes.append(partial(_record_setback, context, setback, reason, holds_open))
 
 

@@ -35,7 +35,8 @@ class ActionStages(BaseStages):
         )
         if has_started and context.environment.executor is None:
             reason = "It is unknown whether the action was applied, because nothing is set up to run fixes any more."
-            return await _report_failure(context, reason)
+            await report_fix_setback(context, "failed", reason)
+            return "stop"
         if not has_started and (refusal := refuse_without_executor(plan, context.environment)):
             await context.note("authorisation.decided", "policy", {"plan": plan.digest, "authorisation": refusal})
             return await _refuse_to_start(context, refusal.reason)
@@ -128,15 +129,12 @@ async def _accept_fix(context: StageContext, plan: Plan) -> None:
         await report_fix_setback(context, "unverified", "The checks passed, but alerts are still firing.")
 
 
-async def _report_failure(context: StageContext, reason: str) -> Next:
-    await report_fix_setback(context, "failed", reason)
-    return "stop"
-
-
 async def _refuse_to_start(context: StageContext, reason: str) -> Next:
-    """Escalate the incident. If a person has approved or ordered the fix, they rely on it, so this is a failure."""
-    report = _report_failure if find_unused_approval(context.findings) else escalate_incident
-    return await report(context, reason)
+    """Escalate the incident. If a person has approved or ordered the fix, they rely on it, so they are paged."""
+    if not find_unused_approval(context.findings):
+        return await escalate_incident(context, reason)
+    await report_fix_setback(context, "not_started", reason)
+    return "stop"
 
 
 async def _explain_invalid_approval(context: StageContext, plan: Plan, proof: Certificate | Order) -> str:

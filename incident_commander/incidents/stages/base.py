@@ -21,6 +21,8 @@ from incident_commander.fixes.policy.gate import Gate
 
 from ..collecting.observe import collect_telemetry, find_wave_start, has_telemetry
 from ..ending import determine_final_status
+from ..fixing.check_data import explain_unseen_recovery
+from ..fixing.setbacks import report_fix_setback
 from ..fixing.trust import TrustStore
 from ..learning.service import Learning
 from ..model.advisor import AiAdvisor, add_model_draft
@@ -139,10 +141,13 @@ class BaseStages:
         return "stop" if await self._is_over(context) else await escalate_incident(context, reason, code)
 
     async def _is_over(self, context: StageContext) -> bool:
-        """End the incident if all its alerts have stopped firing. Return whether it ended."""
+        """End the incident if all its alerts have stopped firing. Return whether there is nothing to investigate."""
         await self.expire()
         if context.incident.held_open or await context.firing():
             return False
+        if reason := await explain_unseen_recovery(context):
+            await report_fix_setback(context, "cleared_unseen", reason, holds_open=True)
+            return True
         status, reason = determine_final_status(context.record)
         await context.set_status(status, reason, when_clear=True)
         return True

@@ -1,8 +1,9 @@
 """A fix that runs through the real stages, journal and paging, on a simulated service and a simulated clock."""
 
+import re
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 from unittest.mock import AsyncMock
 
 import numpy as np
@@ -12,7 +13,7 @@ from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.store.manual_changes import NotPossible, record_manual_change
 from incident_commander.core.story import build_story
 from incident_commander.core.story.fix_run import find_last_run
-from incident_commander.core.telemetry import Change, MetricSeries
+from incident_commander.core.telemetry import Change, LogRecord, MetricSeries
 from incident_commander.fixes.journal import JournalExecutor, Prepared, Progress
 from incident_commander.incidents.lifecycle import Lifecycle
 from incident_commander.incidents.people.orders import Orders
@@ -85,6 +86,7 @@ class Night(ScriptedIncident):
             ("gateway", "error_ratio"): (0.1, 0.0),
         }
         self.switches, self.outages = [(0.0, False)], [(0.0, False)]
+        self.stories = []
         self.script, self.undos, self.audit_log, self.round = [], [], [], 0
 
     @property
@@ -115,6 +117,8 @@ class Night(ScriptedIncident):
             case "close":
                 with suppress(NotPossible):  # It is closed already.
                     await self.shop.close("Errors")
+            case "look":
+                self.stories.append(await self.story())
             case "relapse":
                 self.values["orders", "error_ratio"] = (1.0, 1.0)
             case "kill switch":
@@ -141,8 +145,13 @@ class Night(ScriptedIncident):
     async def changes(self, window):
         return tuple(self.audit_log)
 
+    async def logs(self, window):
+        """Return an error for each undo, which brings the problem back."""
+        undone_at = (datetime.fromtimestamp(at, UTC) for at, is_on in self.switches[1:] if not is_on)
+        return tuple(LogRecord(at, "orders", "ERROR", "the old error") for at in undone_at)
+
     async def environment(self, run):
-        return replace(await super().environment(run), changes=self)
+        return replace(await super().environment(run), changes=self, logs=self)
 
     async def record(self):
         return await load_record(self.database, self.id)
@@ -166,6 +175,10 @@ class Night(ScriptedIncident):
         await request_undo(self.orders, self.id, "ana", UndoAsked(plan=self.fix.digest, reason="it looks wrong"))
         return await self._respond(script, "detect", "communicate")
 
+    async def follow_up(self):
+        """Begin another investigation, as the server does when the alerts have cleared."""
+        return await self._respond((), "detect", "communicate")
+
     async def _respond(self, script, *names):
         self.script = [(self.shop.now + timedelta(seconds=seconds), event) for seconds, event in sorted(script)]
         self.round, sent_count, stages = self.round + 1, len(self.shop.attempts), self._stages()
@@ -177,7 +190,7 @@ class Night(ScriptedIncident):
             await lifecycle._step(self.id, name, getattr(stages, name), self.round)
         await self.shop.settle()
         messages = [attempt.message for attempt in self.shop.attempts[sent_count:]]
-        return [message for message in messages if message.urgent and "the fix" in message.subject]
+        return [message for message in messages if message.urgent and re.search("the (fix|recovery)", message.subject)]
 
     async def _repeat_after_kill(self, options, work):
         while True:

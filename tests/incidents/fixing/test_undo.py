@@ -9,6 +9,7 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from incident_commander.core.store.manual_changes import NotPossible
+from incident_commander.incidents.people.requests import OrderAsked
 from incident_commander.incidents.stage_context import open_context
 
 from ..scripted import GUARD
@@ -188,3 +189,43 @@ async def test_an_internal_error_during_verification_pages_and_offers_the_undo(n
 async def test_a_fix_that_passes_after_its_incident_was_closed_says_so_and_pages_nobody(night):
     assert await night.apply((30, "close"), (60, "alert clears")) == []
     assert (await night.story()).fix.label == "Checks passed"
+
+
+async def test_a_closed_incident_shows_that_its_fix_is_still_being_checked(night):
+    await night.apply((15, "close"), (30, "look"))
+    (story,) = night.stories
+    assert (story.fix.label, {check.state for check in story.fix.checks}) == ("Checking the fix", {"waiting"})
+
+
+async def test_the_message_about_an_undone_fix_does_not_blame_it_for_what_followed_the_undo(night):
+    night.values |= {("orders", "error_ratio"): (0.5, 0.5)}
+    (page,) = await night.apply()
+    assert "Error ratio of orders was 50% after the undo." in page.body
+    assert "the old error" not in page.body
+
+
+async def test_alerts_that_end_with_the_monitoring_do_not_close_the_incident_of_a_failed_fix(night):
+    night.values |= {("orders", "error_ratio"): (0.5, 0.5)}
+    await night.apply()
+    night.outages.append((night.shop.now.timestamp(), True))
+    await night.shop.resolve("Errors")
+    (page,) = await night.follow_up()
+    assert "the recovery cannot be confirmed" in page.subject
+    assert page.body.startswith("The alerts have ended, but their metrics cannot be read")
+    assert await night.follow_up() == []
+    assert (await night.record()).incident.ended_at is None
+
+
+async def test_an_undone_fix_gets_no_credit_when_the_alerts_clear_later(night):
+    night.values |= {("orders", "error_ratio"): (0.5, 0.5)}
+    await night.apply()
+    await night.shop.resolve("Errors")
+    assert await night.follow_up() == []
+    assert (await night.record()).status_reason.startswith("All alerts have cleared, although this fix had failed")
+
+
+async def test_an_ordered_fix_that_never_started_is_not_called_a_failure(night):
+    night.outages.append((0.0, True))
+    await night.orders.give(night.id, "ana", OrderAsked(plan=night.fix.digest, reason="it should help"))
+    (page,) = await night._respond((), "deliberate", "authorise", "execute", "communicate")
+    assert (page.subject.startswith("CRITICAL, the fix could not start"), night.is_fixed) == (True, False)

@@ -47,6 +47,6 @@ async def build_order_review(draft: Order, environment: Environment, diffs: Sequ
         files=tuple(build_diff_row(diff).restore for diff in diffs if diff.plans),
         undo=describe_irreversibility(1)
         if is_lasting
-        else f"If it fails, it is undone: {text.describe_plan_undo(plan)}.",
+        else f"If the fix fails, this undo runs: {text.describe_plan_undo(plan)}.",
         checks=tuple(map(text.describe_check_condition, plan.checks)),
     )
