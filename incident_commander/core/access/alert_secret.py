@@ -5,10 +5,9 @@ import secrets
 from pydantic import BaseModel
 
 from ..entries import NotSaved
-from ..event import INSTALLATION
-from ..store import Database, Unit
+from ..store import Database
 from ..store.keys import ValueKey
-from ..store.manual_changes import record_manual_change
+from ..store.manual_changes import record_settings_change
 
 SECRET_LENGTH = 48
 
@@ -54,7 +53,7 @@ class AlertSecret:
         async with self._database.write() as unit:
             if not await unit.values.has(ALERT_SECRET):
                 await unit.values.put(ALERT_SECRET, SavedAlertSecret(seed=secrets.token_hex(16)))
-                await _record(unit, by, "created the alert secret")
+                await record_settings_change(unit, by, "created the alert secret")
         await self.load()
 
     async def set_required(self, by: str, is_required: bool) -> None:
@@ -64,7 +63,7 @@ class AlertSecret:
                 raise NotSaved("There is no alert secret yet. Reload the page to create one.")
             saved.is_required = is_required
             await unit.values.put(ALERT_SECRET, saved)
-            await _record(unit, by, f"made the alert secret {'required' if is_required else 'optional'}")
+            await record_settings_change(unit, by, f"made the alert secret {'required' if is_required else 'optional'}")
         await self.load()
 
     async def revoke(self, by: str) -> None:
@@ -73,9 +72,5 @@ class AlertSecret:
             if (saved := await unit.values.get(ALERT_SECRET)) and saved.is_required:
                 raise NotSaved("Stop requiring the secret first, because all of its senders would be refused.")
             await unit.values.delete(ALERT_SECRET)
-            await _record(unit, by, "revoked the alert secret")
+            await record_settings_change(unit, by, "revoked the alert secret")
         await self.load()
-
-
-async def _record(unit: Unit, by: str, change: str) -> None:
-    await record_manual_change(unit, INSTALLATION, "settings.changed", by, {"change": change})

@@ -7,11 +7,10 @@ from datetime import timedelta
 
 from ..access import Operator
 from ..entries import NotSaved
-from ..event import INSTALLATION
 from ..files.sections import SECTIONS, SectionName
 from ..settings import Settings
 from ..store import Database, Unit
-from ..store.manual_changes import record_manual_change
+from ..store.manual_changes import record_settings_change
 from .permission import explain_editing_off, explain_file_precedence, require_fresh_sign_in
 from .stored import (
     SavedSections,
@@ -106,7 +105,7 @@ class SectionEditor:
 
     async def record(self, unit: Unit, by: str, summary: str, *, widens: bool) -> None:
         """Write a change to the ledger, and announce it if it gives more access."""
-        await record_manual_change(unit, INSTALLATION, "settings.changed", by, {"change": summary})
+        await record_settings_change(unit, by, summary)
         if widens:
             await self.announce_widening(unit, by, summary)
 

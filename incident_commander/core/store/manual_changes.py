@@ -4,7 +4,7 @@ import secrets
 from datetime import UTC, datetime
 
 from ..base import IncidentId, JsonObject
-from ..event import EventKind, NewEvent
+from ..event import INSTALLATION, EventKind, NewEvent
 from ..incident import Incident
 from . import Unit
 
@@ -53,3 +53,8 @@ async def record_manual_change(
             payload=payload,
         )
     )
+
+
+async def record_settings_change(unit: Unit, by: str, change: str) -> None:
+    """Record in the ledger that a person changed the installation's settings. `change` says what they did."""
+    await record_manual_change(unit, INSTALLATION, "settings.changed", by, {"change": change})

@@ -9,11 +9,10 @@ from pydantic import BaseModel
 
 from incident_commander.core.configuration.origins import describe_setting_origin
 from incident_commander.core.entries import NotSaved
-from incident_commander.core.event import INSTALLATION
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.keys import AnyText, ValueKey
-from incident_commander.core.store.manual_changes import record_manual_change
+from incident_commander.core.store.manual_changes import record_settings_change
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.oncall.service import Notifications
@@ -72,7 +71,7 @@ class SettingsEditor:
         async with self.database.write() as unit:
             await SavedValues(self.database, unit).put_prometheus(entry)
             await unit.values.put(NEW_METRICS, NewMetrics(id=secrets.token_hex(8)))
-            await _record(unit, by, f"connected {sources.list_states()[0].name}")
+            await record_settings_change(unit, by, f"connected {sources.list_states()[0].name}")
         return found
 
     async def disconnect_prometheus(self, by: str) -> None:
@@ -84,7 +83,7 @@ class SettingsEditor:
             if saved.prometheus is None and "metrics" not in saved.unreadable:
                 raise NotSaved("No Prometheus is saved.")
             await values.put_prometheus(None)
-            await _record(unit, by, "disconnected Prometheus")
+            await record_settings_change(unit, by, "disconnected Prometheus")
 
     async def add_channel(
         self, by: str, url: str, name: str = "", *, taken: Collection[str] = (), test: bool = True
@@ -109,7 +108,7 @@ class SettingsEditor:
             entry = _build_new_channel(channels, url, name, taken)  # another admin may have added one during the test
             if entry not in channels:
                 await values.put_channels((*channels, entry))
-                await _record(unit, by, f"added the notification channel {entry.name}")
+                await record_settings_change(unit, by, f"added the notification channel {entry.name}")
         return entry
 
     async def remove_channel(self, by: str, name: str) -> None:
@@ -120,7 +119,7 @@ class SettingsEditor:
             if all(each.name != name for each in channels):
                 raise NotSaved("There is no saved channel with this name.")
             await values.put_channels(tuple(each for each in channels if each.name != name))
-            await _record(unit, by, f"removed the notification channel {name}")
+            await record_settings_change(unit, by, f"removed the notification channel {name}")
 
     async def connect_model(
         self, by: str, form: ModelForm, text_in_messages: bool | None, report: "Report | None"
@@ -140,7 +139,7 @@ class SettingsEditor:
         entry, checked = (choices[-1], None) if report is None else await self._test_models(choices, report)
         async with self.database.write() as unit:
             await SavedValues(self.database, unit).put_model(entry)
-            await _record(unit, by, f"connected {entry.name}")
+            await record_settings_change(unit, by, f"connected {entry.name}")
             if text_in_messages is not None:
                 await self._put_message_text(unit, by, text_in_messages)
         return checked
@@ -164,7 +163,7 @@ class SettingsEditor:
             if saved.model is None and "ai" not in saved.unreadable:
                 raise NotSaved("No language model is saved.")
             await values.put_model(None)
-            await _record(unit, by, "disconnected the language model")
+            await record_settings_change(unit, by, "disconnected the language model")
 
     async def choose_message_text(self, by: str, is_allowed: bool) -> None:
         """Save whether notifications, the card and Slack may contain the model's own text."""
@@ -185,7 +184,7 @@ class SettingsEditor:
             if len(kept) + len(claims) > MAX_STATEMENTS:
                 raise NotSaved(f"At most {MAX_STATEMENTS:,} items can be saved. Use a topology file for more.")
             await values.put_services(convert_to_statements((*claims, *kept)))
-            await _record(unit, by, f"stated that {format_shortened_list(list(map(str, claims)), 50)}")
+            await record_settings_change(unit, by, f"stated that {format_shortened_list(list(map(str, claims)), 50)}")
 
     async def undo(self, by: str, sentence: str) -> None:
         """Remove the saved item that a sentence describes, or all of them if the sentence is empty."""
@@ -195,11 +194,15 @@ class SettingsEditor:
             if (kept := [each for each in saved if sentence and str(each) != sentence]) == saved:
                 raise NotSaved("This has already been undone.")
             await values.put_services(convert_to_statements(kept))
-            await _record(unit, by, f"undid the statement that {sentence}" if sentence else "undid all statements")
+            await record_settings_change(
+                unit, by, f"undid the statement that {sentence}" if sentence else "undid all statements"
+            )
 
     async def _put_message_text(self, unit: Unit, by: str, is_allowed: bool) -> None:
         await SavedValues(self.database, unit).put_text_in_messages(is_allowed)
-        await _record(unit, by, f"{'allowed' if is_allowed else 'disallowed'} the model's text in messages")
+        await record_settings_change(
+            unit, by, f"{'allowed' if is_allowed else 'disallowed'} the model's text in messages"
+        )
 
     def _require_unset(self, setting: str) -> None:
         is_set = self.settings.is_given(setting) if setting in _OFF_BY_DEFAULT else self.settings.is_set(setting)
@@ -215,7 +218,3 @@ def _build_new_channel(channels: tuple[SavedChannel, ...], url: str, name: str, 
     if len(channels) >= MAX_CHANNELS:
         raise NotSaved(f"At most {MAX_CHANNELS} channels can be saved. Use a routes file for more.")
     return validate_channel_entry(url, name, (*taken, *(each.name for each in channels)))
-
-
-async def _record(unit: Unit, by: str, change: str) -> None:
-    await record_manual_change(unit, INSTALLATION, "settings.changed", by, {"change": change})

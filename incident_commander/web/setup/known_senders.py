@@ -9,11 +9,10 @@ from pydantic import BaseModel
 from sqlalchemy.exc import SQLAlchemyError
 
 from incident_commander.core.access.alert_secret import AlertSecret
-from incident_commander.core.event import INSTALLATION
 from incident_commander.core.health import SETUP_PATH, HealthRow
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.keys import NoneIfDamaged, ValueKey
-from incident_commander.core.store.manual_changes import record_manual_change
+from incident_commander.core.store.manual_changes import record_settings_change
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.oncall.service import Notifications
 
@@ -123,7 +122,7 @@ class KnownSenders:
             if sender := self._stored.pop(key, None):
                 await unit.values.put(_SENDERS, dict[str, KnownSender | None](self._stored))
                 change = f"removed {sender.program} from the known senders of {sender.endpoint}"
-                await record_manual_change(unit, INSTALLATION, "settings.changed", by, {"change": change})
+                await record_settings_change(unit, by, change)
 
     def build_health_rows(self) -> tuple[HealthRow, ...]:
         """Return a row if a known sender is refused. It has no addresses, because visitors may read it."""
