@@ -129,13 +129,13 @@ def describe_checks_agreement(opinion: ModelOpinion) -> str:
     return _AGREEMENTS[opinion.agreement]
 
 
-def describe_built_in_result(opinion: ModelOpinion, *, in_full: bool = False) -> str:
+def describe_built_in_result(opinion: ModelOpinion) -> str:
     """Say whether the built-in checks agree, and state their cause.
 
-    Unless `in_full` is set, their cause is left out if it only repeats the model's title.
+    Their cause is left out if it only repeats the model's title.
     """
     is_repetition = opinion.agreement == "agree" and bool(opinion.conclusion.title)
-    if opinion.found is None or (is_repetition and not in_full):
+    if opinion.found is None or is_repetition:
         return describe_checks_agreement(opinion)
     return f"{describe_checks_agreement(opinion)} They {_finding(opinion)}."
 
