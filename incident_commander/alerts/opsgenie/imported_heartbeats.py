@@ -4,7 +4,6 @@ A heartbeat belongs to the API key that pings it, which an import does not know.
 definitions. A key's first ping with such a name creates a paused heartbeat from the definition.
 """
 
-from collections import defaultdict
 from collections.abc import Mapping
 from dataclasses import replace
 from datetime import datetime
@@ -14,6 +13,7 @@ from incident_commander.core.event import INSTALLATION
 from incident_commander.core.store import Heartbeat, Unit
 from incident_commander.core.store.keys import ValueKey
 from incident_commander.core.store.manual_changes import record_manual_change
+from incident_commander.core.utilities.grouping import group_pairs
 
 from .definitions import DEFINITION, Definition, read_heartbeat_definition
 
@@ -49,11 +49,10 @@ async def store_imported_heartbeats(unit: Unit, imported: Mapping[str, ImportedH
 
 async def load_heartbeats_by_name(unit: Unit) -> dict[str, list[Heartbeat]]:
     """Return the heartbeats of all API keys. Several keys can use the same name."""
-    found = defaultdict(list)
-    for heartbeat in await unit.heartbeats.containing(DEFINITION):
-        if definition := read_heartbeat_definition(heartbeat):
-            found[definition.name].append(heartbeat)
-    return dict(found)
+    heartbeats = await unit.heartbeats.containing(DEFINITION)
+    return group_pairs(
+        (definition.name, heartbeat) for heartbeat in heartbeats if (definition := read_heartbeat_definition(heartbeat))
+    )
 
 
 async def resume_heartbeat(unit: Unit, fingerprint: Fingerprint, minutes: int, by: str, now: datetime) -> Definition:

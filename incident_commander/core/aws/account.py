@@ -13,6 +13,7 @@ from pydantic import Field
 from ..base import ServiceName, UtcDatetime, Value
 from ..diagnosis.fault_kinds import FaultKind
 from ..privacy.secret_patterns import HIDDEN
+from ..utilities.grouping import group_pairs
 
 _SKEW = timedelta(seconds=30)
 """How far the clocks of AWS and of this server may differ."""
@@ -349,11 +350,7 @@ class AccountSnapshot:
 
     @cached_property
     def _inbound(self) -> dict[str, list[tuple[Resource, LinkKind]]]:
-        found: dict[str, list[tuple[Resource, LinkKind]]] = {}
-        for each in self.resources:
-            for link in each.links:
-                found.setdefault(link.to, []).append((each, link.kind))
-        return found
+        return group_pairs((link.to, (resource, link.kind)) for resource in self.resources for link in resource.links)
 
     @cached_property
     def _index(self) -> dict[str, Resource]:

@@ -4,7 +4,6 @@ A piece of evidence leads from one name to another, and each name follows at mos
 programs share, such as that of a sidecar or a gateway's address, joins none of them and cannot chain them together.
 """
 
-from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from enum import IntEnum, auto
@@ -57,10 +56,9 @@ def group_equivalent_names(evidence: Iterable[AliasEvidence]) -> list[AliasGroup
     """Return the groups of names that belong together, in the order of the evidence. Letter case is ignored."""
     leads = _leads(evidence)
     main_names = _main_names(leads)
-    aliases: dict[str, list[AliasEvidence]] = defaultdict(list)
-    for alias, lead in leads.items():
-        if main_names[alias].lower() != alias:
-            aliases[main_names[alias]].append(lead)
+    aliases = group_pairs(
+        (main_names[alias], lead) for alias, lead in leads.items() if main_names[alias].lower() != alias
+    )
     return [AliasGroup(name, tuple(others)) for name, others in aliases.items()]
 
 

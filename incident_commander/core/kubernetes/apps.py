@@ -1,6 +1,5 @@
 """Groups the pods of a cluster by the workload that runs them."""
 
-from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from datetime import datetime
@@ -13,7 +12,6 @@ from . import (
     ClusterState,
     Container,
     Job,
-    ObjectReference,
     Pod,
     PodTemplate,
     ReplicaSet,
@@ -130,10 +128,11 @@ def _by_controller_uid(apps: Iterable[App]) -> dict[str, App]:
 
 def _list_managed_workloads(state: ClusterState) -> Iterator[Managed]:
     """Yield a workload for each custom resource that controls ReplicaSets."""
-    owned: defaultdict[tuple[str, ObjectReference], list[ReplicaSet]] = defaultdict(list)
-    for each in state.of(ReplicaSet):
-        if each.owner and each.owner.kind not in KINDS:
-            owned[each.namespace, each.owner].append(each)
+    owned = group_pairs(
+        ((replica_set.namespace, replica_set.owner), replica_set)
+        for replica_set in state.of(ReplicaSet)
+        if replica_set.owner and replica_set.owner.kind not in KINDS
+    )
     for (namespace, controller), replica_sets in owned.items():
         newest = max(replica_sets, key=lambda each: (bool(each.spec.replicas), each.created))
         created_at = min(each.created for each in replica_sets)

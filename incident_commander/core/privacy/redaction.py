@@ -11,6 +11,7 @@ from typing import Annotated, NamedTuple
 
 from pydantic import AfterValidator
 
+from ..utilities.grouping import group_pairs
 from .secret_names import find_named_secrets, is_secret_field
 from .secret_patterns import CONTACT_SHAPES, HIDDEN, LONG_WORD, SECRET_SHAPES, TOKEN_SHAPES, SecretShape
 
@@ -201,11 +202,7 @@ def _find_candidates(text: str, hides_contacts: bool) -> Iterator[_Found]:
 
 
 def _index_by_hint(shapes: Sequence[SecretShape]) -> dict[str, list[int]]:
-    positions: dict[str, list[int]] = {}
-    for index, shape in enumerate(shapes):
-        for hint in shape.hints:
-            positions.setdefault(hint, []).append(index)
-    return positions
+    return group_pairs((hint, index) for index, shape in enumerate(shapes) for hint in shape.hints)
 
 
 _SHAPES = (*SECRET_SHAPES, *CONTACT_SHAPES)

@@ -10,6 +10,7 @@ from pydantic import model_validator
 
 from incident_commander.core.base import Value
 from incident_commander.core.files.toml import load_toml
+from incident_commander.core.utilities.grouping import group_pairs
 
 MeasureKind = Literal[
     "requests", "errors", "duration", "waiting", "usage", "limit", "backlog", "progress", "state", "restarts", "none"
@@ -184,8 +185,8 @@ def _is_known(word: str) -> bool:
 @cache
 def _groups_by_word() -> dict[str, list[str]]:
     """Return the groups in which each word occurs, so that a name is matched against only a few of them."""
-    groups: dict[str, list[str]] = {}
-    for group, phrases in load_grammar().groups.items():
-        for word in re.findall(r"[a-z0-9]+", phrases):
-            groups.setdefault(word.removesuffix("s"), []).append(group)
-    return groups
+    return group_pairs(
+        (word.removesuffix("s"), group)
+        for group, phrases in load_grammar().groups.items()
+        for word in re.findall(r"[a-z0-9]+", phrases)
+    )

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
 from incident_commander.core.texts.wording import join_with_and
-from incident_commander.core.utilities.grouping import group_by
+from incident_commander.core.utilities.grouping import deduplicate_by_key, group_by
 
 from .observation import Observation
 
@@ -16,10 +16,8 @@ _MAX_NAMED_HOSTS = 3
 def keep_strongest_observations(observations: Iterable[Observation]) -> list[Observation]:
     """Return the strongest observation of each kind, component, source and signal."""
     large_enough = [each for each in observations if each.size >= MIN_SIZE]
-    strongest: dict[tuple[str, ...], Observation] = {}
-    for each in sorted(large_enough, key=build_strength_sort_key):
-        strongest.setdefault((each.kind, each.about, each.source, each.signal), each)
-    return list(strongest.values())
+    strongest_first = sorted(large_enough, key=build_strength_sort_key)
+    return deduplicate_by_key(strongest_first, lambda seen: (seen.kind, seen.about, seen.source, seen.signal))
 
 
 def build_strength_sort_key(observation: Observation) -> tuple[float, bool, int, str]:

@@ -6,6 +6,7 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.fixes.plan import Check
 from incident_commander.core.telemetry import Observations
 from incident_commander.core.texts.wording import infer_metric_unit
+from incident_commander.core.utilities.grouping import deduplicate_by_key
 from incident_commander.diagnosis.anomalies.deviations import Deviation
 from incident_commander.diagnosis.meaning.lexicon import MetricKind
 from incident_commander.diagnosis.root_cause.lead_rules.stopped_services import find_service_stop
@@ -74,10 +75,7 @@ def _expected_to_improve(
     suitable = [each for each in ongoing if _kind_of(each) in kinds and not _rises_on_recovery(each)]
     # Queue metrics come last, because queues drain slowly.
     suitable.sort(key=lambda each: (each.meaning.resource == "queue", -each.score, each.series.metric))
-    worst: dict[MetricKind, Deviation] = {}
-    for deviation in suitable:
-        worst.setdefault(deviation.meaning.kind, deviation)
-    return list(worst.values())
+    return deduplicate_by_key(suitable, lambda deviation: deviation.meaning.kind)
 
 
 def _kind_of(deviation: Deviation) -> MetricKind:

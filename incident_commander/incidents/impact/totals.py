@@ -3,7 +3,6 @@
 To change the meaning of a total, add a migration that sets the documents of `day_totals` to NULL.
 """
 
-from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
@@ -224,10 +223,11 @@ def _sum_money(genuine: Sequence[IncidentFacts], amounts: Amounts) -> MoneyTotal
 
 
 def _rank_incidents(incidents: Sequence[IncidentFacts]) -> dict[str, list[Ranked]]:
-    rankings: dict[str, list[Ranked]] = defaultdict(list)
-    for facts in incidents:
-        for name, score in _score(facts).items():
-            rankings[name].append(Ranked(score, -facts.first_sequence, facts.id))
+    rankings = group_pairs(
+        (name, Ranked(score, -facts.first_sequence, facts.id))
+        for facts in incidents
+        for name, score in _score(facts).items()
+    )
     return {name: _rank(ranked) for name, ranked in rankings.items()}
 
 

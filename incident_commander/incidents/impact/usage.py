@@ -15,6 +15,7 @@ from incident_commander.core.fixes.operator import WORLDS
 from incident_commander.core.llm.usage import UNPRICED, AiService, Cost, EndpointService, ReasoningTask, Usage, Usd
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.traits import World
+from incident_commander.core.utilities.grouping import group_by
 
 
 @dataclass(frozen=True, slots=True)
@@ -165,15 +166,13 @@ def compute_usage_figures(
 def _world(
     world: World, calls: Sequence[AttributedCall], goals_ms: Mapping[str, float], compared_with: str
 ) -> WorldUsage:
-    alike: dict[tuple[str, str, str, str], list[Usage]] = defaultdict(list)
-    for call in calls:
-        usage = call.usage
-        alike[usage.service or "", usage.model, usage.task, usage.provenance.source].append(usage)
+    usages = [call.usage for call in calls]
+    alike = group_by(usages, lambda usage: (usage.service or "", usage.model, usage.task, usage.provenance.source))
     return WorldUsage(
         world=world,
-        incidents=len({call.usage.incident_id for call in calls} - {None}),
+        incidents=len({usage.incident_id for usage in usages} - {None}),
         calls=tuple(_figures(group, goals_ms.get(group[0].task)) for _, group in sorted(alike.items())),
-        spent=sum_call_costs(call.usage for call in calls),
+        spent=sum_call_costs(usages),
         savings=_savings(calls, compared_with),
     )
 

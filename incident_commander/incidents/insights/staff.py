@@ -1,10 +1,10 @@
 """Looks up the people in the routes: their names, time zones, teams and shifts."""
 
-from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from datetime import datetime, tzinfo
 from zoneinfo import ZoneInfo
 
+from incident_commander.core.utilities.grouping import group_pairs
 from incident_commander.oncall.duty.outlook import copy_routing
 from incident_commander.oncall.routes.routing import Routing
 
@@ -55,11 +55,8 @@ class Staff:
         on_call = self._routing.on_call
         if on_call is None or start >= end:
             return {}
-        periods: dict[str, Shifts] = defaultdict(list)
-        for schedule in on_call.schedules:
-            for turn in on_call.turns(schedule, start, end):
-                for person in turn.people:
-                    periods[person].append((turn.start, turn.end))
+        turns = (turn for schedule in on_call.schedules for turn in on_call.turns(schedule, start, end))
+        periods = group_pairs((person, (turn.start, turn.end)) for turn in turns for person in turn.people)
         return {person: _merge_periods(own) for person, own in periods.items()}
 
     def _find_zone_name(self, person: str) -> str | None:

@@ -1,11 +1,12 @@
 """Defines the tables of Insights. Every figure keeps the incidents that it was computed from, so it can list them."""
 
-from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import repeat
 from statistics import median
 from typing import Any, Literal, NamedTuple, TypeVar
+
+from incident_commander.core.utilities.grouping import group_pairs
 
 from ..impact.groups import GroupMember, IncidentGroup, ResponseProfile
 
@@ -132,8 +133,4 @@ def split_groups(
     groups: Iterable[IncidentGroup[P]], list_keys: Callable[[IncidentGroup[P]], Iterable[K]]
 ) -> dict[K, list[IncidentGroup[P]]]:
     """Return the groups of each key. A group can have any number of different keys."""
-    divided: dict[K, list[IncidentGroup[P]]] = defaultdict(list)
-    for group in groups:
-        for key in list_keys(group):
-            divided[key].append(group)
-    return divided
+    return group_pairs((key, group) for group in groups for key in list_keys(group))

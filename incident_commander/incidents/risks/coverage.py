@@ -7,6 +7,7 @@ from incident_commander.core.alert import Alert
 from incident_commander.core.diagnosis.risk import Risk, RiskKind
 from incident_commander.core.incident import Incident
 from incident_commander.core.store import Unit
+from incident_commander.core.utilities.grouping import group_pairs
 from incident_commander.core.utilities.time_slices import iterate_in_time_slices
 from incident_commander.diagnosis.meaning import infer_metric_measure
 from incident_commander.diagnosis.meaning.lexicon import split_metric_name
@@ -31,10 +32,9 @@ async def find_covered_risks(unit: Unit, risks: Sequence[Risk]) -> set[str]:
     Any incident of its services covers a defect. A resource is covered only by an alert about its kind, so that a slow
     service's expiring certificate is still reported. A response that fixes a risk ahead of time covers nothing.
     """
-    of_service: dict[str, list[Risk]] = {}
-    for risk in risks:
-        for service in (risk.service, *(risk.defect.affected if risk.defect else ())):
-            of_service.setdefault(service, []).append(risk)
+    of_service = group_pairs(
+        (service, risk) for risk in risks for service in (risk.service, *(risk.defect.affected if risk.defect else ()))
+    )
     found: set[str] = set()
     incidents = await unit.incidents.unfinished(practice=False) if risks else ()
     async for incident in iterate_in_time_slices(each for each in incidents if not each.risk):

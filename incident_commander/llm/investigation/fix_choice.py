@@ -29,6 +29,7 @@ from incident_commander.core.llm.investigation import (
 )
 from incident_commander.core.texts.proposal_texts import FIX_BLOCKED
 from incident_commander.core.texts.wording import add_full_stop, describe_plan, format_clause_as_sentence
+from incident_commander.core.utilities.grouping import group_pairs
 
 from ..prompts import load_request_text
 from .citations import MAX_LINE_LENGTH, Section, Shown, remove_control_characters
@@ -204,10 +205,11 @@ class _Choice:
 
     def _find_shared_warnings(self) -> dict[str, list[str]]:
         """Return each warning that several actions have, with their labels."""
-        labels: dict[str, list[str]] = {}
-        for label, (fix, *_) in self._actions.items():
-            for warning in dict.fromkeys(fix.plan.warnings):
-                labels.setdefault(warning, []).append(label)
+        labels = group_pairs(
+            (warning, label)
+            for label, (fix, *_) in self._actions.items()
+            for warning in dict.fromkeys(fix.plan.warnings)
+        )
         return {warning: sharing for warning, sharing in labels.items() if len(sharing) > 1}
 
     def _describe_action(self, label: str, shared: Mapping[str, list[str]]) -> list[str]:

@@ -16,6 +16,7 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.keys import ValueKey
 from incident_commander.core.store.repositories.trial_mode import load_active_trial_mode
+from incident_commander.core.utilities.grouping import group_pairs
 
 from ..routes.routing import RouteCriteria
 from ..schedules.model import MAX_TURN_DURATION
@@ -103,11 +104,7 @@ async def _quiet_schedules(unit: Unit, now: datetime) -> frozenset[str]:
 
 
 def _by_person(notices: Sequence[_Notice]) -> dict[str, list[_Notice]]:
-    found: dict[str, list[_Notice]] = {}
-    for notice in notices:
-        for person in notice.people:
-            found.setdefault(person, []).append(notice)
-    return found
+    return group_pairs((person, notice) for notice in notices for person in notice.people)
 
 
 def _due(on_call: OnCall, before: Mapping[str, _Announced], now: datetime) -> dict[str, _Announced]:

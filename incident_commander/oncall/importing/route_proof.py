@@ -3,7 +3,6 @@
 It compares the people of all steps, as if nobody acknowledged. It does not compare when or how they are paged.
 """
 
-from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
@@ -14,6 +13,7 @@ from incident_commander.core.alert import Severity
 from incident_commander.core.base import Value
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.texts.wording import format_count
+from incident_commander.core.utilities.grouping import group_pairs
 from incident_commander.core.utilities.shortening import flatten_text, shorten_text
 
 from ..matching import RouteCriteria
@@ -109,10 +109,11 @@ def compare_recent_alerts(
     routes = routing.file.routes if routing.file else ()
     labels = {id(route): route.format_label(number) for number, route in enumerate(routes, 1)}
     replay = _Replay(organisation, routing, people, schedules, labels)
-    titles: defaultdict[_Result, list[str]] = defaultdict(list)
-    for recent in organisation.history.alerts:
-        if result := replay.compare(recent):
-            titles[result].append(shorten_text(flatten_text(recent.title), MAX_TITLE_CHARACTERS))
+    titles = group_pairs(
+        (result, shorten_text(flatten_text(recent.title), MAX_TITLE_CHARACTERS))
+        for recent in organisation.history.alerts
+        if (result := replay.compare(recent))
+    )
     if not titles:
         return RouteProof(verdict=f"The routes are unproven, because {_explain_missing_alerts(organisation)}.")
     comparisons = [AlertComparison(title=same[0], alerts=len(same), **key._asdict()) for key, same in titles.items()]

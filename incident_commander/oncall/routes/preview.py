@@ -1,7 +1,6 @@
 """Shows who routes would page, and finds the changes to them that need a confirmation."""
 
 import sys
-from collections import defaultdict
 from collections.abc import Callable, Container, Iterator, Mapping, Sequence
 from datetime import datetime
 from itertools import accumulate
@@ -12,6 +11,7 @@ from incident_commander.alerts import parse_alertmanager
 from incident_commander.core.alert import URGENT, Severity
 from incident_commander.core.base import JsonObject, Value
 from incident_commander.core.texts.wording import format_duration
+from incident_commander.core.utilities.grouping import group_pairs
 from incident_commander.core.utilities.shortening import shorten_text
 
 from ..matching import RouteCriteria
@@ -160,11 +160,10 @@ def _newly(
     # For each route that came first, the latest place that it or a route before it has now.
     places = (will_be.harmless.get(conditions, sys.maxsize) for conditions in was.harmless)
     shield_ends = list(accumulate(places, max, initial=0))
-    known: dict[str, list[tuple[float, int]]] = defaultdict(list)
-    for _, route, amount, shielded_by in was.routes:
-        known[route.conditions].append((amount, shielded_by))
+    known = group_pairs((route.conditions, (amount, shielded_by)) for _, route, amount, shielded_by in was.routes)
     for number, route, amount, _ in will_be.routes:
-        if not any(amount <= old and shield_ends[shielded_by] < number for old, shielded_by in known[route.conditions]):
+        earlier = known.get(route.conditions, ())
+        if not any(amount <= old and shield_ends[shielded_by] < number for old, shielded_by in earlier):
             yield number, route
 
 

@@ -5,6 +5,7 @@ from collections.abc import Iterator, Sequence, Set
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import Details, Gap, MetricSeries
+from incident_commander.core.utilities.grouping import group_by
 
 from .client import PrometheusClient, RangeSeries, convert_warnings_to_gaps
 from .metrics import DiscoveredServer, join_queries
@@ -95,10 +96,8 @@ def _is_among(reading: PrometheusMetricDefinition, names: Set[str]) -> bool:
 def _choose_preferred_series(
     answered: Sequence[RangeSeries], readings: Sequence[PrometheusMetricDefinition]
 ) -> Iterator[tuple[ServiceName, PrometheusMetricDefinition, list[RangeSeries]]]:
-    by_rank: dict[tuple[int, ServiceName], list[RangeSeries]] = {}
-    for series in answered:
-        if series.values.size and (INSTANCE in series.labels or VERSION in series.labels):
-            by_rank.setdefault((int(series.labels[RANK]), ServiceName(series.labels[SERVICE])), []).append(series)
+    labelled = (one for one in answered if one.values.size and (INSTANCE in one.labels or VERSION in one.labels))
+    by_rank = group_by(labelled, lambda series: (int(series.labels[RANK]), ServiceName(series.labels[SERVICE])))
     known: set[tuple[ServiceName, str]] = set()
     for (rank, service), several in sorted(by_rank.items(), key=lambda item: item[0]):
         if (service, readings[rank].metric) not in known:

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 from incident_commander.core.discovery.joining import AliasEvidence, Basis
 from incident_commander.core.discovery.programs import find_program_by_name, get_program
 from incident_commander.core.telemetry import Service, Topology
+from incident_commander.core.utilities.grouping import group_pairs
 
 
 def find_shared_services(parts: Sequence[Topology]) -> Iterator[AliasEvidence]:
@@ -42,10 +43,11 @@ class _KnownServices:
         self._of_resource = {own.lower(): service.lower() for own, service in resources}
         discovered = (each for part in parts if part.inferred for each in part.services)
         taken = {name.lower() for each in discovered for name in (each.name, *each.aliases)}
-        self._by_program: dict[str, list[Service]] = defaultdict(list)
-        for name, each in self._services.items():
-            if name not in taken and (key := find_program_by_name(name)):
-                self._by_program[key].append(each)
+        self._by_program = group_pairs(
+            (key, service)
+            for name, service in self._services.items()
+            if name not in taken and (key := find_program_by_name(name))
+        )
 
     def under_names_of(self, service: Service) -> list[str]:
         """Return the known services that have a discovered service's name or alias, or an AWS resource that does."""

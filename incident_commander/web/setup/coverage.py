@@ -23,6 +23,7 @@ from incident_commander.core.telemetry import (
     ServiceKind,
     Topology,
 )
+from incident_commander.core.utilities.grouping import group_by
 from incident_commander.diagnosis.call_graph import build_call_graph
 from incident_commander.diagnosis.meaning.lexicon import split_metric_name
 from incident_commander.diagnosis.meaning.metric_kinds import infer_metric_meaning
@@ -140,9 +141,8 @@ def coverage_of(observations: Observations) -> Coverage:
     ):
         for name in names:
             read[name].add(kind)
-    inferred: defaultdict[str, list[Inference]] = defaultdict(list)
-    for each in sorted(topology.inferred, key=lambda each: each.about == "alias"):
-        inferred[each.service].append(each)
+    aliases_last = sorted(topology.inferred, key=lambda inference: inference.about == "alias")
+    inferred = group_by(aliases_last, lambda inference: str(inference.service))
 
     def described(of: Service) -> ServiceCoverage:
         return ServiceCoverage(
@@ -156,7 +156,7 @@ def coverage_of(observations: Observations) -> Coverage:
             groups=of.groups,
             dependencies=topology.callees(of.name),
             callers=topology.callers(of.name),
-            inferred=tuple(inferred[of.name]),
+            inferred=tuple(inferred.get(of.name, ())),
         )
 
     others = {each.service for each in observations.metrics if not each.metric.startswith("node_")} | known.keys()
@@ -169,7 +169,7 @@ def coverage_of(observations: Observations) -> Coverage:
         costs={kind: cost for kind, cost in COSTS.items() if any(kind in each.missing for each in services)},
         gaps=observations.gaps,
         machines=tuple(machines.values()),
-        ignored={name: next((each.reason for each in inferred[name]), "") for name in topology.not_services},
+        ignored={name: next((each.reason for each in inferred.get(name, ())), "") for name in topology.not_services},
         topology=topology,
     )
 

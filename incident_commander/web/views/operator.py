@@ -12,6 +12,7 @@ from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.proposal_texts import DRY_RUN, describe_proposer
 from incident_commander.core.texts.reader_zone import format_local_date_time
 from incident_commander.core.texts.unseen_changes import NOT_SHOWN
+from incident_commander.core.utilities.grouping import deduplicate_by_key
 from incident_commander.fixes.actions.kind import get_named_kind
 from incident_commander.fixes.policy.trust import DEFAULT_LEVEL
 from incident_commander.incidents.fixing.pending_approval import ArgumentField, PendingApproval
@@ -231,18 +232,15 @@ def build_fault_rows(faults: Mapping[Voter, VoterFault] | None) -> tuple[FaultRo
 
 def build_quarantine_rows(quarantined: Sequence[Quarantined]) -> tuple[QuarantineRow, ...]:
     """Return the quarantined voters that only a person can release, each with the first reason for its quarantine."""
-    first: dict[Voter, Quarantined] = {}
-    for each in quarantined:
-        if each.until == "release":
-            first.setdefault(each.voter, each)
+    awaiting_release = (quarantine for quarantine in quarantined if quarantine.until == "release")
     return tuple(
         QuarantineRow(
-            voter=voter,
-            label=text.format_as_label(voter),
-            reason=f"{text.format_as_label(each.reason)}: {each.detail}",
-            incident=each.incident_id,
+            voter=first.voter,
+            label=text.format_as_label(first.voter),
+            reason=f"{text.format_as_label(first.reason)}: {first.detail}",
+            incident=first.incident_id,
         )
-        for voter, each in first.items()
+        for first in deduplicate_by_key(awaiting_release, lambda quarantine: quarantine.voter)
     )
 
 

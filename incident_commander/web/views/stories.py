@@ -1,17 +1,16 @@
 """Loads the stories of many incidents for one reader, and builds only those that have changed."""
 
-from collections import defaultdict
 from collections.abc import Hashable, Sequence
 
 from cachetools import LRUCache
 
 from incident_commander.core.base import IncidentId
-from incident_commander.core.event import Event
 from incident_commander.core.incident import Incident
 from incident_commander.core.privacy.log_access import get_current_log_access
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit
 from incident_commander.core.story import STORY_EVENTS, Story, build_story
+from incident_commander.core.utilities.grouping import group_by
 
 from .limited import Within, redact_record
 
@@ -42,11 +41,10 @@ async def _load_batch(
     keys = {incident.id: (hashes.get(incident.id), incident.model_dump_json(), reader) for incident in incidents}
     stories = {incident_id: _stories[key] for incident_id, key in keys.items() if key in _stories}
     changed = [incident for incident in incidents if incident.id not in stories]
-    events: defaultdict[IncidentId, list[Event]] = defaultdict(list)
-    if changed:
-        for event in await unit.ledger.of_incidents([incident.id for incident in changed], STORY_EVENTS):
-            events[event.incident_id].append(event)
+    events = await unit.ledger.of_incidents([incident.id for incident in changed], STORY_EVENTS) if changed else ()
+    by_incident = group_by(events, lambda event: event.incident_id)
     for incident in changed:
-        record = redact_record(IncidentRecord(incident, tuple(events[incident.id])), within, is_signed_in=is_signed_in)
+        unredacted = IncidentRecord(incident, tuple(by_incident.get(incident.id, ())))
+        record = redact_record(unredacted, within, is_signed_in=is_signed_in)
         stories[incident.id] = _stories[keys[incident.id]] = build_story(record)
     return stories

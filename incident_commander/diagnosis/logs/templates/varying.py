@@ -10,6 +10,8 @@ import re
 from collections import Counter
 from collections.abc import Iterable
 
+from incident_commander.core.utilities.grouping import group_pairs
+
 from .condensing import condense_tokens
 from .covering import TemplateIndex
 from .scanning import VARIABLE, Form, is_mark
@@ -88,9 +90,7 @@ def _by_one_word(forms: list[Form]) -> dict[Form, Form]:
     """Merge forms that differ in one word, starting with the word that has the most values."""
     candidates: list[tuple[int, int, Form, list[Form]]] = []
     for i in _differing_positions(forms):
-        groups: dict[Form, list[Form]] = {}
-        for form in forms:
-            groups.setdefault(form[:i] + form[i + 1 :], []).append(form)
+        groups = group_pairs((form[:i] + form[i + 1 :], form) for form in forms)
         candidates += [(-len(group), i, rest, group) for rest, group in groups.items() if len(group) > 1]
     candidates.sort()
     merges: dict[Form, Form] = {}

@@ -1,10 +1,10 @@
 """Finds the imported people who are in the routes already. A name alone never makes two people one."""
 
-from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 
 from incident_commander.core.oncall.phone_numbers import build_phone_number_key, normalise_number
+from incident_commander.core.utilities.grouping import group_pairs
 from incident_commander.oncall.channels.addresses import BadAddress, parse_contact_address
 from incident_commander.oncall.routes.documents import Document
 
@@ -122,11 +122,7 @@ def _join_key(merge: Merge, old_id: str) -> str:
 
 def _index_owners(keys: Mapping[str, set[str]]) -> dict[str, list[str]]:
     """Return the owners of each key, given the keys of each owner."""
-    owners: defaultdict[str, list[str]] = defaultdict(list)
-    for owner, own in keys.items():
-        for key in own:
-            owners[key].append(owner)
-    return owners
+    return group_pairs((key, owner) for owner, own in keys.items() for key in own)
 
 
 def _emails_by_entry(entries: Mapping[str, Document]) -> dict[str, set[str]]:

@@ -4,13 +4,13 @@ Each check raises `UnexpectedAnswer`.
 """
 
 import re
-from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from datetime import datetime
 
 from pydantic import ValidationError
 
 from incident_commander.core.aws.metric_periods import MINUTE_SECONDS, infer_metric_period
+from incident_commander.core.utilities.grouping import group_pairs
 
 from ..resource_types import RESOURCE_TYPES
 from ..resource_types.document import Document
@@ -26,11 +26,12 @@ _WRONG_FORMAT = "has an unexpected format"
 def measure_metric_timings(answers: Iterable[Document], now: datetime) -> list[MetricTiming]:
     """Return the periods and the delay of each namespace in some answers of GetMetricData. Raises UnexpectedAnswer."""
     defined = {metrics.namespace for kind in RESOURCE_TYPES.values() for metrics in kind.metric_sets}
-    by_namespace: defaultdict[str, list[list[float]]] = defaultdict(list)
-    for answer in answers:
-        for namespace, times in _series_in(answer):
-            if len(times) >= MIN_VALUES_FOR_TIMING:
-                by_namespace[namespace if namespace in defined else "other"].append(times)
+    by_namespace = group_pairs(
+        (namespace if namespace in defined else "other", times)
+        for answer in answers
+        for namespace, times in _series_in(answer)
+        if len(times) >= MIN_VALUES_FOR_TIMING
+    )
     return [_timing(namespace, series, now) for namespace, series in sorted(by_namespace.items())]
 
 

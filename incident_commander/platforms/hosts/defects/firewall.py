@@ -4,13 +4,13 @@ Each packet that a service needs is followed through the rules as they were befo
 lets all of them pass, such as the ban of a stranger, is no observation, however well its time fits.
 """
 
-from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
 from incident_commander.core.hosts import FirewallChange, FirewallRule
 from incident_commander.core.texts.host_texts import describe_order_change, describe_set_change
+from incident_commander.core.utilities.grouping import group_pairs
 from incident_commander.diagnosis.observations.observation import Advice, Observation
 from incident_commander.diagnosis.observations.strongest import MIN_SIZE
 from incident_commander.diagnosis.words import quote_log_message
@@ -72,10 +72,14 @@ def _list_step_remedies(
     blocks: Sequence[_Block], step: FirewallStep, later: Sequence[FirewallStep], view: HostView
 ) -> Iterator[FirewallRemedy]:
     present = later[-1].after if later and view.report.firewall else step.after
-    by_change = defaultdict(list)
-    for block in blocks:
-        if block.is_certain and _find_end(block, later, view) is None and not _is_blocked_twice(block, present):
-            by_change[block.change.subject, block.change.what].append((block.flow, block.change))
+    lasting = (
+        block
+        for block in blocks
+        if block.is_certain and _find_end(block, later, view) is None and not _is_blocked_twice(block, present)
+    )
+    by_change = group_pairs(
+        ((block.change.subject, block.change.what), (block.flow, block.change)) for block in lasting
+    )
     yield from filter(None, (build_firewall_remedy(blocked, present, view) for blocked in by_change.values()))
 
 

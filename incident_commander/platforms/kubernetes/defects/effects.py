@@ -1,11 +1,11 @@
 """Merges the defects of a cluster that are only effects into the defects that cause them."""
 
-from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from datetime import timedelta
 
 from incident_commander.core.base import ServiceName
+from incident_commander.core.utilities.grouping import group_pairs
 from incident_commander.diagnosis.call_graph import find_reachable_services
 from incident_commander.diagnosis.defects.detected import DetectedDefect
 
@@ -53,11 +53,11 @@ def _merge_symptoms(remaining: _Remaining, with_impact: list[DetectedDefect], cl
 
 
 def _by_service(defects: list[DetectedDefect]) -> Mapping[ServiceName, list[DetectedDefect]]:
-    by_service: defaultdict[ServiceName, list[DetectedDefect]] = defaultdict(list)
-    for defect in defects:
-        for service in {defect.service, *(failing.app.service for failing in defect.explains)}:
-            by_service[service].append(defect)
-    return by_service
+    return group_pairs(
+        (service, defect)
+        for defect in defects
+        for service in {defect.service, *(failing.app.service for failing in defect.explains)}
+    )
 
 
 def _at_or_behind(

@@ -15,7 +15,7 @@ from incident_commander.core.kubernetes import (
     PersistentVolume,
 )
 from incident_commander.core.kubernetes.apps import App
-from incident_commander.core.utilities.grouping import group_by
+from incident_commander.core.utilities.grouping import group_by, group_pairs
 
 from .operator_reports import OperatorReport, read_report
 from .used_objects import PASSIVE_KINDS, Key, get_object_key, list_object_and_owner_keys, list_used_objects
@@ -169,11 +169,11 @@ class Operators:
 
     @cached_property
     def _owned(self) -> Mapping[Key, list[Custom]]:
-        by_owner: defaultdict[Key, list[Custom]] = defaultdict(list)
-        for each in self.objects:
-            for owner in each.metadata.owner_references:
-                by_owner[owner.kind, each.namespace, owner.name].append(each)
-        return by_owner
+        return group_pairs(
+            ((owner.kind, resource.namespace, owner.name), resource)
+            for resource in self.objects
+            for owner in resource.metadata.owner_references
+        )
 
     @cached_property
     def _index(self) -> Mapping[tuple[str, ...], list[Custom]]:

@@ -23,7 +23,7 @@ from incident_commander.core.kubernetes import (
 from incident_commander.core.kubernetes.apps import App, list_cluster_apps
 from incident_commander.core.kubernetes.failing_pods import FailingPods, group_failing_pods
 from incident_commander.core.telemetry import LogRecord
-from incident_commander.core.utilities.grouping import group_by
+from incident_commander.core.utilities.grouping import group_by, group_pairs
 from incident_commander.diagnosis.first_symptoms import FirstSymptoms
 
 from .addresses import CalledAddress, find_pod_addresses
@@ -101,11 +101,7 @@ class InspectedCluster:
     @cached_property
     def placed(self) -> Mapping[str, list[tuple[App, Pod]]]:
         """The pods on each node, keyed by node name."""
-        by_node: defaultdict[str, list[tuple[App, Pod]]] = defaultdict(list)
-        for app in self.apps:
-            for pod in app.pods:
-                by_node[pod.spec.node_name].append((app, pod))
-        return by_node
+        return group_pairs((pod.spec.node_name, (app, pod)) for app in self.apps for pod in app.pods)
 
     @cached_property
     def calls(self) -> list[ServiceCall]:
@@ -211,11 +207,7 @@ class InspectedCluster:
 
     @cached_property
     def _calls_by_service(self) -> Mapping[str, list[ServiceCall]]:
-        by_service: defaultdict[str, list[ServiceCall]] = defaultdict(list)
-        for call in self.calls:
-            if call.service:
-                by_service[call.service.path].append(call)
-        return by_service
+        return group_pairs((call.service.path, call) for call in self.calls if call.service)
 
     @cached_property
     def _with_endpoints(self) -> set[tuple[str, str]]:
@@ -234,11 +226,9 @@ class InspectedCluster:
 
     @cached_property
     def _services(self) -> Mapping[App, list[KubernetesService]]:
-        by_app: defaultdict[App, list[KubernetesService]] = defaultdict(list)
-        for service in self.state.of(KubernetesService):
-            for app in self.behind(service):
-                by_app[app].append(service)
-        return by_app
+        return group_pairs(
+            (app, service) for service in self.state.of(KubernetesService) for app in self.behind(service)
+        )
 
     @cached_property
     def _services_by_name(self) -> Mapping[str, list[KubernetesService]]:

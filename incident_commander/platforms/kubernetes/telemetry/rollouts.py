@@ -1,7 +1,6 @@
 """Converts the rollout history of workloads into changes, each with a diff against the previous revision."""
 
 import re
-from collections import defaultdict
 from collections.abc import Iterator
 from datetime import datetime, timedelta
 
@@ -18,7 +17,7 @@ from incident_commander.core.kubernetes.revisions import (
 )
 from incident_commander.core.privacy.secret_patterns import HIDDEN
 from incident_commander.core.telemetry import Change, ChangeKind, ReleaseStep, Window, build_release_steps
-from incident_commander.core.utilities.grouping import group_by
+from incident_commander.core.utilities.grouping import group_by, group_pairs
 from incident_commander.diagnosis.changes.managers import find_gitops_owner
 
 from ..client.redaction import is_setting
@@ -41,7 +40,7 @@ def list_rollouts(state: ClusterState, window: Window) -> Iterator[Change]:
     active_pods = _active_pods_by_owner(state)
     for workload in state.of(Workload):
         stored_revisions = stored.get(workload.metadata.uid, [])
-        pods = [pod for owner in (workload, *stored_revisions) for pod in active_pods[owner.metadata.uid]]
+        pods = [pod for owner in (workload, *stored_revisions) for pod in active_pods.get(owner.metadata.uid, ())]
         yield from _rollouts_of(state, workload, list_workload_revisions(workload, stored_revisions), pods, window)
 
 
@@ -49,13 +48,14 @@ def _revisions_by_owner(state: ClusterState) -> dict[str, list[StoredRevision]]:
     return group_by(state.of(StoredRevision), lambda revision: revision.owner.uid if revision.owner else "")
 
 
-def _active_pods_by_owner(state: ClusterState) -> defaultdict[str, list[Pod]]:
+def _active_pods_by_owner(state: ClusterState) -> dict[str, list[Pod]]:
     """Return the pods that have not ended and are not being deleted, by the UID of their owner."""
-    pods: defaultdict[str, list[Pod]] = defaultdict(list)
-    for pod in state.of(Pod):
-        if pod.owner and pod.metadata.deletion_timestamp is None and pod.status.phase not in ("Failed", "Succeeded"):
-            pods[pod.owner.uid].append(pod)
-    return pods
+    active = (
+        pod
+        for pod in state.of(Pod)
+        if pod.metadata.deletion_timestamp is None and pod.status.phase not in ("Failed", "Succeeded")
+    )
+    return group_pairs((pod.owner.uid, pod) for pod in active if pod.owner)
 
 
 def _rollouts_of(

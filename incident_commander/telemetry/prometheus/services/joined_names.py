@@ -11,6 +11,7 @@ from incident_commander.core.discovery.draft import TopologyDraft
 from incident_commander.core.discovery.hosts import WEB_PORTS, Address
 from incident_commander.core.discovery.programs import find_programs_by_port, get_program
 from incident_commander.core.telemetry import FormerName
+from incident_commander.core.utilities.grouping import group_pairs
 
 from .components import SurveyedComponents, derive_name_from_job
 from .former_draft import list_target_aliases
@@ -28,10 +29,11 @@ class JoinedNames:
 
     def former_names(self) -> tuple[FormerName, ...]:
         """Return each former service whose names and addresses now mean another service."""
-        aliases: dict[tuple[str, ServiceName], list[str]] = defaultdict(list)
-        for alias, former in (self._probed | self._scraped).items():
-            if (present := self._draft.find_service(alias)) and present.lower() != former.lower():
-                aliases[former, present].append(alias)
+        aliases = group_pairs(
+            ((former, present), alias)
+            for alias, former in (self._probed | self._scraped).items()
+            if (present := self._draft.find_service(alias)) and present.lower() != former.lower()
+        )
         successors, split = Counter(former for former, _ in aliases), set(self._split_from.values())
         for (former, present), known in aliases.items():
             is_gone = self._draft.find_service(former) in (None, present)

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from incident_commander.core.discovery.hosts import WEB_PORTS, Address
 from incident_commander.core.discovery.joining import AliasEvidence, Basis
 from incident_commander.core.discovery.programs import find_program_by_suffix
+from incident_commander.core.utilities.grouping import group_pairs
 
 from ..naming import Naming
 from .survey import OWN_POD, SurveyedSeries
@@ -64,10 +65,11 @@ def find_shared_pods(targets: TargetsByName, naming: Naming) -> Iterator[AliasEv
 
 def find_shared_addresses(targets: TargetsByName) -> Iterator[AliasEvidence]:
     """Yield the evidence that several jobs scrape exactly the same addresses, each under another name."""
-    by_sockets: dict[frozenset[tuple[str, ...]], list[str]] = defaultdict(list)
-    for name, several in targets.items():
-        if all(map(_has_own_socket, several)):
-            by_sockets[frozenset(map(_socket, several))].append(name)
+    by_sockets = group_pairs(
+        (frozenset(map(_socket, several)), name)
+        for name, several in targets.items()
+        if all(map(_has_own_socket, several))
+    )
     for names in by_sockets.values():
         jobs = [job for name in names for job in {each.target[0] for each in targets[name]}]
         serves_many = len(set(jobs)) < len(jobs)

@@ -20,7 +20,7 @@ from ..naming import JOB, WITHOUT_NUMBER, Naming, ServiceLabel, Split
 from ..selectors import escape_regex, list_name_spellings, underscore_name
 from .label_roles import LabelPattern, load_label_roles
 from .senders import find_pushed_series
-from .survey import OF_MACHINES, PROBE, PROCESSES, Labels, SeriesSurvey, SurveyedSeries, get_metric_prefix
+from .survey import OF_MACHINES, PROBE, PROCESSES, Labels, SeriesSurvey, get_metric_prefix
 
 MAX_RULE_CHARACTERS = 3_000
 """The maximum length of all rules that tell programs apart. A query has them twice, and must stay below 16 KiB."""
@@ -114,15 +114,13 @@ def _members(survey: SeriesSurvey, naming: Naming) -> Iterator[_Member]:
     """Yield the targets and senders, except for probes, agents and the exporters of machines."""
     tools = {each.target for each in survey.roles if each.name in (PROBE, PROCESSES, *OF_MACHINES)} | survey.reporters
     jobs_of_tools = {job for job, _ in tools}
-    series: dict[tuple[str, str], list[SurveyedSeries]] = defaultdict(list)
-    for each in (*survey.roles, *survey.own):
-        series[each.target].append(each)
+    series = group_by((*survey.roles, *survey.own), lambda one: one.target)
     for each in survey.targets:
         if each.target in tools or (not each.value and each.target[0] in jobs_of_tools):
             continue
         name, source = naming.unsplit_name(each.labels)
-        prefixes = frozenset(get_metric_prefix(one.name) for one in series[each.target])
-        own_names = frozenset(naming.unsplit_name(one.labels)[0] for one in series[each.target])
+        prefixes = frozenset(get_metric_prefix(one.name) for one in series.get(each.target, ()))
+        own_names = frozenset(naming.unsplit_name(one.labels)[0] for one in series.get(each.target, ()))
         yield _Member(each.labels, name, source, True, prefixes, own_names)
     for each in find_pushed_series(survey, naming):
         yield _Member(each.labels, *naming.unsplit_name(each.labels), is_scraped=False)

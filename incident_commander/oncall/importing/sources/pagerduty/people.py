@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from datetime import timedelta
 
+from incident_commander.core.utilities.grouping import group_pairs
 from incident_commander.oncall.importing.model import ImportedContact, ImportedPerson, ImportedTeam, ImportFinding
 
 from ..contacts import build_bad_contact_finding, build_no_rules_finding, normalise_imported_phone, sort_unique_contacts
@@ -17,10 +18,7 @@ def convert_pagerduty_users(account: PagerDutyAccount, findings: list[ImportFind
 
 def convert_pagerduty_teams(account: PagerDutyAccount) -> tuple[ImportedTeam, ...]:
     """Return the teams with their members."""
-    members: dict[str, list[str]] = {}
-    for user in account.users:
-        for team in user.teams:
-            members.setdefault(team.id, []).append(user.id)
+    members = group_pairs((team.id, user.id) for user in account.users for team in user.teams)
     return tuple(
         ImportedTeam(id=each.id, name=each.title, members=tuple(members.get(each.id, ()))) for each in account.teams
     )

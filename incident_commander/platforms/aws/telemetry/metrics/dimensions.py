@@ -6,6 +6,7 @@ from dataclasses import dataclass
 
 from incident_commander.core.aws.arn import parse_arn
 from incident_commander.core.base import ServiceName
+from incident_commander.core.utilities.grouping import group_by
 from incident_commander.diagnosis.meaning.lexicon import split_metric_name
 
 from ..estate import AwsInventory
@@ -79,9 +80,9 @@ class MetricIndex:
             self._by_namespace.setdefault(metric.namespace, []).append(metric)
             for dimension in metric.dimensions:
                 self._by_dimension.setdefault(dimension, []).append(metric)
-        self._by_value: dict[str, list[Dimension]] = {}
-        for dimension in filter(_can_identify, self._by_dimension):
-            self._by_value.setdefault(_comparable(resource_name(dimension.value)), []).append(dimension)
+        self._by_value = group_by(
+            filter(_can_identify, self._by_dimension), lambda dimension: _comparable(resource_name(dimension.value))
+        )
 
     def dimensions_for(self, identifier: str) -> list[Dimension]:
         """Return the dimensions whose value is the resource with some name, ID, ARN or host name."""

@@ -1,13 +1,12 @@
 """Puts back the earlier version of a configuration file, on each host that has the same change."""
 
-from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from incident_commander.core.base import JsonObject, ServiceName
 from incident_commander.core.diagnosis.findings import Defect, DefectFix, Hypothesis
 from incident_commander.core.fixes.plan import Action, HostStep, Plan, TouchedService
-from incident_commander.core.fixes.restore_diffs import Omission, find_omissions
+from incident_commander.core.fixes.restore_diffs import find_omissions
 from incident_commander.core.fixes.steps import format_partial_rollout_warning
 from incident_commander.core.hosts import PROBE_POLICY_FILE, FileChange
 from incident_commander.core.telemetry import Observations
@@ -18,6 +17,7 @@ from incident_commander.core.texts.host_texts import (
 )
 from incident_commander.core.texts.unseen_changes import warn_of_unseen_file_change
 from incident_commander.core.texts.wording import describe_utc_time_range, format_utc_date_time
+from incident_commander.core.utilities.grouping import group_pairs
 from incident_commander.fixes.actions.kinds import RestoreFileKind
 from incident_commander.fixes.actions.platform_action import MAX_ROLLBACKS, CandidatePlan, FixContext
 from incident_commander.fixes.agents.case import Case
@@ -247,8 +247,5 @@ def _is_same_change(one: HostFileEdit, other: HostFileEdit) -> bool:
 
 
 def _unseen_warnings(edits: Sequence[HostFileEdit]) -> list[str]:
-    hosts: defaultdict[Omission, list[str]] = defaultdict(list)
-    for edit in edits:
-        for omission in find_omissions(edit.diff):
-            hosts[omission].append(edit.unit.host.name)
+    hosts = group_pairs((omission, edit.unit.host.name) for edit in edits for omission in find_omissions(edit.diff))
     return [warn_of_unseen_file_change(omission, edits[0].change.subject, names) for omission, names in hosts.items()]

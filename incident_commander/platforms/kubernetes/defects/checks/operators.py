@@ -7,13 +7,14 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.kubernetes import KINDS, Autoscaler, Custom, KubernetesService, Namespace
 from incident_commander.core.kubernetes.apps import App
 from incident_commander.core.kubernetes.workloads import Managed
+from incident_commander.core.utilities.grouping import group_pairs
 from incident_commander.diagnosis.defects.detected import CERTAIN, LATENT, POSSIBLE, PROBABLE, DetectedDefect
 
 from ..errors import classify_error_fault
 from ..kubectl import format_object_command
 from ..operator_reports import OperatorReport
 from ..operators import Operators
-from ..used_objects import Key, get_object_key, list_object_and_owner_keys, list_used_volumes
+from ..used_objects import get_object_key, list_object_and_owner_keys, list_used_volumes
 from ..view import InspectedCluster
 
 _MAX_QUOTED_REPORTS = 3
@@ -26,10 +27,9 @@ def failing_operator(cluster: InspectedCluster) -> Iterator[DetectedDefect]:
     failures = operators.failures(each for each in operators.objects if operators.is_current(each))
     if not failures:
         return
-    dependents: dict[Key, list[App]] = {}
-    for app in cluster.apps:
-        for report in operators.reports_behind(app):
-            dependents.setdefault(get_object_key(report.about), []).append(app)
+    dependents = group_pairs(
+        (get_object_key(report.about), app) for app in cluster.apps for report in operators.reports_behind(app)
+    )
     for report in failures:
         users = dependents.get(get_object_key(report.about), [])
         if users or report.about.kind not in KINDS:
