@@ -15,13 +15,13 @@ Setback = Literal[
 
 _TITLES = {
     "failed": "the fix failed",
-    "not_started": "the fix could not start",
+    "not_started": "the fix failed to start",
     "unverified": "the fix could not be verified",
     "undone": "the fix was undone",
     "undo_failed": "the fix could not be undone",
     "down_after_undo": "down after the fix was undone",
     "reverted": "the fix was reverted",
-    "cleared_unseen": "the recovery cannot be confirmed",
+    "cleared_unseen": "the metrics were lost after the fix",
 }
 
 

@@ -105,6 +105,8 @@ def _build_from_run(run: FixRun) -> StoryFix:
     if not run.has_failed and (summary := _SUMMARIES_WITHOUT_FAILURE.get(run.state)):
         label = "Fix reverted" if run.verdict.was_reverted else ""
         fix = fix.updated({"summary": summary.format(fix=fix.description), "label": label})
+    elif run.state == "failed" and run.was_refused:
+        fix = fix.updated({"summary": f"This fix could not start: {fix.description}.", "label": "Fix not started"})
     elif run.state == "unproven" and run.is_being_checked:
         fix = fix.updated(
             {"summary": f"This fix is still being checked: {fix.description}.", "label": "Checking the fix"}
@@ -119,7 +121,7 @@ def _explain_result(run: FixRun) -> str:
     if run.state == "undoing":
         return read_status_reason(run.since.waiting_undo or run.since.of_kind("rollback.requested")[0])
     result = find_last_setback(run.since) or run.ending
-    return "" if run.state == "fixed" or result is None else read_status_reason(result)
+    return "" if run.state == "fixed" or run.is_being_checked or result is None else read_status_reason(result)
 
 
 def _list_checks(run: FixRun) -> Iterator[StoryCheck]:

@@ -115,6 +115,11 @@ class FixRun:
         """Whether the executor only rehearsed the fix."""
         return any(receipt.ended == "dry_run" for receipt in self._receipts)
 
+    @property
+    def was_refused(self) -> bool:
+        """Whether the first step was refused before it had tried anything."""
+        return not self._receipts and self.since.latest("action.refused") is not None
+
     def _determine_active_state(self) -> FixState:
         if self.since.latest("rollback.requested") or self.since.waiting_undo:
             return "undoing"

@@ -11,7 +11,7 @@ from incident_commander.core.kubernetes import ClusterState
 from incident_commander.core.ports import read_or
 from incident_commander.core.story.fix_run import find_newest_run
 from incident_commander.core.telemetry import Gap, MetricSeries, Window
-from incident_commander.core.texts.wording import format_clause_as_sentence, join_sentences
+from incident_commander.core.texts.wording import join_sentences
 
 from ..collecting.alert_signals import reread_alert_signal
 from ..collecting.observe import LOOKBACK
@@ -47,17 +47,17 @@ async def explain_unseen_recovery(context: StageContext) -> str:
     When Prometheus stops, Alertmanager reports its alerts as resolved a few minutes later.
     """
     run = find_newest_run(context.record)
-    if run is None or find_last_setback(run.since) is None or not context.incident.traits.staffed:
+    if run is None or (setback := find_last_setback(run.since)) is None or not context.incident.traits.staffed:
         return ""
     symptoms, now = list(filter(is_symptom_check, run.plan.checks)), await context.environment.clock.now()
     series, _, gap = await read_check_data(context, symptoms, now)
     checked = {(check.service, check.metric) for check in symptoms}
     if not gap or any((metric.service, metric.metric) in checked for metric in series):
         return ""
+    # Later messages repeat this, so it must stay true when the metrics return.
+    ended = f"The alerts had ended by {now:%H:%M} UTC, but their metrics could not be read at that time."
     return join_sentences(
-        "The alerts have ended, but their metrics cannot be read, so the problem may continue.",
-        format_clause_as_sentence(gap),
-        "Check the service, and resolve the incident if it has recovered.",
+        ended, "Check the service, and resolve the incident once it has recovered.", str(setback.payload["reason"])
     )
 
 

@@ -33,22 +33,26 @@ async def quote_logged_reason(context: StageContext, known: str, *, is_about_und
     """Return a sentence with the last of the most severe errors that the fix's services have logged since it began.
 
     It is empty if there is no such error, or if the text `known` already has it. The sentence names the service in the
-    form by which `concealment.py` decides who may read the quotation. An undo brings the old errors back, so lines
-    since an undo count only if the message `is_about_undo`.
+    form by which `concealment.py` decides who may read the quotation. The old errors last until a fix is applied,
+    and an undo brings them back. So a fix that was applied answers only for the lines between the two, unless the
+    message `is_about_undo`.
     """
     run = find_newest_run(context.record)
     if run is None or (context.stage == "execute" and not context.has_noted("action.requested", "1")):
         return ""
     environment, services = context.environment, [action.target for action in run.plan.actions]
-    start = run.request.occurred_at.replace(microsecond=0)  # Many logs have only whole seconds.
+    undo = next(iter(run.since.of_kind("rollback.requested")), None)
+    applied = run.since.latest("action.received") if run.applied_steps == len(services) else None
+    start = (applied or run.request).occurred_at.replace(microsecond=0)  # Many logs have only whole seconds.
     window = Window(start=start, end=max(start, await environment.clock.now()) + READ_AHEAD)
     collected, on_hosts = await asyncio.gather(
         _read_in_time(partial(environment.logs.logs, window)),
         _read_in_time(partial(_read_host_logs, context, services, window)),
     )
-    undo = None if is_about_undo else next(iter(run.since.of_kind("rollback.requested")), None)
     recent = (line for line in (*collected, *on_hosts) if line.service in services and line.at >= start)
-    own = (line for line in recent if undo is None or line.at < undo.occurred_at.replace(microsecond=0))
+    own = (
+        line for line in recent if undo is None or is_about_undo or line.at < undo.occurred_at.replace(microsecond=0)
+    )
     errors = sorted(filter(_is_own_error, own), key=lambda line: (_RANKS.get(line.level, 0), line.at))
     error = errors[-1] if errors else None
     if error is None or _select_reason(error) in known:

@@ -20,6 +20,7 @@ from .setbacks import Setback, report_fix_setback
 
 CHECK_UNDO_AFTER = tuple(timedelta(seconds=seconds) for seconds in (30, 60, 120))
 """When the services are read after an undo, until there is new data. The page waits for this, so they are short."""
+_STAYS_OPEN = "The incident stays open even if its alerts clear, so resolve it once the service has recovered."
 
 
 async def handle_failed_fix(context: StageContext, gate: Gate, reason: str, note: str = "") -> None:
@@ -67,7 +68,8 @@ async def undo_fix(context: StageContext, gate: Gate, reason: str, note: str = "
     if not down:
         # A fix that may have helped can still clear the alerts, although it is gone by then.
         may_have_helped = run.verdict.result != "failed" or run.verdict.did_harm
-        message = join_sentences(reason, outcome, state, note)
+        stays_open = _STAYS_OPEN if may_have_helped and context.incident.traits.staffed else ""
+        message = join_sentences(reason, outcome, state, stays_open, note)
         await report_fix_setback(context, _name_setback(context, run), message, holds_open=may_have_helped)
         return
     attempt = "undo" if run.is_undone else "attempt to undo the fix"

@@ -68,6 +68,8 @@ class ActionStages(BaseStages):
             await keep_fix(context, "unverified", acted.said)
         elif acted.was_dry_run and not run.applied_steps:
             await escalate_incident(context, acted.said)
+        elif run.was_refused:
+            await report_fix_setback(context, "not_started", acted.said)
         else:
             await handle_failed_fix(context, self.gate, acted.said)
         return "stop"

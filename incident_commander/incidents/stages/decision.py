@@ -27,6 +27,7 @@ from ..fixing.authorisation import (
 )
 from ..fixing.other_fixes import explain_wait_for_other_fix
 from ..fixing.outdated_approvals import explain_outdated_approval
+from ..fixing.setbacks import report_fix_setback
 from ..model.blocked_fixes import add_missing_settings, explain_blocked_cure, explain_dry_run, require_executor
 from ..people.orders import explain_order_refusal
 from ..stage_context import Next, StageContext
@@ -143,7 +144,10 @@ class DecisionStages(BaseStages):
         )
         refused = explain_order_refusal(decided, order)
         await _note_decision(context, order.plan, decided, None if refused else order.approval)
-        return await escalate_incident(context, refused) if refused else "go_on"
+        if not refused:
+            return "go_on"
+        await report_fix_setback(context, "not_started", refused)  # The person relies on their order.
+        return "stop"
 
     async def _is_silenced(self, context: StageContext) -> bool:
         async with self.database.read() as unit:

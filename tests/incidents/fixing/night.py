@@ -1,6 +1,5 @@
 """A fix that runs through the real stages, journal and paging, on a simulated service and a simulated clock."""
 
-import re
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
@@ -68,6 +67,7 @@ class Switch(JournalExecutor):
     async def sent(self, now, goal, token):
         if not goal["on"]:
             self.night.undos.append((self.night.is_readable, (await self.night.record()).incident.ended_at))
+        self.night.shop.clock.at += timedelta(seconds=2)
         self.night.switch(goal["on"])
         return token
 
@@ -146,9 +146,10 @@ class Night(ScriptedIncident):
         return tuple(self.audit_log)
 
     async def logs(self, window):
-        """Return an error for each undo, which brings the problem back."""
-        undone_at = (datetime.fromtimestamp(at, UTC) for at, is_on in self.switches[1:] if not is_on)
-        return tuple(LogRecord(at, "orders", "ERROR", "the old error") for at in undone_at)
+        """Return an error for each second in which the fix was not in place."""
+        times = np.arange(window.start.timestamp(), window.end.timestamp()) + 0.5
+        broken_at = (datetime.fromtimestamp(at, UTC) for at in times[~state_at(self.switches, times)])
+        return tuple(LogRecord(at, "orders", "ERROR", "the old error") for at in broken_at)
 
     async def environment(self, run):
         return replace(await super().environment(run), changes=self, logs=self)
@@ -190,7 +191,7 @@ class Night(ScriptedIncident):
             await lifecycle._step(self.id, name, getattr(stages, name), self.round)
         await self.shop.settle()
         messages = [attempt.message for attempt in self.shop.attempts[sent_count:]]
-        return [message for message in messages if message.urgent and re.search("the (fix|recovery)", message.subject)]
+        return [message for message in messages if message.urgent and "the fix" in message.subject]
 
     async def _repeat_after_kill(self, options, work):
         while True:

@@ -73,7 +73,7 @@ async def test_what_is_refused_is_told_with_the_reason(tmp_path: Path, error: Ex
         record = await world.run()
         assert record.incident.status == "escalated"
         assert await reason(world) == f"The action was refused: {error}."
-        assert (await titles(world))[-4:-1] == ["Action refused", "Escalated to a responder", "The fix failed"]
+        assert (await titles(world))[-4:-1] == ["Action refused", "Escalated to a responder", "The fix failed to start"]
         assert record.receipt is None
 
 

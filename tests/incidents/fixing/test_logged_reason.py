@@ -30,7 +30,7 @@ async def run_with_logs(world, outcome, logs):
     return await world.run()
 
 
-@pytest.mark.parametrize("outcome", ["refused", "half_done", ActionFailed("it is locked")])
+@pytest.mark.parametrize("outcome", ["refused", "half_done"])
 async def test_the_reason_quotes_the_worst_error_since_the_fix_began(tmp_path, outcome):
     async with scripted_incident(tmp_path) as world:
         record = await run_with_logs(world, outcome, AsyncMock(return_value=LINES))

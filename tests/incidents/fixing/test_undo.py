@@ -8,6 +8,7 @@ import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
+from incident_commander.core.ports import ActionFailed
 from incident_commander.core.store.manual_changes import NotPossible
 from incident_commander.incidents.people.requests import OrderAsked
 from incident_commander.incidents.stage_context import open_context
@@ -156,8 +157,9 @@ async def test_a_revert_is_reported_with_its_author_and_is_no_failure(night):
 
 
 async def test_an_ordered_fix_that_does_harm_takes_auto_from_its_action(night):
-    night.values |= EFFECTS["harms"]
-    await night.apply()
+    night.values |= EFFECTS["harms"] | {("orders", "error_ratio"): (0.5, 0.0)}
+    (page,) = await night.apply()
+    assert "The incident stays open even if its alerts clear" in page.body
     assert (night.is_fixed, await night.trusted("scale_out", "blog")) == (False, "approve")
 
 
@@ -195,6 +197,7 @@ async def test_a_closed_incident_shows_that_its_fix_is_still_being_checked(night
     await night.apply((15, "close"), (30, "look"))
     (story,) = night.stories
     assert (story.fix.label, {check.state for check in story.fix.checks}) == ("Checking the fix", {"waiting"})
+    assert story.fix.reason == ""
 
 
 async def test_the_message_about_an_undone_fix_does_not_blame_it_for_what_followed_the_undo(night):
@@ -210,8 +213,9 @@ async def test_alerts_that_end_with_the_monitoring_do_not_close_the_incident_of_
     night.outages.append((night.shop.now.timestamp(), True))
     await night.shop.resolve("Errors")
     (page,) = await night.follow_up()
-    assert "the recovery cannot be confirmed" in page.subject
-    assert page.body.startswith("The alerts have ended, but their metrics cannot be read")
+    assert "the metrics were lost after the fix" in page.subject
+    assert "their metrics could not be read at that time" in page.body
+    assert "The fix did not work." in (await night.story()).fix.reason
     assert await night.follow_up() == []
     assert (await night.record()).incident.ended_at is None
 
@@ -224,8 +228,14 @@ async def test_an_undone_fix_gets_no_credit_when_the_alerts_clear_later(night):
     assert (await night.record()).status_reason.startswith("All alerts have cleared, although this fix had failed")
 
 
-async def test_an_ordered_fix_that_never_started_is_not_called_a_failure(night):
-    night.outages.append((0.0, True))
+@pytest.mark.parametrize("obstacle", ["metrics stop", "kill switch", "refusal"])
+async def test_people_hear_that_an_ordered_fix_never_started(night, obstacle):
     await night.orders.give(night.id, "ana", OrderAsked(plan=night.fix.digest, reason="it should help"))
-    (page,) = await night._respond((), "deliberate", "authorise", "execute", "communicate")
-    assert (page.subject.startswith("CRITICAL, the fix could not start"), night.is_fixed) == (True, False)
+    if obstacle == "refusal":
+        night.executor._prepare = AsyncMock(side_effect=ActionFailed("the file has changed"))
+    else:
+        await night._happen(obstacle)
+        night.outages[0] = (0.0, not night.is_readable)
+    (page,) = await night._respond((), "deliberate", "authorise", *(["execute"] if obstacle != "kill switch" else []))
+    assert "failed" not in page.body
+    assert (page.subject.startswith("CRITICAL, the fix failed to start"), night.is_fixed) == (True, False)
