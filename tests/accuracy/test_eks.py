@@ -8,14 +8,23 @@ from ..lab import eks
 from ..lab.eks.scoring import answer_to, outcome_of
 from .floors import Measure, assert_meets_floors, mistakes, successes
 
-pytestmark = pytest.mark.usefixtures("accuracy_run")
-
 SECOND = {case.name for case in eks.second.CASES}
 SETS = {"first": [case for case in eks.CASES if case.name not in SECOND], "second": eks.second.CASES}
 
 
+@pytest.mark.usefixtures("accuracy_run")
 @pytest.mark.parametrize("name", SETS)
 def test_a_set_meets_its_floors(name: str, tmp_path: Path) -> None:
+    check_floors(name, tmp_path)
+
+
+@pytest.mark.usefixtures("long_computation")
+@pytest.mark.parametrize("name", SETS)
+def test_ci_holds_a_set_to_its_floors_too(name: str, tmp_path: Path) -> None:
+    check_floors(name, tmp_path)
+
+
+def check_floors(name: str, tmp_path: Path) -> None:
     outcomes = {case.name: outcome_of(case, answer_to(case, tmp_path / case.name)) for case in SETS[name]}
     failures = {case: outcome for case, outcome in outcomes.items() if outcome["is_failure"]}
     score = {
