@@ -129,7 +129,7 @@ def _list_checks(run: FixRun) -> Iterator[StoryCheck]:
     checks = {check.content_digest(): check for check in run.before.checks or run.plan.checks}
     # An alert that the fix has caused is judged without having been registered.
     checks |= {key: outcome.check for key, outcome in results.items()}
-    is_waiting = run.state in ("running", "recovering") or (run.state == "unproven" and run.is_being_checked)
+    is_waiting = run.state in ("running", "recovering") or run.is_being_checked
     for key, check in checks.items():
         condition = _describe_goal(check)
         outcome, decides = results.get(key), is_decisive(check, tuple(checks.values()))
