@@ -136,7 +136,10 @@ def _problems_below(
 ) -> dict[Observation, float]:
     """Return the problems of a component's dependencies, each with the weight of the path that leads to it."""
     problems = {}
-    for other in dependencies.possible(name) & by_component.keys():
+    # A call that nobody has seen is a worse explanation than the component's own change, if its errors point to that.
+    has_own_change = any(own.kind in HOST_CHANGES and own.strength >= CLEAR_STRENGTH for own in by_component[name])
+    candidates = dependencies.known(name) if has_own_change else dependencies.possible(name)
+    for other in candidates & by_component.keys():
         if _is_below(by_component[other], by_component[name], dependencies):
             weight = 1.0 if other in dependencies.known(name) else POSSIBLE_PATH_WEIGHT
             problems.update({each: weight for each in by_component[other] if each.kind not in _NOT_FAULTS})

@@ -132,8 +132,9 @@ def test_two_services_with_the_same_mistake_in_their_own_files_do_not_blame_each
     monkeypatch.setitem(HOSTS, "blog", "app3")
     names, typo = ("shop", "blog"), "@@ -1 +1 @@\n-db_host = db\n+db_host = db-typo"
     topology = Topology(services=tuple(Service(name=name, kind="api") for name in names)).with_unknown_calls()
-    hosts = [host(name, file_changes=[edit(name, diff=typo)]) for name in names]
-    logs = [line for name in names for line in errors(name, "cannot resolve db_host db-typo")]
+    hosts = [host("shop", file_changes=[edit("shop", diff=typo)]), host("blog", file_changes=[edit("blog", -40, typo)])]
+    message = "cannot resolve db_host db-typo"
+    logs = [*errors("shop", message), *errors("blog", message)[4:]]
     cause = diagnose(*hosts, logs=logs, topology=topology, alerting=alerting).cause
     assert (cause.service, cause.defect.object) == (alerting, f"/etc/{alerting}/app.conf")
 
