@@ -11,6 +11,8 @@ from tests.e2e.uncaught import UncaughtErrors
 
 MAX_DEPTH = 5
 """The longest series of presses that leads to a control. A button that adds a row could otherwise go on for ever."""
+MAX_OPENINGS = 3
+"""A press such as Declare leads to another page when the server answers, which can be after the next state began."""
 IS_READY = """() => {
     const has = (selector) => document.querySelector(selector);
     if (!location.pathname.startsWith("/ops")) return !has("#first-screen-state");
@@ -62,9 +64,12 @@ class Presser:
 
     def explore(self, state: str, prepare: Callable[[], str]) -> None:
         """Press each control that is new in this state. `prepare` sets up or restores the state, and returns a path."""
-        self._open(prepare())
-        self.page.wait_for_function(IS_READY)
-        self._look()
+        for _ in range(MAX_OPENINGS):
+            self._open(prepare())
+            self.page.wait_for_function(IS_READY)
+            self._look()
+            if self._visible:
+                break
         assert self._visible, f"{self._path} has no control, or leads elsewhere: {self.page.url}"
         ways = self._discover(state, ())
         while ways:

@@ -169,7 +169,7 @@ def test_open_cards_show_a_failed_fix_and_no_button_moves(browser, axe, tmp_path
 
         for page in (card, approving):
             failure = page.locator("#news [data-tone=bad]")
-            expect(failure).to_contain_text("The fix failed. ")
+            expect(failure).to_contain_text("The fix failed to start. ")
             expect(failure).to_be_in_viewport(ratio=1)
             expect(page.locator("[data-tone=good]")).to_have_count(0)
             expect(page.locator(".primary")).to_have_text("Acknowledge as ana")
