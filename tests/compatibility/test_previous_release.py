@@ -169,6 +169,12 @@ def test_what_the_previous_release_stored_is_read_whole_after_an_upgrade(team, p
     site.post(f"{path}/close", {"reason": "The disk is new.", "closure": "fixed_by_hand"})
     ends_at = datetime.now(UTC) + timedelta(hours=1)
     site.post("/api/silences", {"service": "mail*", "reason": "A move", "ends_at": ends_at.isoformat()})
+
+    def has_response_ended():
+        finished = (event for event in read(old, f"{path}/timeline")["events"] if event["kind"] == "stage.finished")
+        return any(event["payload"]["stage"] == "learn" for event in finished)
+
+    wait_until(has_response_ended, 120, "the last stage")  # Until then, the incident's `stage` changes.
     incident, events, silences = read(old, path), read(old, f"{path}/timeline")["events"], read(old, "/api/silences")
     assert incident["incident"]["status"] == "closed"
     assert "mail*" in str(silences)
