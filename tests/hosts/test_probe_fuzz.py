@@ -40,7 +40,7 @@ ls /spare /var/lib/*-probe/actions /run
 """
 MALFORMED_VALUES = (None, True, 1, -1.5, 10**400, float("nan"), [], [[]], {}, {"a": None}, "", "x" * 2000, "\ud800")
 HOSTILE_TEXTS = ("1:1", "-1", "0", "--all", "*", "$(id)", "/etc/passwd", "/proc/1/fd/0")
-FREE_FIELDS = ("token", "expires_at", "dry_run", "service")
+FREE_FIELDS = ("token", "expires_at", "dry_run", "service", "others")
 """The fields for which another well-formed value can be just as valid."""
 
 
@@ -88,8 +88,8 @@ def list_bad_requests(generator, request):
     for field, is_valid in OPERATIONS["act"][request["operation"]].items():
         if not is_valid(None):
             yield {name: value for name, value in request.items() if name != field}
-        for value in list_other_values(generator, request[field]):
-            is_other = value is not None and value != request[field] and field not in FREE_FIELDS
+        for value in list_other_values(generator, request.get(field)):
+            is_other = value is not None and value != request.get(field) and field not in FREE_FIELDS
             if is_other or not is_valid(value):
                 yield {**request, field: value}
     if request.get("service") == "shop":
