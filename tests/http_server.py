@@ -1,5 +1,6 @@
 """Serves a test's request handler on a free port of 127.0.0.1."""
 
+import ssl
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -24,13 +25,15 @@ class _Server(ThreadingHTTPServer):
 
 
 @contextmanager
-def http_server(handler: type[QuietHandler]) -> Iterator[str]:
+def http_server(handler: type[QuietHandler], tls: ssl.SSLContext | None = None) -> Iterator[str]:
     """Answer requests until the block ends; yields the address, without a slash at the end."""
     with _Server(("127.0.0.1", 0), handler) as server:
+        if tls is not None:
+            server.socket = tls.wrap_socket(server.socket, server_side=True)
         thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.02}, daemon=True)
         thread.start()
         try:
-            yield f"http://127.0.0.1:{server.server_port}"
+            yield f"{'https' if tls else 'http'}://127.0.0.1:{server.server_port}"
         finally:
             server.shutdown()
             thread.join()

@@ -2,8 +2,10 @@
 
 import base64
 import json
+import ssl
 from collections.abc import Iterator
 from pathlib import Path
+from urllib.parse import parse_qs
 
 import pytest
 
@@ -12,6 +14,7 @@ from incident_commander.platforms.kubernetes.client.clusters_file import Cluster
 from incident_commander.platforms.kubernetes.telemetry import KubernetesSource
 from incident_commander.telemetry.source import SourceState
 from tests.http_server import QuietHandler, http_server
+from tests.loopback.secure_doors import write_certificate
 
 VERSION = "client.authentication.k8s.io/v1"
 
@@ -146,3 +149,47 @@ async def test_the_remedy_for_a_rejection_fits_the_credentials(api: Api, monkeyp
     monkeypatch.setattr("incident_commander.platforms.kubernetes.client.client._PAUSES_SECONDS", (0,))
     api.status = 401
     assert says in (await api.check(user)).detail
+
+
+@pytest.fixture
+def identity_provider(tmp_path: Path, real_clock: None) -> Iterator[dict[str, str]]:
+    """Serve an OpenID Connect provider, and yield the settings of an `oidc` auth-provider whose token has expired."""
+
+    class Requests(QuietHandler):
+        def do_GET(self) -> None:
+            self.answer({"token_endpoint": f"{url}/token"})
+
+        def do_POST(self) -> None:
+            form = parse_qs(self.rfile.read(int(self.headers["Content-Length"])).decode())
+            self.answer({"id_token": f"for-{form['refresh_token'][0]}", "access_token": "a", "refresh_token": "next"})
+
+        def answer(self, fields: dict[str, str]) -> None:
+            self.send_response(200)
+            self.end_headers()
+            self.wfile.write(json.dumps(fields).encode())
+
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(*write_certificate(tmp_path))
+    claims = base64.urlsafe_b64encode(b'{"exp": 1}').decode().rstrip("=")
+    with http_server(Requests, tls) as url:
+        client = {"client-id": "shop", "client-secret": "hunter2"}
+        yield {"idp-issuer-url": url, "id-token": f"e30.{claims}.e30", "refresh-token": "ana", **client}
+
+
+async def test_an_expired_oidc_token_is_renewed_only_at_a_trusted_provider(api: Api, identity_provider: dict) -> None:
+    user = {"auth-provider": {"name": "oidc", "config": identity_provider}}
+    assert "'oidc' gave no token" in (await api.check(user)).detail
+    assert api.headers == []
+
+    identity_provider["idp-certificate-authority"] = str(api.folder / "certificate.pem")
+    assert (await api.check(user)).state == "ok"
+    assert api.sent("Authorization") == {("Bearer for-ana",)}
+
+
+@pytest.mark.usefixtures("processes")
+async def test_an_expired_gcp_token_is_renewed_by_its_command(api: Api) -> None:
+    answer = {"credential": {"access_token": "new", "token_expiry": "2100-01-01T00:00:00Z"}}
+    api.plugin(f"echo '{json.dumps(answer)}'")
+    config = {"cmd-path": str(api.folder / "acme-login"), "access-token": "old", "expiry": "2000-01-01T00:00:00Z"}
+    assert (await api.check({"auth-provider": {"name": "gcp", "config": config}})).state == "ok"
+    assert api.sent("Authorization") == {("Bearer new",)}
