@@ -1,4 +1,4 @@
-"""The package as users install it: in an empty folder, with an empty home and no checkout.
+"""The product as users install it, in an empty folder and with an empty home. The tests print its size on disk.
 
 `scripts/release` runs one of these tests on the files that it has made, and passes their folder as RELEASE_FOLDER.
 """
@@ -13,14 +13,18 @@ from pathlib import Path
 import pytest
 
 from tests.e2e.conftest import chromium
-from tests.running import REPOSITORY, require_program
+from tests.running import REPOSITORY, free_port, require_program
 
 from .conftest import TOOLS, run
 
 pytestmark = [pytest.mark.e2e, pytest.mark.full, pytest.mark.timeout(1200)]
 
-MAX_INSTALLED_BYTES = 500e6
+MAX_BYTES_WITHOUT_EXTRAS = 500e6
 """The limit for an environment without extras, including its bytecode."""
+MAX_RELEASE_BYTES = 750e6
+"""The same with the extras `ai` and `kubernetes`, which a release's requirements and the image include."""
+MAX_CHECKOUT_BYTES = 1050e6
+"""The limit for everything that `scripts/up` has installed, built and cached when it first serves the pages."""
 NAMESPACES = ("unshare", "--map-root-user", "--net", "--mount")
 ISOLATE = 'ip link set lo up && mount --bind "$0" "$0" && mount -o remount,bind,ro "$0" && exec "$@"'
 """A shell command that switches on the loopback interface, makes a folder read-only, and runs a command."""
@@ -51,10 +55,11 @@ class User:
         self.run(TOOLS / "pip", "--python", "venv", "install", *arguments)
         return self.home / "venv/bin/incident-commander"
 
-    def check_size(self) -> None:
-        size = int(self.run("du", "-sk", "venv").split()[0]) * 1024
-        print(f"\nWithout extras, the environment takes {size / 1e6:.0f} MB.")
-        assert size < MAX_INSTALLED_BYTES
+    def measure_bytes(self, label: str, *folders: Path) -> int:
+        """Print and return the space that the folders take on disk. A file with several hard links counts once."""
+        size = int(self.run("du", "-skc", *folders).splitlines()[-1].split()[0]) * 1024
+        print(f"\n{label}: {size / 1e6:.0f} MB")
+        return size
 
     def check_product(
         self, *command: object, isolation: tuple[object, ...] = (), options: tuple[str, ...] = ()
@@ -82,8 +87,9 @@ def test_a_release_runs_without_node_or_a_network(user, release, tmp_path, insta
     if installer == "pip":
         user.install_with_pip("--no-deps", "--require-hashes", "-r", REPOSITORY / "requirements.txt")
         command = user.install_with_pip("--no-deps", *release.glob("*.whl"))
-        user.check_size()
+        assert user.measure_bytes("Without extras", user.home / "venv") < MAX_BYTES_WITHOUT_EXTRAS
         user.install_with_pip("--no-deps", "--require-hashes", "-r", release / "requirements.txt")
+        assert user.measure_bytes("A release, with its extras", user.home / "venv") < MAX_RELEASE_BYTES
         user.run(TOOLS / "pip", "--python", "venv", "check")
     else:
         (recipe,) = re.findall(
@@ -103,13 +109,24 @@ def test_a_git_url_builds_its_own_pages(user, checkout, installer):
     package = f"incident-commander @ git+file://localhost{checkout}"  # older versions of pipx require a host
     if installer == "pip":
         command = [user.install_with_pip(package)]
-        user.check_size()
+        assert user.measure_bytes("Without extras", user.home / "venv") < MAX_BYTES_WITHOUT_EXTRAS
     elif installer == "pipx":
         user.run(require_program("pipx"), "install", package)
         command = [user.home / ".local/bin/incident-commander"]
     else:
         command = [require_program("uvx", "pipx && pipx install uv"), "--from", package, "incident-commander"]
     user.check_product(*command)
+
+
+def test_scripts_up_stays_within_its_size(user, checkout, start):
+    port = free_port()
+    command = (checkout / "scripts/up", "--port", port)
+    start(user.folder, *command, ready=f"http://127.0.0.1:{port}/health", **user.variables)
+
+    user.measure_bytes("The environment of scripts/up", checkout / ".venv")
+    user.measure_bytes("The pages and their build tools", user.home / ".cache/incident-commander")
+    total = user.measure_bytes("Both, with the caches of uv, pip and npm", checkout / ".venv", user.home)
+    assert total < MAX_CHECKOUT_BYTES
 
 
 def build_isolation(read_only: Path) -> tuple[object, ...]:
