@@ -63,7 +63,7 @@ from .diagnosis.findings import Anomaly, Diagnosis, Evidence, Impact, Prediction
 from .diagnosis.labels import CauseLabel
 from .diagnosis.memory import NOTHING_RECALLED, Recalled
 from .event import Event, EventKind
-from .fixes.ballot import FIRST_ROUND, Round, SignedBallot, Tally
+from .fixes.ballot import FIRST_ROUND, Judgement, Round, SignedBallot, Tally, Voter
 from .fixes.manual import Hint, Order
 from .fixes.plan import (
     NOT_SET_UP_RULE,
@@ -330,19 +330,39 @@ class IncidentRecord:
         """All ballots of all rounds, including forged and replayed ones, in the order of their events."""
         return tuple(SignedBallot.model_validate(event.payload) for event in self.of_kind("ballot.cast"))
 
+    @cached_property
+    def _own_ballots(self) -> tuple[SignedBallot, ...]:
+        """The ballots of all rounds, except those sent in another voter's name or for another incident."""
+        last_round = self.rounds[-1].round
+        return tuple(
+            signed
+            for event, signed in zip(self.of_kind("ballot.cast"), self.all_ballots, strict=True)
+            if event.actor == signed.ballot.voter
+            and signed.ballot.incident_id == self.incident.id
+            and signed.ballot.round <= last_round
+        )
+
     @property
     def ballots(self) -> tuple[SignedBallot, ...]:
         """The ballots of the latest round in which ballots were cast, excluding those sent in another voter's name."""
-        sent = zip(self.of_kind("ballot.cast"), self.all_ballots, strict=True)
-        own = [
-            signed
-            for event, signed in sent
-            if event.actor == signed.ballot.voter
-            and signed.ballot.incident_id == self.incident.id
-            and signed.ballot.round <= self.rounds[-1].round
-        ]
-        newest = max((signed.ballot.round for signed in own), default=0)
-        return tuple(signed for signed in own if signed.ballot.round == newest)
+        newest = max((signed.ballot.round for signed in self._own_ballots), default=0)
+        return tuple(signed for signed in self._own_ballots if signed.ballot.round == newest)
+
+    def judgements_of(self, round: int) -> dict[Voter, Judgement]:
+        """Return what each voter sent in its own name in a round. Of several ballots, the last one is used."""
+        ballots = (signed.ballot for signed in self._own_ballots)
+        return {ballot.voter: ballot.judgement for ballot in ballots if ballot.round == round}
+
+    @cached_property
+    def tallies(self) -> dict[int, Tally]:
+        """The result of each round that has been counted, by the round's number."""
+        counted = (Tally.model_validate(event.payload) for event in self.of_kind("quorum.reached", "quorum.failed"))
+        return {tally.round: tally for tally in counted}
+
+    @property
+    def voted_rounds(self) -> list[int]:
+        """The numbers of the rounds in which a ballot was cast or counted, oldest first."""
+        return sorted({*self.tallies, *(signed.ballot.round for signed in self._own_ballots)})
 
     @property
     def tally(self) -> Tally | None:

@@ -73,11 +73,11 @@ def test_a_fault_is_seen_by_everyone_and_in_the_next_real_vote(honest: Server, v
         expect(page.locator("#live-bears")).to_contain_text("1 of 5 agents is faulty, which the vote tolerates.")
 
     alerted(honest, watching)
-    round_ = watching.locator("#live-vote .rounds > li").last
-    expect(round_.locator(".cast > li")).to_have_count(5)
-    liar = round_.locator(".cast > li[data-voter=detection]")
+    round_ = watching.locator("#live-vote .rounds > .round").last
+    expect(round_.locator(".votes > li")).to_have_count(5)
+    liar = round_.locator(".votes > li[data-voter=detection]")
     expect(liar).to_contain_text("made to lie")
-    expect(round_.locator(".cast .chip[data-state=fault]")).to_have_count(1)
+    expect(round_.locator(".votes .chip[data-state=fault]")).to_have_count(1)
     assert watching.evaluate("document.documentElement.scrollWidth") <= 390
     assert viewer.errors == []
 
@@ -89,9 +89,9 @@ def test_beyond_what_the_rule_bears_a_real_decision_is_refused_and_it_says_so(ho
     change(page, "prediction", "collude")
     expect(page.locator("#live-bears")).to_have_attribute("data-beyond", "true")
     alerted(honest, page)
-    round_ = page.locator("#live-vote .rounds > li").last
+    round_ = page.locator("#live-vote .rounds > .round").last
     expect(round_).to_have_attribute("data-state", "failed")
-    expect(round_.locator(".cast .chip[data-state=fault]")).to_have_count(2)
+    expect(round_.locator(".votes .chip[data-state=fault]")).to_have_count(2)
     expect(round_.locator(".meaning")).to_contain_text("3 honest votes are left and 4 are needed")
     expect(page.locator("#live-vote .provenance").first).to_have_attribute("data-kind", "live")
 

@@ -40,12 +40,12 @@ def run(page: Page, faults: Mapping[str, str]) -> None:
 def test_with_one_that_lies_the_others_decide_and_every_ballot_is_shown(viewer: Viewer) -> None:
     page = opened(viewer)
     run(page, {"detection": "lie"})
-    (round_,) = page.locator("#own-vote .rounds > li").all()
+    (round_,) = page.locator("#own-vote .rounds > .round").all()
     expect(round_).to_have_attribute("data-state", "reached")
     expect(round_.locator(".quorum-text")).to_have_text("4 of 5 agents agree, 4 needed")
-    expect(round_.locator(".cast > li")).to_have_count(5)
-    expect(round_.locator(".cast > li[data-state=for]")).to_have_count(4)
-    liar = round_.locator(".cast > li[data-voter=detection]")
+    expect(round_.locator(".votes > li")).to_have_count(5)
+    expect(round_.locator(".votes > li[data-state=for]")).to_have_count(4)
+    liar = round_.locator(".votes > li[data-voter=detection]")
     expect(liar).to_have_attribute("data-state", "other")
     expect(liar).to_contain_text("made to lie")
     expect(round_.locator(".meaning")).to_contain_text("The other agents have enough votes to decide")
@@ -61,12 +61,12 @@ def test_with_two_that_collude_nothing_is_certified_and_it_says_so(viewer: Viewe
     page = opened(viewer)
     run(page, {"detection": "collude", "prediction": "collude"})
     expect(page.locator("#own-bears")).to_contain_text("2 of 5 agents are faulty, but the vote tolerates only 1.")
-    rounds = page.locator("#own-vote .rounds > li")
+    rounds = page.locator("#own-vote .rounds > .round")
     expect(rounds).to_have_count(2)
     for round_ in rounds.all():
         expect(round_).to_have_attribute("data-state", "failed")
         expect(round_.locator(".quorum-text")).to_contain_text("4 needed: no decision")
-        expect(round_.locator(".cast .chip[data-state=fault]")).to_have_count(2)
+        expect(round_.locator(".votes .chip[data-state=fault]")).to_have_count(2)
     expect(rounds.last.locator(".meaning")).to_contain_text("3 honest votes are left and 4 are needed")
     expect(rounds.last.locator(".meaning")).to_contain_text("no action runs and a person is notified")
     expect(page.locator("#own-ending")).to_have_attribute("data-status", "escalated")
@@ -88,7 +88,7 @@ def test_the_vote_is_seen_while_the_run_goes_on_and_a_run_can_be_stopped(viewer:
     page.locator("#own-run").click()
     expect(page.locator("#own-vote")).to_contain_text("There are no votes yet")
     page.wait_for_function(
-        "document.querySelector('#own .trial-progress') && document.querySelector('#own-vote .cast')", timeout=RUN_MS
+        "document.querySelector('#own .trial-progress') && document.querySelector('#own-vote .votes')", timeout=RUN_MS
     )
     page.get_by_role("button", name="Stop this run").click()
     expect(page.locator("#own-run")).to_be_enabled()

@@ -89,7 +89,7 @@ def test_a_scenario_started_here_is_pushed_to_its_end_with_votes_certificate_che
     start_scenario(page, "memory_leak", 1)
     expect(page.locator("#incident .clock[data-state=simulated]")).to_be_visible()
     open_part(page, "decision")
-    expect(page.locator(".fix-vote").first.locator(".votes > li")).to_have_count(5)
+    expect(page.locator("#ballots .round").first.locator(".votes > li")).to_have_count(5)
     expect(page.locator("#ballots")).to_contain_text("4 needed")
     expect(page.locator("#incident .head-marks .status")).to_have_text("Resolved", timeout=300_000)
     expect(page.locator("#action")).to_contain_text("Carried out in")

@@ -55,7 +55,7 @@ def test_prometheus_alerts_we_mend_and_prometheus_says_that_it_is_over(
         expect(shown).to_be_visible()
         shown.get_by_role("link").first.click()
         open_part(page, "decision")
-        expect(page.locator(".fix-vote").first.locator(".votes > li")).to_have_count(5)
+        expect(page.locator("#ballots .round").first.locator(".votes > li")).to_have_count(5)
         expect(page.locator("#action .checks .status").first).to_be_visible()
         ended = wait_until(lambda: ended_incident(server, run), ENDED_SECONDS, "the end of the incident")
         events = timeline(server, ended)

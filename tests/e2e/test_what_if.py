@@ -41,7 +41,7 @@ def test_it_stands_beside_the_recorded_vote_and_each_says_what_it_is(viewer: Vie
     page = opened(viewer)
     recorded = page.locator("#recorded-vote")
     expect(recorded).to_contain_text(DECISION)
-    expect(recorded.locator(".cast > li[data-state=for]")).to_have_count(5)
+    expect(recorded.locator(".votes > li[data-state=for]")).to_have_count(5)
     expect(recorded.locator(".provenance")).to_have_attribute("data-kind", "recorded")
     for panel in ("#suppose-form", "#flips"):
         expect(page.locator(f"{panel} .provenance")).to_have_attribute("data-kind", "simulated")
@@ -57,7 +57,7 @@ def test_without_one_agent_the_four_others_decide_and_without_two_nobody_does(vi
     expect(outcome.locator(".flips")).to_contain_text("It does not change the decision")
     expect(outcome).to_contain_text("Without your changes, repeating the vote gives the same result as the recording")
     expect(outcome.locator(".quorum-text")).to_have_text("4 of 5 agents agree, 4 needed")
-    expect(outcome.locator(".cast > li[data-voter=detection]")).to_contain_text("left out")
+    expect(outcome.locator(".votes > li[data-voter=detection]")).to_contain_text("left out")
     expect(outcome.locator(".provenance")).to_have_attribute("data-kind", "simulated")
 
     page.locator("#what-if-prediction").select_option("lie")

@@ -2,8 +2,8 @@
 
 import time
 
-from ..views.incident.rounds import RoundView
 from ..views.progress import ProgressReport, Step
+from ..views.vote.model import VoteView
 from .reflex_internals import is_connected
 
 AWAY_SECONDS = 5.0
@@ -58,7 +58,7 @@ class ThrottledProgress:
         self.step = ""
         self.share = 0.0
         self.lines: list[str] = []
-        self.rounds: list[RoundView] = []
+        self.rounds: list[VoteView] = []
         self._told = 0.0
 
     def hear(self, progress: ProgressReport) -> bool:

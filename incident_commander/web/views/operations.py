@@ -51,8 +51,6 @@ from ..setup.allowed_fixes import AllowedFixes
 from ..setup.drill.service import Drills
 from ..setup.service import Setup
 from .incident.conversations import Conversations
-from .incident.live_vote import LiveVote, build_live_vote
-from .incident.rounds import describe_quarantine
 from .reports.status.file import StatusFile
 from .usage import UsageReports
 
@@ -204,17 +202,14 @@ class Operations:
             LedgerState(events=ledger.events, valid=ledger.valid),
         )
 
-    async def live_vote(self) -> LiveVote:
-        """Return the vote of the newest real incident that reached a vote, and the quarantined live agents."""
-        changes = await self.faults.changes()
-        out = tuple(describe_quarantine(each, is_demo=False) for each in await self.quarantine.list_active())
+    async def find_voted_incident(self) -> IncidentRecord | None:
+        """Return the newest real incident that reached a vote."""
         async with self.database.read() as unit:
             for incident in await unit.incidents.page(limit=LOOKED_THROUGH, practice=False):
                 record = IncidentRecord(incident, await unit.ledger.of_incident(incident.id))
-                vote = build_live_vote(record, self.rule, changes)
-                if vote.rounds:
-                    return vote.model_copy(update={"quarantined": out})
-        return LiveVote(quarantined=out)
+                if record.voted_rounds:
+                    return record
+        return None
 
     def _certificate_holds(self, record: IncidentRecord) -> bool:
         plan, tally = record.chosen, record.tally

@@ -19,12 +19,10 @@ from .dashboard.health import HealthSummary
 from .dashboard.key_figures import KeyFigure
 from .dashboard.situation import OutageView, StatusBand
 from .dashboard.tiles import Tile
-from .dashboard.vote import VoteView
 from .incident.alerts import AlertsView, IncidentAlertRow, RuleRow
 from .incident.decision import (
     ActionView,
     CheckRow,
-    PlanRow,
     UpdateRow,
 )
 from .incident.findings import ChangedRow, DefectRow, GapRow, HypothesisRow, PredictionRow
@@ -64,6 +62,7 @@ from .reports.figure import PostmortemFigure
 from .results import BudgetRow, ExecutiveView, PeriodView, TrendRow
 from .trend_plots import BarPlot
 from .trial_mode import TrialModeView, WithheldRow
+from .vote.model import PlanRow, VoteView
 from .why.parts import WhyView
 
 

@@ -11,7 +11,7 @@ from incident_commander.core.fixes.plan import Plan
 from incident_commander.core.incident import STAGES, Stage
 from incident_commander.incidents.event_text import describe_ledger_event
 
-from .incident.rounds import RoundView
+from .vote.model import VoteView
 
 Step = Literal["queue", "start", "company", Stage, "record"]
 """The steps of a run.
@@ -45,7 +45,7 @@ class ProgressReport(Value):
     text: str
     share: float | None = Field(default=None, ge=0, le=1)
     queued_behind: int = Field(default=0, ge=0)
-    vote: RoundView | None = None
+    vote: VoteView | None = None
 
 
 def build_step_start_progress(step: Step, text: str) -> ProgressReport:
@@ -54,7 +54,7 @@ def build_step_start_progress(step: Step, text: str) -> ProgressReport:
 
 
 def convert_event_to_progress(
-    event: Event, step: Step, plans: Sequence[Plan] = (), vote: RoundView | None = None
+    event: Event, step: Step, plans: Sequence[Plan] = (), vote: VoteView | None = None
 ) -> ProgressReport | None:
     """Return the progress that an event reports, or None if the event reports no progress.
 

@@ -9,9 +9,9 @@ from pydantic import JsonValue
 from incident_commander.core.base import IncidentId
 from incident_commander.core.fixes.ballot import Voter
 from incident_commander.core.fixes.voter_faults import FaultInjection, VoterFault
+from incident_commander.core.record import IncidentRecord
 from incident_commander.incidents.voting.faults import FaultChange
 from incident_commander.web.views.dashboard.cards import build_agent_cards
-from incident_commander.web.views.incident.live_vote import LiveVote
 from incident_commander.web.views.ops import OpsView
 from tests.web.api.operations import MockedOperations
 from tests.web.ui import story
@@ -26,11 +26,12 @@ class ToldOperations(MockedOperations):
         self.reads = self.dashboard_reads = 0
         self.trouble: Exception | None = None
         self.fault_changes: list[FaultChange] = []
-        self.vote = LiveVote()
+        self.voted: IncidentRecord | None = None
         self.listeners: set[Callable[[frozenset[IncidentId]], None]] = set()
         self.health = AsyncMock(return_value=story.HEALTH)
         self.database.subscribe.side_effect = self._subscribe
         self.faults.changes.side_effect = self._changes
+        self.quarantine.list_active.return_value = ()
         self.faults.inject.side_effect = self._inject
 
     @property
@@ -51,8 +52,8 @@ class ToldOperations(MockedOperations):
             raise self.trouble
         return story.view(self.until) if address.page == "incident" else OpsView(tab=address.tab)
 
-    async def live_vote(self) -> LiveVote:
-        return self.vote
+    async def find_voted_incident(self) -> IncidentRecord | None:
+        return self.voted
 
     def commit(self, until: int) -> None:
         """Let the story go on, and tell the listeners as a commit does."""

@@ -6,11 +6,12 @@ from pathlib import Path
 
 import pytest
 
+from incident_commander.core.record import IncidentRecord
 from incident_commander.web.ui import following, services
 from incident_commander.web.ui.live import Broadcaster
 from incident_commander.web.ui.operator import SIGN_IN
 from incident_commander.web.ui.transparency.live_faults_state import LiveFaultsState
-from incident_commander.web.views.incident.live_vote import LiveVote
+from tests.web.ui import story
 from tests.web.ui.doubles import RecordedSockets, ToldOperations
 from tests.web.ui.test_live import until
 from tests.web.ui.test_operator import sign_in
@@ -151,10 +152,11 @@ async def test_whoever_looks_sees_what_others_change_and_how_it_is_voted(
     here[:] = [True] * 1000
     following_it = asyncio.create_task(handler(watching, "look"))
     await until(lambda: len(watching.agents) == 5)
-    operations.vote = LiveVote(incident="inc-1", status="escalated")
+    operations.voted = IncidentRecord(story.incident(), story.events(*story.TOLD))
     await handler(operator, "inject", form())
     await until(lambda: watching.agents[0].fault == "lie")
-    assert watching.vote.incident == "inc-1"
+    assert watching.incident.id == story.ID
+    assert [vote.text for vote in watching.rounds] == ["4 of 5 agents agree, 4 needed"]
     here.clear()
     await asyncio.wait_for(following_it, 120)
     assert operations.listeners == set()

@@ -13,10 +13,10 @@ from incident_commander.web.ui.recordings import Recordings
 from incident_commander.web.ui.transparency.address import YOURS
 from incident_commander.web.ui.transparency.own_run_state import OwnRunState
 from incident_commander.web.ui.transparency.state import TransparencyState
-from incident_commander.web.views.incident.rounds import RoundView
 from incident_commander.web.views.progress import ProgressReport
 from incident_commander.web.views.recording.demo_runs import DemoRuns, RunFailed
 from incident_commander.web.views.recording.folder import RecordingsFolder
+from incident_commander.web.views.vote.model import VoteView
 from tests.web.ui.test_states import entered, handler
 from tests.web.views.recording import recorded
 
@@ -47,7 +47,7 @@ class ToldRuns(DemoRuns):
     async def _tell(self, faults: dict[Voter, VoterFault]) -> AsyncGenerator[ProgressReport | Recording, None]:
         if self.viewer is not None and self.stopped_meanwhile:
             await handler(self.viewer, "cancel")
-        vote = RoundView(round=1, state="voting", text="1 of 5 for one plan, 4 needed: voting", n=5, required=4)
+        vote = VoteView(round=1, state="voting", text="1 of 5 for one plan, 4 needed: voting", required=4)
         yield ProgressReport(stage="deliberate", text="Detection: Restart", share=0.5, vote=vote)
         if self.viewer is not None:
             self.seen.append((self.viewer.step, self.viewer.lines, [each.round for each in self.viewer.rounds]))
@@ -150,7 +150,7 @@ async def test_a_run_is_asked_for_with_its_faults_and_its_vote_is_seen_as_it_goe
     assert (viewer.own.running, viewer.own.ending.status, viewer.own.ending.there) == (False, "resolved", True)
     (round,) = viewer.own.rounds
     assert round.state == "reached"
-    assert round.votes[0].fault == "made to lie"
+    assert round.ballots[0].fault == "made to lie"
     assert viewer.own.ending.faults[0].startswith("Detection, made to lie: votes with full confidence")
 
 
@@ -167,7 +167,7 @@ async def test_the_run_can_be_looked_at_like_any_recording_by_this_viewer_alone(
     page.router = (await entered(TransparencyState, f"/transparency?recording={YOURS}&tab=decisions")).router
     await handler(page, "enter")
     assert (page.name, page.problem, page.place) == (YOURS, "", "recording")
-    assert page.decisions.alternatives
+    assert page.decisions.vote.plans
     assert page.head.faults == ("Detection was made to lie",)
     await handler(page, "verify")
     assert page.proof.done

@@ -52,7 +52,7 @@ async def test_the_first_recording_that_can_be_shown_is_shown_at_its_first_tab(f
     assert (state.name, state.tab, state.problem) == ("whole", "reasoning", "")
     assert state.head.scenario == "database_cascade"
     assert len(state.reasoning.steps) == 11
-    assert state.decisions.alternatives == (), "a tab that was not opened was not sent"
+    assert state.decisions.vote.plans == (), "a tab that was not opened was not sent"
 
 
 async def test_the_open_tab_is_sent_again_in_a_newly_chosen_time_zone(folder: Path) -> None:
@@ -78,7 +78,7 @@ async def test_asking_for_one_of_them_says_why_and_shows_nothing(folder: Path, n
     state = await opened(f"/transparency?recording={name}&tab=decisions")
     assert reason in state.problem
     assert state.head.name == ""
-    assert state.decisions.alternatives == ()
+    assert state.decisions.vote.plans == ()
 
 
 @pytest.mark.parametrize("name", ["no-such", "..", "../../etc/passwd", "x" * 10_000, "%00", "<b>"])
@@ -105,7 +105,7 @@ async def test_the_address_says_which_tab_is_filled(folder: Path, tab: str, fill
     assert state.tab == filled
     held = {
         "reasoning": len(state.reasoning.steps),
-        "decisions": len(state.decisions.alternatives),
+        "decisions": len(state.decisions.vote.plans),
         "confidence": len(state.confidence.agents),
         "communication": len(state.communication.messages),
         "analytics": len(state.analytics.durations),
@@ -166,7 +166,7 @@ async def test_another_recording_shows_nothing_of_the_one_before(folder: Path) -
     state.router = (await opened("/transparency?recording=silent&tab=decisions")).router
     await handler(state, "enter")
     assert (state.name, state.opened, state.proof.done) == ("silent", {}, False)
-    assert state.decisions.alternatives == ()
+    assert state.decisions.vote.plans == ()
 
 
 async def test_a_recording_that_vanished_meanwhile_is_said_to_be_gone(folder: Path) -> None:

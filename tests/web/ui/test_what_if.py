@@ -91,7 +91,7 @@ async def opened(name: str = NAME) -> WhatIfState:
 async def test_the_form_opens_with_what_was_recorded(told: ToldCounterfactuals) -> None:
     state = await opened()
     assert [row.fault for row in state.agents] == ["honest"] * 5
-    assert (state.name, state.required, state.recorded.decision) == (NAME, "4", "Restart accounts")
+    assert (state.name, state.required, state.recorded[-1].plan) == (NAME, "4", "Restart accounts")
     assert len(state.metrics) == len(RECORDING.traces)
     assert not state.view.there
 

@@ -18,7 +18,7 @@ from incident_commander.oncall.incident_text.loading import build_page_story
 from incident_commander.web.api.mcp.answers import build_incident_explanation
 from incident_commander.web.views.card.content import summary_of_record
 from incident_commander.web.views.dashboard.findings import summarise_agent_finding
-from incident_commander.web.views.dashboard.vote import build_vote_view
+from incident_commander.web.views.dashboard.vote import summarise_latest_vote
 from incident_commander.web.views.pages.incident.data import IncidentData
 from incident_commander.web.views.pages.incident.page import build_incident_tab
 from incident_commander.web.views.pages.incident_row import add_story, build_incident_row
@@ -114,10 +114,10 @@ def test_a_majority_that_the_story_does_not_name_is_not_presented_as_the_fix(led
         if record.voted_plan.action is None:
             continue
         why = build_incident_tab(IncidentData("inc-1", record, (), Snapshot(), "working"), "why", RULE).why
-        assert "agree" not in why.picture.vote.title + why.votes[0].quorum.text
+        assert "agree" not in why.picture.vote.title + why.votes[0].text
         assert "not acted on, because" in why.picture.vote.notes[-1]
         assert record.voted_plan.digest in why.runnable
         assert record.voted_plan.digest in why.guesses or why.cause.is_known  # A cause may have been found since.
-        dashboard = build_vote_view([record], RULE)
+        dashboard = summarise_latest_vote([record], RULE)
         assert (dashboard.result, dashboard.is_void) == ("Not acted on, for lack of evidence", True)
-        assert "agree" not in dashboard.outcome
+        assert "agree" not in dashboard.headline

@@ -55,20 +55,20 @@ def test_the_newest_state_of_an_alert_counts() -> None:
 
 
 def test_the_quorum_is_shown_against_its_line_with_every_voters_choice_and_reason() -> None:
-    quorum = story.view().why.votes[0].quorum
-    assert (quorum.state, quorum.leading, quorum.required, quorum.n) == ("reached", 4, 4, 5)
+    quorum = story.view().why.votes[0]
+    assert (quorum.state, quorum.required) == ("reached", 4)
     assert quorum.text == "4 of 5 agents agree, 4 needed"
-    assert [vote.voter for vote in quorum.votes] == list(VOTERS)
-    assert [vote.state for vote in quorum.votes] == ["for"] * 4 + ["abstained"]
-    assert quorum.votes[0].choice == "Raise the connection pool of orders-db (size 80)"
-    assert quorum.votes[4].reason == "cannot tell"
+    assert [vote.voter for vote in quorum.ballots] == list(VOTERS)
+    assert [vote.state for vote in quorum.ballots] == ["for"] * 4 + ["abstained"]
+    assert quorum.ballots[0].choice == "Raise the connection pool of orders-db (size 80)"
+    assert quorum.ballots[4].reason == "cannot tell"
 
 
 def test_a_vote_under_way_shows_who_has_not_voted() -> None:
     told = [*story.TOLD[:9], story.TOLD[9]]
     view = story.all_tabs(story.events(*told))
-    assert view.why.votes[0].quorum.state == "voting"
-    assert [vote.state for vote in view.why.votes[0].quorum.votes] == ["for"] + ["missing"] * 4
+    assert view.why.votes[0].state == "voting"
+    assert [vote.state for vote in view.why.votes[0].ballots] == ["for"] + ["pending"] * 4
 
 
 def test_a_ballot_that_was_not_counted_is_shown_as_such_with_the_reason() -> None:
@@ -83,9 +83,9 @@ def test_a_ballot_that_was_not_counted_is_shown_as_such_with_the_reason() -> Non
     )
     told = [*story.TOLD[:14], ("quorum.failed", "consensus", story.json(failed), 96.0)]
     view = story.all_tabs(story.events(*told))
-    assert (view.why.votes[0].quorum.state, view.why.votes[0].quorum.leading) == ("failed", 3)
-    assert view.why.votes[0].quorum.votes[1].state == "rejected"
-    assert [(row.voter, row.reason) for row in view.why.votes[0].quorum.rejected] == [("diagnosis", "bad signature")]
+    assert (view.why.votes[0].state, view.why.votes[0].headline) == ("failed", "3 of 5 agents agree, 4 needed")
+    assert view.why.votes[0].ballots[1].state == "rejected"
+    assert [(row.voter, row.reason) for row in view.why.votes[0].rejected] == [("diagnosis", "bad signature, 1 vote")]
     assert view.action.state == "none"
 
 

@@ -4,8 +4,9 @@ from collections.abc import Sequence
 
 import reflex as rx
 
-from incident_commander.web.views.incident.decision import ActionView, CheckRow, PlanRow
+from incident_commander.web.views.incident.decision import ActionView, CheckRow
 from incident_commander.web.views.incident.findings import GapRow, PredictionRow
+from incident_commander.web.views.vote.model import PlanRow
 
 from .badges import render_chip, render_provenance
 from .panels import (
@@ -29,8 +30,8 @@ def render_plan(row: PlanRow, *details: rx.Component, control: rx.Component | No
             ],
             rx.el.p(row.rationale),
             rx.el.p(
-                rx.cond(row.addresses != "", rx.el.span("Fixes: ", row.addresses)),
-                rx.cond(row.undo != "", rx.el.span(row.undo)),
+                rx.cond(row.addresses, rx.el.span("Fixes: ", row.addresses)),
+                rx.cond(row.undo, rx.el.span(row.undo)),
                 class_name="row-meta",
             ),
             *details,

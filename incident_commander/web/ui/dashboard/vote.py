@@ -2,30 +2,28 @@
 
 import reflex as rx
 
-from incident_commander.web.views.dashboard.vote import BallotCell
 from incident_commander.web.views.pages.address import INCIDENTS
+from incident_commander.web.views.vote.model import BallotRow
 
-from ..components.icons import render_icon
+from ..components.votes import render_stance, render_stance_sign
 from ..ops.state import LiveState
 from .agents import render_agent_name, render_other_incident
-
-_SIGNS = {"for": "check", "other": "x", "abstained": "minus", "rejected": "ban", "missing": "circle-help"}
 
 
 def render_dashboard_vote() -> rx.Component:
     """Render the fix with the most votes, and one cell for each ballot. A cell is filled when its ballot arrives."""
     shown = LiveState.vote
-    title = rx.cond(shown.state == "none", "Vote", rx.cond(shown.current, "Current vote", "Last vote"))
+    title = rx.cond(shown.state == "none", "Vote", rx.cond(shown.is_current, "Current vote", "Last vote"))
     why = rx.el.a("Why?", href=f"{INCIDENTS}{shown.incident.id}?tab=decision")
     return rx.el.section(
         rx.el.header(
             rx.el.h3(title, id="vote-title"),
             render_other_incident(shown.incident),
-            rx.el.span(shown.outcome, class_name="vote-outcome"),
+            rx.el.span(shown.headline, class_name="vote-outcome"),
             rx.cond(shown.incident.id != "", why),
         ),
         rx.el.p(
-            rx.cond(shown.result != "", rx.el.strong(shown.result, ": ")),
+            rx.cond(shown.result, rx.el.strong(shown.result, ": ")),
             shown.plan,
             title=shown.plan,
             class_name="vote-plan",
@@ -39,18 +37,18 @@ def render_dashboard_vote() -> rx.Component:
     )
 
 
-def _ballot(cell: BallotCell) -> rx.Component:
-    sign = rx.match(cell.state, *((state, render_icon(name)) for state, name in _SIGNS.items()), rx.fragment())
+def _ballot(ballot: BallotRow) -> rx.Component:
+    preference = rx.cond(ballot.choice, f"Prefers: {ballot.choice}", "")
     return rx.el.li(
-        rx.el.span(render_agent_name(cell.voter), class_name="ballot-voter"),
+        rx.el.span(render_agent_name(ballot.voter), class_name="ballot-voter"),
         rx.el.span(
-            sign,
-            cell.text,
-            rx.el.span(cell.detail, class_name="sr-only"),
-            title=cell.detail,
+            render_stance_sign(ballot),
+            render_stance(ballot),
+            rx.el.span(preference, class_name="sr-only"),
+            title=preference,
             class_name="ballot-box",
         ),
-        data_voter=cell.voter,
-        data_state=cell.state,
-        key=cell.voter,
+        data_voter=ballot.voter,
+        data_state=ballot.state,
+        key=ballot.voter,
     )

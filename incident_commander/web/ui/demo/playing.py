@@ -5,11 +5,12 @@ import reflex as rx
 from ..components.charts import render_chart
 from ..components.icons import render_icon
 from ..components.panels import render_muted_text
+from ..components.votes import render_voter_mark
 from .frames import Side
 from .pace import PLAYBACK_SECONDS
 from .player import PlayerState
 from .state import DemoState
-from .steps import AgentVote, ResponseStep, StepUpdate
+from .steps import ResponseStep, StepUpdate
 from .view import RESPONDERS
 
 
@@ -110,15 +111,6 @@ def _update(step: ResponseStep, update: StepUpdate) -> rx.Component:
         rx.el.span(update.time, class_name="demo-time"),
         rx.el.p(update.text, rx.cond(has_reasoning, rx.fragment(" ", reasoning))),
         rx.cond(update.detail != "", render_muted_text(update.detail)),
-        rx.cond(update.votes, rx.el.ul(rx.foreach(update.votes, _vote), class_name="demo-votes")),
+        rx.cond(update.votes, rx.el.ul(rx.foreach(update.votes, render_voter_mark), class_name="demo-votes")),
         data_shown=(update.at <= PlayerState.position) & (update.until > PlayerState.position),
-    )
-
-
-def _vote(vote: AgentVote) -> rx.Component:
-    return rx.el.li(
-        rx.cond(vote.agrees, render_icon("check"), render_icon("x")),
-        rx.el.span(vote.agent),
-        rx.el.span(rx.cond(vote.agrees, " agrees", " does not agree"), class_name="sr-only"),
-        data_agrees=vote.agrees,
     )

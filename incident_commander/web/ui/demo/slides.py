@@ -9,6 +9,8 @@ from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.missing_data import describe_missing_data
 from incident_commander.demo.replay.recording import Recording
 from incident_commander.web.views.charts import HEIGHT, WIDTH
+from incident_commander.web.views.vote.model import STANCE_WORDS
+from incident_commander.web.views.vote.rounds import build_vote
 
 from .assumptions import (
     INCIDENTS,
@@ -173,20 +175,17 @@ def _cause(record: IncidentRecord | None) -> Slide | None:
 def _votes(record: IncidentRecord | None) -> Slide | None:
     if record is None or not record.ballots:
         return None
-    ballots, plan = [signed.ballot for signed in record.ballots], record.chosen
-    agreeing = sum(plan is not None and each.judgement.choice == plan.digest for each in ballots)
+    vote = build_vote(record)
     return {
         "kind": "votes",
-        "title": f"{agreeing} of {len(ballots)} agents agree: {text.describe_plan(plan)}"
-        if plan
-        else "Too few agents agree",
+        "title": f"{vote.headline}: {vote.plan}" if vote.state == "reached" else vote.text,
         "rows": [
             [
-                text.format_as_label(each.voter),
-                text.describe_plan(record.plan(each.judgement.choice)) if each.judgement.choice else "abstains",
-                text.describe_vote_reason(each.judgement),
+                text.format_as_label(ballot.voter),
+                ballot.choice if ballot.state in ("for", "other") else STANCE_WORDS[ballot.state],
+                ballot.reason,
             ]
-            for each in ballots
+            for ballot in vote.ballots
         ],
         "basis": f"{_SIMULATED} The real agents cast these votes.",
     }

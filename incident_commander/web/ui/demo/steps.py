@@ -8,12 +8,13 @@ from typing import Literal
 
 from incident_commander.core.base import Value
 from incident_commander.core.event import Event
-from incident_commander.core.fixes.ballot import VOTERS, Tally
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
 from incident_commander.core.times import measure_seconds_between
 from incident_commander.demo.replay.recording import Recording
 from incident_commander.incidents.event_text import EventText, Tone, describe_ledger_event
+from incident_commander.web.views.vote.model import BallotRow
+from incident_commander.web.views.vote.rounds import build_vote
 
 from . import narration
 
@@ -29,13 +30,6 @@ _PURPOSES: dict[StepName, str] = {
 _SKIPPED = "This step did not take place."
 
 
-class AgentVote(Value):
-    """Whether an agent voted for the plan that got the most votes."""
-
-    agent: str
-    agrees: bool
-
-
 class StepUpdate(Value):
     """What a step shows from `at` until `until`. Both are simulated seconds since the start."""
 
@@ -45,7 +39,7 @@ class StepUpdate(Value):
     text: str
     detail: str = ""
     tone: Tone = "plain"
-    votes: tuple[AgentVote, ...] = ()
+    votes: tuple[BallotRow, ...] = ()
 
 
 class ResponseStep(Value):
@@ -70,7 +64,7 @@ class _Entry:
     step: StepName
     moment: datetime
     words: EventText
-    votes: tuple[AgentVote, ...] = ()
+    votes: tuple[BallotRow, ...] = ()
 
 
 def build_demo_steps(recording: Recording) -> tuple[ResponseStep, ...]:
@@ -125,12 +119,10 @@ def _entries(recording: Recording) -> Iterator[_Entry]:
 
 
 def _vote(event: Event, record: IncidentRecord) -> _Entry:
-    tally, words = Tally.model_validate(event.payload), describe_ledger_event(event, record.all_plans)
-    leading = max(tally.votes.values(), key=len, default=())
-    votes = tuple(AgentVote(agent=text.format_as_label(voter), agrees=voter in leading) for voter in VOTERS)
-    if tally.certificate is not None:
-        words = EventText(f"{len(leading)} of {len(votes)} agents agree: {words.detail}", tone="good")
-    return _Entry("Vote", event.occurred_at, words, votes)
+    vote = build_vote(record, number=int(str(event.payload["round"])))
+    agreed = EventText(f"{vote.headline}: {vote.plan}", tone="good")
+    words = agreed if vote.state == "reached" else describe_ledger_event(event)
+    return _Entry("Vote", event.occurred_at, words, vote.summarise().ballots)
 
 
 def _decisions(record: IncidentRecord) -> Iterator[_Entry]:

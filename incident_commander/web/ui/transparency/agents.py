@@ -9,11 +9,10 @@ from incident_commander.core.base import Value
 from incident_commander.core.fixes.ballot import VOTERS, Voter
 from incident_commander.core.fixes.voter_faults import VoterFault
 from incident_commander.core.texts.wording import format_as_label
-from incident_commander.fixes.consensus.faults import DESCRIPTIONS, FAULT_KINDS
+from incident_commander.fixes.consensus.faults import FAULT_KINDS
 from incident_commander.fixes.consensus.rule import load_quorum_rule
-from incident_commander.web.views.incident.rounds import describe_fault_tolerance
+from incident_commander.web.views.vote.faults import FAULT_EFFECTS, HONEST, describe_fault_tolerance
 
-HONEST, ABSENT = "honest", "absent"
 CHOICES: tuple[str, ...] = (HONEST, *FAULT_KINDS)
 """The options for an agent."""
 
@@ -35,16 +34,13 @@ def build_agent_fault_rows(chosen: Mapping[Voter, str]) -> list[AgentFaultRow]:
     """Return the five agents with the options chosen for them."""
     return [
         AgentFaultRow(
-            voter=voter, label=format_as_label(voter), fault=chosen.get(voter, HONEST), does=_does(chosen.get(voter))
+            voter=voter,
+            label=format_as_label(voter),
+            fault=chosen.get(voter, HONEST),
+            does=FAULT_EFFECTS[chosen.get(voter, HONEST)],
         )
         for voter in VOTERS
     ]
-
-
-def _does(chosen: str | None) -> str:
-    if chosen == ABSENT:
-        return "does not vote, but still counts as one of the five"
-    return next((DESCRIPTIONS[kind] for kind in FAULT_KINDS if kind == chosen), "votes on its own evidence")
 
 
 def render_agent_fault_fields(

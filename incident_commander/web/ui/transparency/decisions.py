@@ -3,9 +3,9 @@
 import reflex as rx
 from reflex.event import EventSpec
 
-from incident_commander.web.views.recording.decisions import AlternativeRow, BallotRow, ScoreCell
 from incident_commander.web.views.recording.proof import ProofStep
 from incident_commander.web.views.recording.tampering import Tampering
+from incident_commander.web.views.vote.model import BallotRow, PlanRow, ScoreCell
 
 from ..components import decision
 from ..components.icons import render_icon
@@ -21,11 +21,12 @@ from ..components.panels import (
     render_rows,
 )
 from ..components.timeline import render_timeline_event
-from ..components.votes import render_vote, render_vote_round
+from ..components.votes import render_ballot, render_vote
 from ..operator import OperatorState
 from .evidence import ask_for, render_claim_evidence, render_claim_producer
 from .state import TransparencyState
 
+_NO_VOTE = "There was no vote."
 _TAMPERINGS: tuple[tuple[Tampering, str], ...] = (
     ("ballot", "Change a vote"),
     ("plan", "Change the plan"),
@@ -38,11 +39,10 @@ def render_decisions_tab() -> rx.Component:
 
 
 def _alternatives() -> rx.Component:
-    shown = TransparencyState.decisions
     return render_panel(
         "Candidate plans",
         render_rows(
-            shown.alternatives,
+            TransparencyState.decisions.vote.plans,
             _alternative,
             render_empty_state("No plan was proposed."),
             ordered=True,
@@ -52,7 +52,7 @@ def _alternatives() -> rx.Component:
     )
 
 
-def _alternative(row: AlternativeRow) -> rx.Component:
+def _alternative(row: PlanRow) -> rx.Component:
     return decision.render_plan(
         row,
         rx.el.h3("Each agent's score, from 0 to 1"),
@@ -81,35 +81,33 @@ def _score(cell: ScoreCell) -> rx.Component:
 def _ballots() -> rx.Component:
     shown = TransparencyState.decisions
     method = render_expandable("How the votes are counted", render_claim_producer(shown.producer))
-    return render_vote_round(shown.quorum, rx.foreach(shown.ballots, _ballot), method, none="There was no vote.")
+    missing = render_empty_state(rx.cond(shown.vote.reason, shown.vote.reason, _NO_VOTE))
+    counted = rx.fragment(render_vote(shown.vote, _ballot), method)
+    return render_panel("Votes", rx.cond(shown.vote.state == "none", missing, counted), name="ballots")
 
 
-def _ballot(row: BallotRow) -> rx.Component:
-    evidence = rx.cond(
-        row.claim != "", rx.el.div(rx.el.h3("Evidence: ", row.evidence), render_claim_evidence(row.claim))
-    )
-    return render_vote(row.vote, evidence, on_click=ask_for(row.claim))
+def _ballot(ballot: BallotRow) -> rx.Component:
+    claim = "ballot." + ballot.voter
+    evidence = rx.el.div(rx.el.h4("Evidence: ", ballot.evidence), render_claim_evidence(claim))
+    return render_ballot(ballot, rx.cond(ballot.evidence, evidence), on_click=ask_for(claim))
 
 
 def _certificate() -> rx.Component:
-    shown, proof = TransparencyState.decisions.certificate, TransparencyState.proof
+    shown, proof = TransparencyState.decisions.vote, TransparencyState.proof
     return render_panel(
         "Certificate",
         render_muted_text("The agents can run a plan only with a certificate: its signed votes."),
         rx.cond(
-            shown.there,
+            shown.certificate,
             render_expandable(
                 "Show the certificate",
                 rx.el.dl(
-                    render_fact("Plan", shown.plan),
-                    render_fact("SHA-256", rx.el.code(shown.plan_digest)),
-                    render_fact("Rule", shown.rule),
-                    render_fact("Votes", shown.ballots),
-                    render_fact("Issued", shown.issued),
+                    rx.foreach(shown.certificate, lambda fact: render_fact(fact[0], fact[1])),
+                    render_fact("SHA-256", rx.el.code(shown.certified_digest)),
                     class_name="facts stacked",
                 ),
             ),
-            render_empty_state("There is no certificate. ", shown.reason),
+            render_empty_state("There is no certificate. ", rx.cond(shown.reason, shown.reason, _NO_VOTE)),
         ),
         rx.el.div(
             render_event_button(
@@ -152,7 +150,11 @@ def _certificate() -> rx.Component:
         rx.el.div(
             rx.el.p("To see the checks fail, alter a copy:"),
             *(
-                render_event_button(words, disabled=~shown.there if what != "event" else False, on_click=_tamper(what))
+                render_event_button(
+                    words,
+                    disabled=~rx.Var.create(shown.certificate).bool() if what != "event" else False,
+                    on_click=_tamper(what),
+                )
                 for what, words in _TAMPERINGS
             ),
             class_name="tamper",

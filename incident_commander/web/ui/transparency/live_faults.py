@@ -4,6 +4,7 @@ import reflex as rx
 
 from incident_commander.core.fixes.ballot import VOTERS
 from incident_commander.core.texts.wording import format_as_label
+from incident_commander.web.views.vote.faults import HONEST
 
 from ..components.badges import render_chip, render_provenance
 from ..components.operator import (
@@ -15,9 +16,9 @@ from ..components.operator import (
     render_submit_button,
 )
 from ..components.panels import render_columns, render_empty_state, render_muted_text, render_panel, render_rows
-from .agents import CHOICES, HONEST, AgentFaultRow
+from ..components.votes import render_vote_rounds
+from .agents import CHOICES, AgentFaultRow
 from .live_faults_state import CONTROL, FaultChangeRow, LiveFaultsState
-from .rounds import render_vote_rounds
 
 
 def render_live_faults() -> rx.Component:
@@ -54,9 +55,9 @@ def _standing() -> rx.Component:
         ),
         rx.el.ul(rx.foreach(LiveFaultsState.agents, _agent), class_name="trial-agents standing"),
         rx.cond(
-            LiveFaultsState.vote.quarantined,
+            LiveFaultsState.quarantined,
             rx.fragment(
-                rx.el.ul(rx.foreach(LiveFaultsState.vote.quarantined, rx.el.li), class_name="quarantined"),
+                rx.el.ul(rx.foreach(LiveFaultsState.quarantined, rx.el.li), class_name="quarantined"),
                 render_muted_text(
                     "An admin can release it under ", rx.el.a("Settings", href="/ops/settings?tab=agents"), "."
                 ),
@@ -78,22 +79,22 @@ def _agent(row: AgentFaultRow) -> rx.Component:
 
 
 def _vote() -> rx.Component:
-    vote = LiveFaultsState.vote
+    incident, status = LiveFaultsState.incident, LiveFaultsState.status
     return render_panel(
         "Latest vote on a real incident",
         rx.cond(
-            vote.incident != "",
+            LiveFaultsState.rounds,
             rx.fragment(
                 rx.el.p(
-                    rx.el.a(vote.title, href=f"/ops/incidents/{vote.incident}"),
-                    render_chip(vote.status_text, vote.status, "status"),
-                    rx.el.span(vote.began, class_name="muted"),
+                    rx.el.a(incident.title, href=f"/ops/incidents/{incident.id}"),
+                    render_chip(status.replace("_", " ").capitalize(), status, "status"),
+                    rx.el.span(LiveFaultsState.began, class_name="muted"),
                     class_name="row-line",
                     id="live-incident",
-                    data_incident=vote.incident,
-                    data_status=vote.status,
+                    data_incident=incident.id,
+                    data_status=status,
                 ),
-                render_vote_rounds(vote.rounds),
+                render_vote_rounds(LiveFaultsState.rounds),
             ),
             render_empty_state(
                 "The agents have not voted on a real incident yet. ",

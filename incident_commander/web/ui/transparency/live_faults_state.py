@@ -2,20 +2,24 @@
 
 import asyncio
 import logging
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, Sequence
 
 import reflex as rx
 
 from incident_commander.core.access import validate_reason
 from incident_commander.core.base import Value
+from incident_commander.core.fixes.ballot import Quarantined
 from incident_commander.core.fixes.voter_faults import FaultInjection
+from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.reader_zone import format_local_date_time
 from incident_commander.fixes.consensus.rule import load_quorum_rule
 from incident_commander.incidents.voting.faults import FaultChange, find_active_voter_faults
-from incident_commander.web.views.incident.live_vote import LiveVote
-from incident_commander.web.views.incident.rounds import FAULT_WORDS
+from incident_commander.web.views.dashboard.cards import IncidentLink
 from incident_commander.web.views.operations import Operations
+from incident_commander.web.views.vote.faults import FAULT_WORDS, describe_quarantine
+from incident_commander.web.views.vote.model import VoteView
+from incident_commander.web.views.vote.rounds import list_live_votes
 
 from ..following import TELL_SECONDS, Presence
 from ..operator import OperatorState, run_control
@@ -52,7 +56,8 @@ class LiveFaultsState(OperatorState):
         off: Why the live agents are not available. It is empty if they are available.
         faulty: The number of agents that have a fault.
         beyond: Whether more agents have a fault than the quorum rule tolerates.
-        vote: The vote on the newest real incident.
+        quarantined: The agents whose ballots are ignored, each with the reason and the end of the quarantine.
+        incident, status, began, rounds: The newest real incident that reached a vote, and that vote.
     """
 
     off: str = ""
@@ -61,7 +66,11 @@ class LiveFaultsState(OperatorState):
     bears: str = ""
     beyond: bool = False
     changes: list[FaultChangeRow] = []
-    vote: LiveVote = LiveVote()
+    quarantined: list[str] = []
+    incident: IncidentLink = IncidentLink()
+    status: str = ""
+    began: str = ""
+    rounds: list[VoteView] = []
     _turn: int = 0
 
     @rx.event(background=True)
@@ -85,10 +94,10 @@ class LiveFaultsState(OperatorState):
                 )
 
         try:
-            async for changes, vote in stream_while_wanted(_looks(get_running_services().operations), wanted):
+            async for seen in stream_while_wanted(_looks(get_running_services().operations), wanted):
                 async with self:
                     if self._turn == turn:
-                        self._show(changes, vote)
+                        self._show(*seen)
         except Exception as error:  # show any error of the database here; the other views keep working
             log.exception("the live agents' faults could not be read")
             async with self:
@@ -112,9 +121,19 @@ class LiveFaultsState(OperatorState):
         url = self.router.url
         return url.path.rstrip("/") == PATH and url.query_parameters.get("fail", "") == "live"
 
-    def _show(self, changes: tuple[FaultChange, ...], vote: LiveVote) -> None:
+    def _show(
+        self, changes: Sequence[FaultChange], quarantines: Sequence[Quarantined], voted: IncidentRecord | None
+    ) -> None:
         faults = find_active_voter_faults(changes)
-        self.off, self.vote = "", vote
+        self.off = ""
+        self.quarantined = [
+            describe_quarantine(held.voter, held.reason, ends_with_incident=held.until == "incident")
+            for held in quarantines
+        ]
+        self.rounds = list(list_live_votes(voted, changes)) if voted else []
+        if voted:
+            self.incident = IncidentLink(id=voted.incident.id, title=voted.incident.title)
+            self.status, self.began = voted.incident.status, format_local_date_time(voted.incident.began_at)
         self.agents, self.faulty, self.bears = (
             build_agent_fault_rows(faults),
             len(faults),
@@ -132,14 +151,20 @@ class LiveFaultsState(OperatorState):
         ]
 
 
-async def _looks(operations: Operations) -> AsyncGenerator[tuple[tuple[FaultChange, ...], LiveVote], None]:
-    """Yield the faults and the newest vote immediately and after each commit, at most once every TELL_SECONDS."""
+async def _looks(
+    operations: Operations,
+) -> AsyncGenerator[tuple[Sequence[FaultChange], Sequence[Quarantined], IncidentRecord | None], None]:
+    """Yield the faults, the quarantines and the newest vote now and after each commit, at most every TELL_SECONDS."""
     changed = asyncio.Event()
     unsubscribe = operations.database.subscribe(lambda _: changed.set())
     try:
         while True:
             changed.clear()
-            yield await operations.faults.changes(), await operations.live_vote()
+            yield (
+                await operations.faults.changes(),
+                await operations.quarantine.list_active(),
+                await operations.find_voted_incident(),
+            )
             await asyncio.sleep(TELL_SECONDS)
             await changed.wait()
     finally:

@@ -15,10 +15,10 @@ from ..components.panels import (
     render_rows,
 )
 from ..components.seed import render_seed_field
+from ..components.votes import render_vote_rounds
 from .address import PATH, TABS, YOURS, format_tab_label
 from .agents import CHOICES, render_agent_fault_fields
 from .own_run_state import OwnRunState
-from .rounds import render_vote_rounds
 
 
 def render_own_run() -> rx.Component:

@@ -13,11 +13,11 @@ from incident_commander.core.texts import wording as text
 from incident_commander.demo.replay.recording import Recording
 from incident_commander.demo.replay.run_report import RunReport
 from incident_commander.demo.simulator import load_scenarios
-from incident_commander.fixes.consensus.faults import DESCRIPTIONS
 from incident_commander.fixes.consensus.rule import load_quorum_rule
 from incident_commander.web.views.incident.decision import build_action_view
-from incident_commander.web.views.incident.rounds import FAULT_WORDS, RoundView, build_round_views
-from incident_commander.web.views.recording.rule import find_quorum_rule
+from incident_commander.web.views.vote.faults import FAULT_EFFECTS, FAULT_WORDS, HONEST
+from incident_commander.web.views.vote.model import VoteView
+from incident_commander.web.views.vote.rounds import list_votes
 
 from ..components.seed import SeedState, pick_random_seed
 from ..demo.state import ScenarioCard
@@ -28,7 +28,6 @@ from ..services import get_recording_services
 from ..viewers import stream_while_wanted
 from .address import PATH
 from .agents import (
-    HONEST,
     AgentFaultRow,
     NoSuchFault,
     build_agent_fault_rows,
@@ -86,7 +85,7 @@ class OwnRunState(SeedState, rx.State):
     step: str = ""
     share: float = 0
     lines: list[str] = []
-    rounds: list[RoundView] = []
+    rounds: list[VoteView] = []
     ending: OwnRunEnding = OwnRunEnding()
     _faults: dict[Voter, VoterFault] = {}
     _kept: OwnRecording | None = None
@@ -184,10 +183,7 @@ class OwnRunState(SeedState, rx.State):
                 self.problem = problem or "The run was stopped because the page was closed. Run it again."
                 return None
             self._kept, self.ending = OwnRecording(recording), ending_of(recording)
-            record = recording.record
-            self.rounds = (
-                list(build_round_views(record, find_quorum_rule(record), recording.run.faults)) if record else []
-            )
+            self.rounds = list(list_votes(recording.record, recording.run.faults))
         return rx.scroll_to("own-vote")
 
     def _asked(self, form: Mapping[str, object]) -> tuple[str, int]:
@@ -227,14 +223,14 @@ async def get_own_recording(state: rx.State) -> Recording | None:
 def ending_of(recording: Recording) -> OwnRunEnding:
     """Return the result of a run."""
     report, record = recording.report, recording.record
-    last = build_round_views(record, find_quorum_rule(record), recording.run.faults)[-1:] if record else ()
+    last = list_votes(record, recording.run.faults)[-1:]
     action = build_action_view(record) if record else None
     return OwnRunEnding(
         there=True,
         scenario=format_scenario_label(recording.run.scenario),
         seed=recording.run.seed,
         faults=tuple(
-            f"{text.format_as_label(voter)}, {FAULT_WORDS[fault]}: {DESCRIPTIONS[fault]}"
+            f"{text.format_as_label(voter)}, {FAULT_WORDS[fault]}: {FAULT_EFFECTS[fault]}"
             for voter, fault in recording.run.faults.items()
         ),
         status=report.status,

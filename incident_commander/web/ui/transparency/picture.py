@@ -2,7 +2,6 @@
 
 import reflex as rx
 
-from incident_commander.web.views.incident.decision import VoteRow
 from incident_commander.web.views.recording.picture.parts import CauseNode, EvidenceNode, PictureLine, PictureNode
 from incident_commander.web.views.recording.picture.view import PictureView
 
@@ -10,6 +9,7 @@ from ..components.badges import render_chip
 from ..components.charts import render_sparkline
 from ..components.icons import render_icon
 from ..components.panels import render_empty_state, render_rows
+from ..components.votes import render_voter_mark
 from .address import PATH
 from .state import TransparencyState
 
@@ -73,7 +73,11 @@ def render_diagram(shown: PictureView, tabs_href: str) -> rx.Component:
             render_rows(shown.causes, lambda node: _cause(node, tabs_href), ordered=True, class_name="nodes"),
         ),
         rx.cond(shown.model.id != "", _model(shown.model, tabs_href)),
-        _step("vote", "Vote", _node(shown.vote, tabs_href, render_rows(shown.voters, _voter, class_name="voters"))),
+        _step(
+            "vote",
+            "Vote",
+            _node(shown.vote, tabs_href, render_rows(shown.voters, render_voter_mark, class_name="voters")),
+        ),
         _step("fix", "Fix and result", _node(shown.fix, tabs_href), _node(shown.result, tabs_href)),
         class_name="diagram",
     )
@@ -146,16 +150,6 @@ def _cause(node: CauseNode, tabs_href: str) -> rx.Component:
             _notes(node),
             rx.cond(node.probability_text != "", probability),
         )
-    )
-
-
-def _voter(row: VoteRow) -> rx.Component:
-    agrees = row.state == "for"
-    return rx.el.li(
-        rx.cond(agrees, render_icon("circle-check"), render_icon("circle-minus")),
-        rx.el.span(row.label),
-        rx.cond(agrees, rx.el.span(" agrees", class_name="sr-only"), rx.el.small(row.state_text)),
-        data_state=row.state,
     )
 
 

@@ -23,7 +23,7 @@ from incident_commander.web.views.recording.contributions import (
     build_contributions_view,
     fill_unused_steps,
 )
-from incident_commander.web.views.recording.decisions import DecisionsView, build_decisions_view
+from incident_commander.web.views.recording.decisions import DecisionsTab, build_decisions_tab
 from incident_commander.web.views.recording.evidence import (
     MAX_CLAIM_ID_LENGTH,
     EvidenceView,
@@ -101,7 +101,7 @@ class TransparencyState(rx.State):
     picture: PictureView = PictureView()
     contributions: ContributionsView = ContributionsView()
     reasoning: ReasoningView = ReasoningView()
-    decisions: DecisionsView = DecisionsView()
+    decisions: DecisionsTab = DecisionsTab()
     confidence: ConfidenceView = ConfidenceView()
     held: HeldView = HeldView()
     reliability: ChartView = ChartView()
@@ -229,7 +229,7 @@ class TransparencyState(rx.State):
                 self.contributions = await self._build_contributions(name, recording)
                 self.reasoning = await _compute_view(build_reasoning_view, recording)
             case "decisions":
-                self.decisions = await _compute_view(build_decisions_view, recording)
+                self.decisions = await _compute_view(build_decisions_tab, recording)
             case "confidence":
                 self.confidence = await _compute_view(build_confidence_view, recording)
                 self.held = await asyncio.to_thread(load_calibration_view)
@@ -270,7 +270,7 @@ class TransparencyState(rx.State):
         """Clear all data of the previously displayed recording."""
         self.name, self.problem, self._digest, self._sent = name, "", "", []
         self.label, self.head, self.opened, self.proof = "", HeadView(), {}, ProofView()
-        self.reasoning, self.decisions, self.confidence = ReasoningView(), DecisionsView(), ConfidenceView()
+        self.reasoning, self.decisions, self.confidence = ReasoningView(), DecisionsTab(), ConfidenceView()
         self.communication, self.postmortem, self.postmortem_after = CommunicationView(), "", ""
         self.picture, self.contributions = PictureView(), ContributionsView()
         self.figure = PostmortemFigure()

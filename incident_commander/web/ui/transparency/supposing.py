@@ -14,13 +14,13 @@ from incident_commander.demo.replay.vote_again import SIGNALS
 from incident_commander.demo.replay.what_if import WhatIf
 from incident_commander.fixes.consensus.faults import FAULT_KINDS
 from incident_commander.fixes.consensus.rule import load_quorum_rule
-from incident_commander.web.views.recording.what_if import LEFT_OUT
+from incident_commander.web.views.vote.faults import ABSENT, FAULT_WORDS, HONEST
 
-from .agents import ABSENT, HONEST, parse_voter_fault
+from .agents import parse_voter_fault
 
 CHOICES: tuple[tuple[str, str], ...] = (
     (HONEST, format_as_label(HONEST)),
-    (ABSENT, format_as_label(LEFT_OUT)),
+    (ABSENT, format_as_label(FAULT_WORDS[ABSENT])),
     *((kind, format_as_label(kind)) for kind in FAULT_KINDS),
 )
 """The options for an agent, with their labels."""

@@ -19,17 +19,23 @@ from ..components.panels import (
     render_rows,
     render_table,
 )
+from ..components.votes import render_vote_rounds
 from .agents import render_agent_fault_fields
-from .rounds import render_vote_rounds
+from .state import TransparencyState
 from .supposing import CHOICES, SIGNAL_WORDS
 from .what_if_state import WhatIfState
 
 
 def render_what_if_tab() -> rx.Component:
     """Render the form, its result, and the search for changes that would alter the decision."""
+    missing = rx.cond(
+        TransparencyState.head.incident == "",
+        "There was no alert in this run, so there is no vote to replay.",
+        "This incident ended before a vote.",
+    )
     return rx.cond(
-        WhatIfState.recorded.missing != "",
-        rx.el.div(rx.el.p(WhatIfState.recorded.missing), class_name="panel"),
+        (WhatIfState.name != "") & ~rx.Var.create(WhatIfState.recorded).bool(),
+        rx.el.div(rx.el.p(missing), class_name="panel"),
         render_columns([_form(), _search()], [_outcome(), _render_recorded_vote()]),
     )
 
@@ -164,10 +170,12 @@ def _fact(row: WhatIfFactRow) -> rx.Component:
 
 
 def _render_recorded_vote() -> rx.Component:
+    last = WhatIfState.recorded[-1]
+    decision = rx.match(last.state, ("reached", last.plan), ("failed", "No decision; a person is notified"), "")
     return render_panel(
         "The vote as recorded",
-        rx.el.p(rx.el.strong(WhatIfState.recorded.decision)),
-        render_expandable("Votes", render_vote_rounds(WhatIfState.recorded.rounds)),
+        rx.el.p(rx.el.strong(decision)),
+        render_expandable("Votes", render_vote_rounds(WhatIfState.recorded)),
         name="recorded-vote",
         aside=render_provenance("recorded", "ledger"),
     )

@@ -17,13 +17,13 @@ from incident_commander.demo.replay.vote_again import NotReplayable
 from incident_commander.demo.replay.what_if import Replay
 from incident_commander.fixes.consensus.rule import load_quorum_rule
 from incident_commander.web.views.recording.what_if import (
-    AsRecorded,
     TriedRow,
     WhatIfView,
-    build_recorded_vote,
     build_tried_variant_row,
     build_what_if_view,
 )
+from incident_commander.web.views.vote.model import VoteView
+from incident_commander.web.views.vote.rounds import list_votes
 
 from ..following import Presence
 from ..services import NotRunning, get_recording_services
@@ -54,7 +54,7 @@ class WhatIfState(rx.State):
     """
 
     name: str = ""
-    recorded: AsRecorded = AsRecorded()
+    recorded: list[VoteView] = []
     agents: list[AgentFaultRow] = []
     metrics: list[MetricRow] = []
     required: str = ""
@@ -81,7 +81,7 @@ class WhatIfState(rx.State):
             return
         self._turn += 1
         self.name, self._digest, self._chosen = shown.name, recording.digest, dict(recording.run.faults)
-        self.recorded = await asyncio.to_thread(build_recorded_vote, recording)
+        self.recorded = list(await asyncio.to_thread(list_votes, recording.record, recording.run.faults))
         self.metrics, self.view = build_what_if_metric_rows(recording), WhatIfView()
         self.flipping, self.holding, self.searched = [], [], ""
         self.busy = self.problem = ""

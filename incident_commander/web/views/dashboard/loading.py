@@ -25,7 +25,7 @@ from .health import HealthSummary, build_health_summary
 from .key_figures import build_key_figures
 from .situation import DashboardSituation, add_urgent_risks
 from .tiles import AiWork, build_ai_tiles
-from .vote import build_vote_view
+from .vote import summarise_latest_vote
 
 REFRESH_SECONDS = 14.0
 """The interval between full reloads. It is slightly shorter than the interval at which pages refresh."""
@@ -170,13 +170,13 @@ class Dashboard:
             and (not record.incident.traits.simulated or (urgent is None and record.events[0].sequence > reset))
         ]
         shown = select_followed_incidents(records, urgent or "")
-        vote = build_vote_view(shown, operations.rule, self._find_story)
+        vote = summarise_latest_vote(shown, operations.rule, self._find_story)
         held, faulty = [row.voter for row in quarantined], [row.voter for row in faults]
         cards = build_agent_cards(shown, held, faulty, self._find_story)
         return OpsView(
             cards=cards,
             followed=find_followed_incident(cards),
-            vote=build_vote_view(records, operations.rule, self._find_story) if vote.state == "none" else vote,
+            vote=summarise_latest_vote(records, operations.rule, self._find_story) if vote.state == "none" else vote,
             faults=faults,
             quarantined=quarantined,
         )

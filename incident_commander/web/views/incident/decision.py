@@ -1,90 +1,23 @@
-"""Shows the decision and the response for an incident: votes, plans, action, checks and updates."""
+"""Shows what followed the decision on an incident: the action, its checks and the updates."""
 
-from collections import Counter
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Sequence
 from typing import Literal
 
-from incident_commander.core.base import Digest, Value
+from incident_commander.core.base import Value
 from incident_commander.core.event import Event, Update
 from incident_commander.core.fixes.attempts import list_received_steps
-from incident_commander.core.fixes.ballot import VOTERS, QuorumRule, SignedBallot, Tally, Voter
-from incident_commander.core.fixes.plan import Action, Check, CheckOutcome, Plan, Receipt
+from incident_commander.core.fixes.ballot import Tally
+from incident_commander.core.fixes.plan import Check, CheckOutcome, Receipt
 from incident_commander.core.incident import Incident
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.proposal_texts import FIX_NOT_ALLOWED
 from incident_commander.core.texts.reader_zone import convert_to_reader_zone, format_local_date_time, format_local_time
 from incident_commander.core.texts.stored_reasons import update_stored_wording
-from incident_commander.fixes.actions.kind import get_named_kind
-from incident_commander.fixes.agents.plan_reason import describe_plan_reason
 from incident_commander.fixes.consensus.certificate import list_certificate_supporters
-from incident_commander.incidents.collecting.observe import NO_TELEMETRY, lacked_telemetry
 from incident_commander.incidents.event_text.words import ENDED_WORDS
-from incident_commander.incidents.fixing.authorisation import explain_unfixable_defect
 
 from ..local_times import Verbatim, localise_text_times
 from .timeline import list_verbatim_texts
-
-VOTE_STATES = ("for", "other", "abstained", "rejected", "missing")
-"""The states that a vote can have, in display order from left to right."""
-
-
-class VoteRow(Value):
-    """One voter's vote in the round.
-
-    Attributes:
-        heard: The models whose answers changed the voter's choice, and what the voter would have chosen without them.
-            It is empty if no model changed the choice.
-    """
-
-    voter: str
-    label: str
-    state: Literal["for", "other", "abstained", "rejected", "missing"]
-    state_text: str
-    choice: str
-    reason: str
-    heard: str = ""
-
-
-class RejectionRow(Value):
-    """A ballot that was not counted, with the voter who sent it."""
-
-    voter: str
-    reason: str
-    detail: str
-
-
-class QuorumView(Value):
-    """The votes of a round, compared with the number needed.
-
-    Attributes:
-        leading: The number of votes for the leading plan.
-        slots: The states of the votes in display order. Votes for the leading plan come first.
-    """
-
-    state: Literal["none", "voting", "reached", "failed"] = "none"
-    text: str = ""
-    round: int = 0
-    n: int = 0
-    required: int = 0
-    leading: int = 0
-    leading_plan: str = ""
-    reason: str = ""
-    slots: tuple[str, ...] = ()
-    votes: tuple[VoteRow, ...] = ()
-    rejected: tuple[RejectionRow, ...] = ()
-
-
-class PlanRow(Value):
-    digest: str
-    text: str
-    addresses: str
-    undo: str
-    rationale: str
-    votes: int
-    votes_text: str
-    chosen: bool
-    acts: bool
 
 
 class ActionView(Value):
@@ -131,143 +64,6 @@ class UpdateRow(Value):
     body: Verbatim
     delivered: str
     failed: bool
-
-
-def build_quorum_view(record: IncidentRecord, rule: QuorumRule) -> QuorumView:
-    """Return the votes of the newest round, compared with the number needed."""
-    tally, ballots = record.tally, record.ballots
-    if tally is None and not ballots:
-        if record.status_reason.startswith(FIX_NOT_ALLOWED):
-            return QuorumView(reason=record.status_reason)
-        return QuorumView(
-            reason=NO_TELEMETRY if lacked_telemetry(record) else explain_unfixable_defect(record.newest_investigation)
-        )
-    current = max([signed.ballot.round for signed in ballots] + ([tally.round] if tally else []))
-    if tally is not None and tally.round != current:
-        tally = None
-    cast = {signed.ballot.voter: signed for signed in ballots if signed.ballot.round == current}
-    return build_vote_count_view(current, cast, tally, record.plan, rule)
-
-
-def build_vote_count_view(
-    round: int,
-    cast: Mapping[Voter, SignedBallot],
-    tally: Tally | None,
-    plan_of: Callable[[Digest], Plan | None],
-    rule: QuorumRule,
-) -> QuorumView:
-    """Return the votes of a round, compared with the number needed.
-
-    Args:
-        cast: The ballots that voters cast in their own name. For a voter who cast several ballots, pass any one of
-            them.
-        tally: The result of the round; None while voting continues.
-        plan_of: Returns the candidate plan with a given digest.
-    """
-    rejected = tally.rejected if tally else ()
-    if tally is not None:
-        votes = {digest: len(voters) for digest, voters in tally.votes.items()}
-        uncounted = {rejection.sender for rejection in rejected} & set(tally.missing)
-    else:
-        votes = Counter(choice for signed in cast.values() if (choice := signed.ballot.judgement.choice) is not None)
-        uncounted = set()
-    leading_plan = max(votes, key=lambda digest: votes[digest], default=None)
-    leading = votes[leading_plan] if leading_plan else 0
-    state: Literal["voting", "reached", "failed"] = (
-        "voting" if tally is None else "reached" if tally.certificate else "failed"
-    )
-    rows = tuple(_vote(plan_of, voter, cast.get(voter), leading_plan, uncounted) for voter in VOTERS)
-    said = {"reached": "", "failed": ": no decision", "voting": ": still voting"}[state]
-    return QuorumView(
-        state=state,
-        text=f"{leading} of {rule.n} agents agree, {rule.required} needed{said}",
-        round=round,
-        n=rule.n,
-        required=rule.required,
-        leading=leading,
-        leading_plan=text.describe_plan(plan_of(leading_plan)) if leading_plan else "",
-        reason=update_stored_wording(tally.reason) if tally else "",
-        slots=tuple(sorted((row.state for row in rows), key=VOTE_STATES.index)),
-        votes=rows,
-        rejected=tuple(
-            RejectionRow(
-                voter=rejection.sender, reason=text.format_identifier(rejection.reason), detail=rejection.detail
-            )
-            for rejection in rejected
-        ),
-    )
-
-
-def _vote(
-    plan_of: Callable[[Digest], Plan | None],
-    voter: str,
-    signed: SignedBallot | None,
-    leading_plan: Digest | None,
-    uncounted: Collection[str],
-) -> VoteRow:
-    judgement = signed.ballot.judgement if signed else None
-    state: Literal["for", "other", "abstained", "rejected", "missing"]
-    if voter in uncounted:
-        state, state_text = "rejected", "Not counted"
-    elif judgement is None:
-        state, state_text = "missing", "Did not vote"
-    elif judgement.choice is None:
-        state, state_text = "abstained", "Abstained"
-    elif judgement.choice == leading_plan:
-        state, state_text = "for", "For the leading option"
-    else:
-        state, state_text = "other", "For another option"
-    choice = judgement.choice if judgement else None
-    return VoteRow(
-        voter=voter,
-        label=text.format_as_label(voter),
-        state=state,
-        state_text=state_text,
-        choice=text.describe_plan(plan_of(choice)) if choice else "",
-        reason=text.describe_vote_reason(judgement) if judgement else "",
-        heard=text.describe_model_influence(judgement, lambda digest: text.describe_plan(plan_of(digest)))
-        if judgement
-        else "",
-    )
-
-
-def build_plan_rows(record: IncidentRecord) -> tuple[PlanRow, ...]:
-    """Return the candidate plans, starting with the plan that has the most votes."""
-    choices = Counter(signed.ballot.judgement.choice for signed in record.ballots)
-    chosen = record.chosen
-    rows = [
-        _plan(
-            plan,
-            record.undo_of(plan),
-            choices[plan.digest],
-            plan == chosen,
-            describe_plan_reason(plan, record.diagnosis),
-        )
-        for plan in record.plans
-    ]
-    return tuple(sorted(rows, key=lambda row: -row.votes))
-
-
-def _plan(plan: Plan, way_back: Action | None, votes: int, chosen: bool, why: str) -> PlanRow:
-    if plan.action is None:
-        undo = ""
-    elif way_back is not None:
-        undo = f"Undo: {text.describe_action(way_back)}"
-    else:
-        undo = "Nothing to undo" if plan.reversible and plan.undo is None else "Cannot be undone"
-    return PlanRow(
-        digest=plan.digest,
-        text=text.describe_plan(plan),
-        addresses=text.format_identifier(plan.addresses) if plan.addresses and plan.addresses != "unknown" else "",
-        undo=undo,
-        rationale=f"{why} {get_named_kind(plan.action.name).describe_disruption(plan.action.target)}".strip()
-        if plan.action
-        else why,
-        votes=votes,
-        votes_text=f"{votes} vote{'' if votes == 1 else 's'}",
-        chosen=chosen,
-        acts=plan.action is not None,
-    )
 
 
 def build_action_view(record: IncidentRecord) -> ActionView:

@@ -11,26 +11,14 @@ from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.reader_zone import convert_to_reader_zone, format_local_time, format_zone_name
 from incident_commander.incidents.event_text import describe_ledger_event
 
-from ..incident.decision import build_plan_rows, build_quorum_view, check_rows
+from ..incident.decision import check_rows
 from ..incident.findings import build_prediction_rows
+from ..vote.model import STANCE_WORDS, Stance
+from ..vote.plans import build_plan_rows
+from ..vote.rounds import build_vote
 from .cause_names import format_cause_heading
-from .rule import find_quorum_rule
 
-ClaimState = Literal[
-    "",
-    "leading",
-    "met",
-    "unmet",
-    "pending",
-    "hit",
-    "miss",
-    "unscored",
-    "for",
-    "other",
-    "abstained",
-    "rejected",
-    "missing",
-]
+ClaimState = Literal["", "leading", "met", "unmet", "hit", "miss", "unscored", Stance]
 
 
 class ClaimRow(Value):
@@ -166,16 +154,14 @@ def _plans(record: IncidentRecord) -> Iterator[ClaimRow]:
 
 
 def _ballots(record: IncidentRecord) -> Iterator[ClaimRow]:
-    cast = {str(signed.ballot.voter): signed.ballot.judgement for signed in record.ballots}
-    for row in build_quorum_view(record, find_quorum_rule(record)).votes:
-        judgement = cast.get(row.voter)
+    for ballot in build_vote(record).ballots:
         yield ClaimRow(
-            id=f"ballot.{row.voter}",
-            text=f"{row.label}: {row.choice or row.state_text.lower()}",
-            detail=row.reason,
-            state=row.state,
-            state_text=row.state_text,
-            opens=text.format_count(len(judgement.evidence), "observation") if judgement else "",
+            id=f"ballot.{ballot.voter}",
+            text=f"{text.format_as_label(ballot.voter)}: {ballot.choice or STANCE_WORDS[ballot.state].lower()}",
+            detail=ballot.reason,
+            state=ballot.state,
+            state_text=STANCE_WORDS[ballot.state],
+            opens=ballot.evidence,
         )
 
 

@@ -30,15 +30,14 @@ from incident_commander.demo.replay.run_report import RunReport
 from incident_commander.demo.simulator import Assumptions, DemoCompany, load_assumptions
 from incident_commander.demo.simulator.scenarios import Scenario, get_scenario
 from incident_commander.fixes.agents.case import Case
-from incident_commander.fixes.consensus.rule import load_quorum_rule
 from incident_commander.incidents.collecting.observe import LOOKBACK
 from incident_commander.incidents.stage_context import load_record
 from incident_commander.incidents.stages import Stages
 from incident_commander.incidents.summaries.making import summarise_case, trim_summary_for_recording
 
-from ..incident.rounds import build_round_views
 from ..operations import Operations
 from ..progress import VOTING, ProgressReport, Step, build_step_start_progress, convert_event_to_progress
+from ..vote.rounds import build_vote
 from .producers import list_consulted_services
 
 PATIENCE_SECONDS = 240.0
@@ -205,8 +204,8 @@ class _Following:
     def _told(self, event: Event, record: IncidentRecord) -> ProgressReport | None:
         if event.kind not in VOTING:
             return convert_event_to_progress(event, self._step)
-        views = build_round_views(record, load_quorum_rule(), self._faults)
-        return convert_event_to_progress(event, self._step, record.plans, views[-1] if views else None)
+        vote = build_vote(record, faults=self._faults)
+        return convert_event_to_progress(event, self._step, record.plans, None if vote.state == "none" else vote)
 
     async def _keep_scraped(self, run_id: RunId, incident: Incident, until: datetime) -> None:
         """Read and store the run's metrics, and the case that was diagnosed.

@@ -11,7 +11,7 @@ from incident_commander.core.texts.reader_zone import format_local_date_time
 from incident_commander.demo.replay.recording import Recording
 
 from ..incident.insights import list_answering_services
-from ..incident.rounds import FAULT_WORDS
+from ..vote.faults import FAULT_WORDS
 from .producers import ProducerRow, build_producer_rows
 
 

@@ -1,22 +1,20 @@
 """Compares a recorded vote with a replay under changed conditions, and lists what would have changed the decision."""
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Mapping
 
 from incident_commander.core.base import Value
 from incident_commander.core.fixes.ballot import VOTERS, QuorumRule, Voter
-from incident_commander.core.fixes.voter_faults import VoterFault
 from incident_commander.core.texts import wording as text
 from incident_commander.demo.replay.counterfactuals import WhatIfQuestion
 from incident_commander.demo.replay.recording import Recording
 from incident_commander.demo.replay.what_if import BallotState, Ending, Replay, Replayed, ReplayedBallot, ReplayedRound
-from incident_commander.fixes.consensus.faults import DESCRIPTIONS
 from incident_commander.fixes.consensus.quarantine import load_rules
 from incident_commander.fixes.consensus.rule import load_quorum_rule as installed_rule
 from incident_commander.incidents.event_text.words import ROUND_WORDS
 
-from ..incident.decision import VOTE_STATES, VoteRow
-from ..incident.rounds import FAULT_WORDS, CastRow, RefusedRow, RoundView, build_round_views, explain_vote_result
-from .rule import find_quorum_rule
+from ..vote.faults import ABSENT, describe_quarantine
+from ..vote.model import BallotRow, RejectionRow, Stance, VoteState, VoteView
+from ..vote.rounds import count_ballots
 
 ENDING_WORDS: Mapping[Ending, str] = {
     "acts": "The agents agree, and the action may run",
@@ -25,13 +23,8 @@ ENDING_WORDS: Mapping[Ending, str] = {
     "no_quorum": "The agents do not agree, so a person is notified",
     "conflict": "Two plans have enough votes, so neither runs",
 }
-LEFT_OUT = "left out"
-_LEFT_OUT_DOES = "does not vote, but still counts as one of the five"
-_STATES: Mapping[BallotState, tuple[str, str]] = {
-    "abstained": ("abstained", "Abstained"),
-    "silent": ("missing", "No vote"),
-    "rejected": ("rejected", "Not counted"),
-}
+_VOTE_STATES: Mapping[Ending, VoteState] = {"no_quorum": "failed", "conflict": "conflict"}
+_STANCES: Mapping[BallotState, Stance] = {"abstained": "abstained", "silent": "missing", "rejected": "rejected"}
 
 
 class WhatIfFactRow(Value):
@@ -65,7 +58,7 @@ class WhatIfView(Value):
     differs: str = ""
     threshold: str = ""
     facts: tuple[WhatIfFactRow, ...] = ()
-    rounds: tuple[RoundView, ...] = ()
+    rounds: tuple[VoteView, ...] = ()
 
 
 class TriedRow(Value):
@@ -77,37 +70,18 @@ class TriedRow(Value):
     flips: bool
 
 
-class AsRecorded(Value):
-    """The vote as it was recorded; if there is no vote, `missing` gives the reason."""
-
-    decision: str = ""
-    missing: str = ""
-    rounds: tuple[RoundView, ...] = ()
-
-
-def build_recorded_vote(recording: Recording) -> AsRecorded:
-    """Return the recorded vote."""
-    record = recording.record
-    if record is None:
-        return AsRecorded(missing="There was no alert in this run, so there is no vote to replay.")
-    rounds = build_round_views(record, find_quorum_rule(record), recording.run.faults)
-    if not rounds:
-        return AsRecorded(missing="This incident ended before a vote.")
-    decision = text.describe_plan(record.chosen) if record.chosen else "No decision; a person is notified"
-    return AsRecorded(decision=decision if record.tally else "", rounds=rounds)
-
-
 def build_what_if_view(recording: Recording, question: WhatIfQuestion, replay: Replay) -> WhatIfView:
     """Return the result of replaying a recorded vote under the conditions in `question`."""
     (found,) = replay.supposed
-    faults = {voter: fault for voter, fault in recording.run.faults.items() if voter not in question.honest}
-    faults |= question.suppose.faults
-    absent = question.suppose.absent
+    faults: dict[Voter, str] = {
+        **{voter: fault for voter, fault in recording.run.faults.items() if voter not in question.honest},
+        **question.suppose.faults,
+        **dict.fromkeys(question.suppose.absent, ABSENT),
+    }
     rule = supposed_rule(found.required)
-    failing = len(faults.keys() | set(absent))
     rounds = tuple(
-        _round(each, rule, faults, absent, failing, found.ending if each is found.rounds[-1] else "no_quorum")
-        for each in found.rounds
+        _convert_round(held, rule, faults, found.ending if held is found.rounds[-1] else "no_quorum")
+        for held in found.rounds
     )
     return WhatIfView(
         there=True,
@@ -185,82 +159,33 @@ def _describe_required_votes(found: Replayed) -> str:
     return f"{found.required} of {len(VOTERS)} votes"
 
 
-def _round(
-    held: ReplayedRound,
-    rule: QuorumRule,
-    faults: Mapping[Voter, VoterFault],
-    absent: Collection[Voter],
-    failing: int,
-    ending: Ending,
-) -> RoundView:
+def _convert_round(held: ReplayedRound, rule: QuorumRule, faults: Mapping[Voter, str], ending: Ending) -> VoteView:
+    """Return the view of a repeated round, which is in no ledger."""
     leading = max(held.votes, key=lambda plan: len(held.votes[plan]), default="")
-    votes = tuple(_vote(each, leading) for each in held.ballots)
-    count = len(held.votes.get(leading, ()))
-    certified = ending in ("acts", "kept_back", "tells_a_person")
-    said = "" if certified else ": two plans at once" if ending == "conflict" else ": no decision"
-    return RoundView(
-        round=held.round,
-        why="" if held.round == 1 else ROUND_WORDS["disagreement"],
-        state="reached" if certified else "failed",
-        text=f"{count} of {rule.n} agents agree, {rule.required} needed{said}",
-        plan=leading,
-        reason=held.outcome,
-        n=rule.n,
-        required=rule.required,
-        slots=tuple(sorted((vote.state for vote in votes), key=VOTE_STATES.index)),
-        votes=tuple(_cast(vote, faults, absent) for vote in votes),
-        refused=tuple(row for each in held.ballots for row in _build_refused_rows(each)),
-        quarantined=tuple(_describe_quarantines(held.ballots)),
-        meaning="" if ending == "conflict" else explain_vote_result(certified, rule, failing),
-    )
-
-
-def _vote(ballot: ReplayedBallot, leading: str) -> VoteRow:
-    if ballot.state == "counted":
-        state, said = ("for", "For the leading option") if ballot.plan == leading else ("other", "For another option")
-    else:
-        state, said = _STATES[ballot.state]
-    return VoteRow.model_validate(
+    ballots = (_convert_ballot(ballot, leading) for ballot in held.ballots)
+    state = _VOTE_STATES.get(ending, "reached")
+    vote = count_ballots(ballots, state, rule, faults, is_for_no_fix=ending == "tells_a_person")
+    quarantining = load_rules().until
+    return vote.updated(
         {
-            "voter": ballot.voter,
-            "label": text.format_as_label(ballot.voter),
-            "state": state,
-            "state_text": said,
-            "choice": ballot.plan or "",
-            "reason": ballot.reason,
-            "heard": ballot.heard,
+            "round": held.round,
+            "why": ROUND_WORDS["first" if held.round == 1 else "disagreement"],
+            "rejected": tuple(
+                RejectionRow(voter=ballot.voter, reason=text.format_identifier(reason))
+                for ballot in held.ballots
+                for reason in ballot.rejected
+            ),
+            "quarantined": tuple(
+                describe_quarantine(ballot.voter, ballot.rejected[0], ends_with_incident=True)
+                for ballot in held.ballots
+                if ballot.rejected and ballot.rejected[0] in quarantining
+            ),
         }
     )
 
 
-def _cast(vote: VoteRow, faults: Mapping[Voter, VoterFault], absent: Collection[Voter]) -> CastRow:
-    if vote.voter in absent:
-        return CastRow(vote=vote, fault=LEFT_OUT, does=_LEFT_OUT_DOES)
-    fault = next((fault for voter, fault in faults.items() if voter == vote.voter), None)
-    if fault is None:
-        return CastRow(vote=vote)
-    return CastRow(vote=vote, fault=FAULT_WORDS[fault], does=DESCRIPTIONS[fault])
-
-
-def _build_refused_rows(ballot: ReplayedBallot) -> Sequence[RefusedRow]:
-    return [
-        RefusedRow(
-            voter=ballot.voter,
-            label=text.format_as_label(ballot.voter),
-            reason=text.format_identifier(reason),
-            ballots="",
-            details=(),
-        )
-        for reason in ballot.rejected
-    ]
-
-
-def _describe_quarantines(ballots: Sequence[ReplayedBallot]) -> Sequence[str]:
-    until = load_rules().until
-    return [
-        f"{text.format_as_label(ballot.voter)} is quarantined for the rest of this incident: "
-        f"{text.format_identifier(reason)}"
-        for ballot in ballots
-        for reason in ballot.rejected[:1]
-        if reason in until
-    ]
+def _convert_ballot(ballot: ReplayedBallot, leading: str) -> BallotRow:
+    state = _STANCES.get(ballot.state, "for" if ballot.plan == leading else "other")
+    return BallotRow(
+        voter=ballot.voter, state=state, choice=ballot.plan or "", reason=ballot.reason, heard=ballot.heard
+    )

@@ -12,8 +12,9 @@ from incident_commander.core.story.fix_purpose import is_fix_for_cause
 from incident_commander.core.story.fix_run import find_newest_run, find_plan
 from incident_commander.core.story.model import IN_PROGRESS
 
-from ..incident.decision import ActionView, CheckRow, build_action_view, build_plan_rows, check_rows
+from ..incident.decision import ActionView, CheckRow, build_action_view, check_rows
 from ..ops import OpsView
+from ..vote.plans import build_plan_rows
 
 
 def build_fix_details(record: IncidentRecord, story: Story, runnable: tuple[str, ...]) -> OpsView:

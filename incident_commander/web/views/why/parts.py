@@ -3,8 +3,8 @@
 from incident_commander.core.base import Value
 from incident_commander.core.story import StoryCause, StoryFix
 
-from ..incident.live_vote import FixVote
 from ..recording.picture.view import PictureView
+from ..vote.model import VoteView
 
 
 class WhyView(Value):
@@ -24,7 +24,7 @@ class WhyView(Value):
     evidence_note: str = ""
     model_note: str = ""
     vote_note: str = ""
-    votes: tuple[FixVote, ...] = ()
+    votes: tuple[VoteView, ...] = ()
     without_vote: str = ""
     runnable: tuple[str, ...] = ()
     guesses: tuple[str, ...] = ()

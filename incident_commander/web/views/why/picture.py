@@ -6,13 +6,11 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.core.story import FixState, Story, StoryFix
 from incident_commander.core.texts import wording as text
 
-from ..incident.live_vote import FixVote
 from ..recording.picture.parts import PictureNode, Tone
-from ..recording.picture.response import build_alert_node
+from ..recording.picture.response import MAX_NOTE_CHARACTERS, build_alert_node, build_vote_node
 from ..recording.picture.view import PictureView, list_step_lines
+from ..vote.model import VoteView
 
-MAX_NOTE_CHARACTERS = 140
-"""As much of a reason as fits into a node. The part to which the node links has all of it."""
 _RESULT_TONES: dict[FixState, Tone] = {
     "fixed": "good", "blocked": "warn", "approve": "warn", "unproven": "warn",
     "undoing": "bad", "undone": "bad", "failed": "bad",
@@ -20,33 +18,21 @@ _RESULT_TONES: dict[FixState, Tone] = {
 
 
 def build_incident_picture(
-    record: IncidentRecord, story: Story, causes: PictureView, votes: Sequence[FixVote]
+    record: IncidentRecord, story: Story, causes: PictureView, votes: Sequence[VoteView]
 ) -> PictureView:
     """Add the alert, the vote, the fix and its result to a picture that has only the evidence and the causes."""
-    vote = next((vote for vote in votes if vote.is_about_story), None)
+    missing = "The agents did not choose this fix" if story.fix.description else "There was no vote"
+    vote = next((vote for vote in votes if not vote.is_superseded), VoteView(headline=missing))
     view = causes.updated(
         {
             "alert": build_alert_node(record).updated({"tab": "evidence", "anchor": "alerts"}),
-            "vote": _build_vote_node(vote, story.fix),
-            "voters": vote.quorum.votes if vote else (),
+            "vote": build_vote_node(vote, story.fix.description).updated({"tab": "decision", "anchor": "why-decision"}),
+            "voters": vote.summarise().ballots,
             "fix": _build_fix_node(story.fix),
             "result": _build_result_node(story.fix),
         }
     )
     return view.updated({"lines": (*list_step_lines(view), *causes.lines)})
-
-
-def _build_vote_node(vote: FixVote | None, fix: StoryFix) -> PictureNode:
-    node = PictureNode(id="vote", tab="decision", anchor="why-decision")
-    if vote is None:
-        return node.updated({"title": "The agents did not choose this fix" if fix.description else "No vote was held"})
-    if vote.kind == "opinions":
-        node = node.updated({"label": "Opinions, not a vote"})
-    if vote.quorum.leading_plan not in ("", fix.description):
-        node = node.updated({"notes": (text.format_as_one_line(vote.quorum.leading_plan, MAX_NOTE_CHARACTERS),)})
-    if vote.is_guess:
-        node = node.updated({"notes": (*node.notes, vote.note)})
-    return node.updated({"title": vote.headline, "tone": "good" if vote.is_effective else ""})
 
 
 def _build_fix_node(fix: StoryFix) -> PictureNode:

@@ -7,14 +7,14 @@ from incident_commander.core.story import build_story
 from incident_commander.core.story.cause import select_cause_events
 from incident_commander.core.texts import wording as text
 
-from ..incident.decision import build_quorum_view
-from ..incident.live_vote import list_fix_votes
 from ..incident.stages import build_stage_rows
 from ..model.steps import is_tool_call
 from ..model.trace import build_model_trace_rows, explain_missing_model_trace
 from ..ops import OpsView
 from ..pages.address import RECORDING
 from ..pages.incident.data import IncidentData
+from ..vote.rounds import build_vote
+from ..vote.story import list_fix_votes
 from .cause_nodes import build_cause_picture
 from .evidence import build_evidence_part, summarise_evidence_part
 from .fix import build_fix_details, list_runnable_fixes, select_guesses
@@ -41,7 +41,7 @@ def build_why_view(data: IncidentData, rule: QuorumRule) -> OpsView:
         model_note=_summarise_model_part(record),
         vote_note=picture.vote.title,
         votes=votes,
-        without_vote="" if votes else build_quorum_view(record, rule).reason or "The agents have not voted on a fix.",
+        without_vote="" if votes else build_vote(record).reason or "The agents have not voted on a fix.",
         runnable=runnable,
         guesses=select_guesses(record, story, runnable),
     )

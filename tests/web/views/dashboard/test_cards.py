@@ -6,7 +6,7 @@ from incident_commander.core.fixes.ballot import Judgement
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts.wording import NO_ACTION_HELPS, describe_plan, describe_vote_reason
 from incident_commander.web.views.dashboard.cards import build_agent_cards
-from incident_commander.web.views.dashboard.vote import build_vote_view
+from incident_commander.web.views.dashboard.vote import summarise_latest_vote
 from tests.web.ui import story
 
 ANOMALY = Anomaly(
@@ -54,7 +54,7 @@ def moments():
 
 def test_before_any_incident_six_agents_are_idle_and_have_no_confidence():
     assert [(card.state, card.confidence, card.incident.id) for card in build_agent_cards([])] == [("idle", "", "")] * 6
-    assert build_vote_view([], story.RULE).outcome == "A fix needs 4 of 5 votes"
+    assert summarise_latest_vote([], story.RULE).headline == "A fix needs 4 of 5 votes"
 
 
 def test_the_agents_work_one_after_another_and_wait_for_their_turn():
@@ -110,11 +110,11 @@ def test_an_incident_without_telemetry_changes_only_the_card_of_the_agent_that_w
 
 
 def test_the_vote_fills_ballot_by_ballot():
-    votes = [vote for moment in moments() if (vote := build_vote_view([moment], story.RULE)).state != "none"]
+    votes = [vote for moment in moments() if (vote := summarise_latest_vote([moment], story.RULE)).state != "none"]
     assert [sum(cell.state != "pending" for cell in vote.ballots) for vote in votes[:7]] == [0, 1, 2, 3, 4, 5, 5]
-    assert [cell.text for cell in votes[-1].ballots] == ["Agrees"] * 4 + ["Abstained"]
+    assert [cell.state for cell in votes[-1].ballots] == ["for"] * 4 + ["abstained"]
     assert "%" not in votes[-1].model_dump_json()
-    assert (votes[0].current, votes[-1].current, votes[-1].outcome) == (True, False, "4 of 5 agree")
+    assert (votes[0].is_current, votes[-1].is_current, votes[-1].headline) == (True, False, "4 of 5 agents agree")
 
 
 def test_a_vote_against_all_fixes_says_how_the_best_fix_was_rated():
@@ -125,5 +125,5 @@ def test_a_vote_against_all_fixes_says_how_the_best_fix_was_rated():
 
 
 def test_a_new_round_does_not_show_the_ballots_of_the_last():
-    vote = build_vote_view([record([*RESPONSE, stage("deliberate", round=2)[0]])], story.RULE)
+    vote = summarise_latest_vote([record([*RESPONSE, stage("deliberate", round=2)[0]])], story.RULE)
     assert (vote.state, {cell.state for cell in vote.ballots}) == ("voting", {"pending"})

@@ -7,7 +7,7 @@ from incident_commander.core.story import IN_PROGRESS, build_story
 from incident_commander.core.telemetry import Gap
 from incident_commander.core.texts.wording import format_quantity
 from incident_commander.web.views.dashboard.cards import build_agent_cards
-from incident_commander.web.views.dashboard.vote import build_vote_view
+from incident_commander.web.views.dashboard.vote import summarise_latest_vote
 from incident_commander.web.views.pages.incident_row import add_story, build_incident_row
 from tests.core.story.ledgers import MODEL_TITLE, NOTHING, RELEASE, RESTART, ROLLBACK, Ledger, ledgers
 from tests.web.ui import story
@@ -58,7 +58,7 @@ def test_a_majority_is_green_only_while_its_fix_goes_ahead():
         for kind, actor, payload, _ in RESPONSE:
             if kind == "ballot.cast":
                 ledger.write(kind, payload, actor)
-        vote = build_vote_view([ledger.record], story.RULE)
+        vote = summarise_latest_vote([ledger.record], story.RULE)
         return vote.state, vote.result, vote.is_void
 
     def voted(decision="needs_approval"):

@@ -122,7 +122,9 @@ def test_the_picture_always_tells_the_story(ledger):
             assert picture.inconclusive.title == story.cause.headline
         assert picture.result.title == story.fix.label
         assert not (story.fix.state in IN_PROGRESS and why.runnable)
-        assert not (story.fix.state == "blocked" and any(vote.is_effective for vote in why.votes))
+        assert not (
+            story.fix.state == "blocked" and any(vote.state == "reached" and not vote.is_void for vote in why.votes)
+        )
 
 
 def test_the_timeline_has_the_change_and_the_turning_points_and_folds_the_machinery():

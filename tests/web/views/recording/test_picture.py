@@ -79,7 +79,7 @@ def test_an_inconclusive_run_without_a_quorum_has_no_root_cause_and_no_fix():
     assert view.inconclusive.title == "No cause was found"
     assert {(each.label, each.tone) for each in view.causes} == {("", "")}
     assert [line.source for line in view.lines if line.target == "vote"] == ["inconclusive"]
-    assert (view.vote.title, view.vote.notes[0]) == ("3 of 5 agents agree", "No decision: 4 were needed.")
+    assert (view.vote.title, view.vote.notes[0]) == ("3 of 5 agents agree, 4 needed", "No decision.")
     assert (view.fix.title, view.result.title) == ("No action ran", "Handed to a person")
 
 

@@ -16,7 +16,7 @@ from incident_commander.diagnosis.learning.calibration import compute_wilson_int
 from incident_commander.web.views.recording.analytics import build_analytics_view
 from incident_commander.web.views.recording.communication import build_communication_view
 from incident_commander.web.views.recording.confidence import build_confidence_view
-from incident_commander.web.views.recording.decisions import build_decisions_view
+from incident_commander.web.views.recording.decisions import build_decisions_tab
 from incident_commander.web.views.recording.reasoning import build_reasoning_view
 from incident_commander.web.views.recording.services import build_ai_services_view
 from incident_commander.web.views.recording.summary import build_recording_header
@@ -80,8 +80,12 @@ def test_the_steps_stand_in_order_with_both_clocks_apart() -> None:
 
 
 def test_each_plan_has_every_voters_score_and_why_it_was_chosen_or_not() -> None:
-    chosen, other = build_decisions_view(RECORDING).alternatives
-    assert (chosen.chosen, chosen.votes, [cell.choice for cell in chosen.scores]) == (True, 4, [True] * 4 + [False])
+    chosen, other = build_decisions_tab(RECORDING).vote.plans
+    assert (chosen.chosen, chosen.votes_text, [cell.choice for cell in chosen.scores]) == (
+        True,
+        "4 votes",
+        [True] * 4 + [False],
+    )
     assert chosen.why[:2] == ("4 of 5 agents voted for it, and 4 are needed.", "Detection: as detection sees it")
     assert chosen.why[-1].startswith("Policy allows the fix. ")
     assert [cell.text for cell in other.scores] == ["0.85", "0.10", "0.10", "0.10", "0.10"]
@@ -97,21 +101,24 @@ def test_each_plan_has_every_voters_score_and_why_it_was_chosen_or_not() -> None
 
 
 def test_without_a_quorum_nothing_is_chosen_and_the_reason_stands() -> None:
-    view = build_decisions_view(NO_QUORUM)
-    assert not any(row.chosen for row in view.alternatives)
-    assert not view.certificate.there
-    assert view.certificate.reason == "No plan got more than 3 of 5 votes, and 4 are required."
-    assert view.alternatives[0].why[0] == "3 of 5 agents voted for it, and 4 are needed."
+    view = build_decisions_tab(NO_QUORUM)
+    assert not any(row.chosen for row in view.vote.plans)
+    assert not view.vote.certificate
+    assert view.vote.reason == "No plan got more than 3 of 5 votes, and 4 are required."
+    assert view.vote.plans[0].why[0] == "3 of 5 agents voted for it, and 4 are needed."
 
 
 def test_the_certificate_and_what_came_of_it_are_told_in_order() -> None:
-    view = build_decisions_view(RECORDING)
-    assert view.certificate.plan_digest == story.RAISE_POOL.digest
-    assert view.certificate.rule == "4 of 5 agents must choose the same plan. The vote tolerates 1 faulty agent."
+    view = build_decisions_tab(RECORDING)
+    assert view.vote.certified_digest == story.RAISE_POOL.digest
+    assert (
+        dict(view.vote.certificate)["Rule"]
+        == "4 of 5 agents must choose the same plan. The vote tolerates 1 faulty agent."
+    )
     kinds = [row.kind for row in view.course]
     assert kinds.index("checks.registered") < kinds.index("action.received") < kinds.index("check.judged")
     assert (view.action.state, view.checks[0].state) == ("applied", "met")
-    assert [row.claim for row in view.ballots] == [f"ballot.{voter}" for voter in VOTERS]
+    assert [row.voter for row in view.vote.ballots if row.evidence] == list(VOTERS)
 
 
 def test_confidence_stands_beside_what_it_really_was() -> None:
@@ -202,7 +209,7 @@ def test_the_impact_is_costed_at_the_prices_of_the_run() -> None:
 
 
 def test_a_run_without_an_alert_has_nothing_to_show_but_the_answer_and_what_customers_felt() -> None:
-    assert build_decisions_view(SILENT).alternatives == ()
+    assert build_decisions_tab(SILENT).vote.plans == ()
     assert build_communication_view(SILENT).messages == ()
     assert build_confidence_view(SILENT).truth.cause == "Exhausted connection pool in orders-db"
     assert build_analytics_view(SILENT).impact.curves
@@ -213,7 +220,7 @@ def test_a_run_without_an_alert_has_nothing_to_show_but_the_answer_and_what_cust
 def test_every_tab_of_every_shipped_recording_can_be_shown(file: Path) -> None:
     shipped = quiet.kept(file.name)
     assert build_reasoning_view(shipped).steps
-    assert build_decisions_view(shipped).alternatives
+    assert build_decisions_tab(shipped).vote.plans
     assert build_confidence_view(shipped).agents
     assert build_communication_view(shipped).postmortem
     assert build_analytics_view(shipped).durations

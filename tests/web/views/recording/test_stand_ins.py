@@ -12,7 +12,7 @@ from incident_commander.web.views.pages.incident.data import IncidentData
 from incident_commander.web.views.recording.analytics import build_analytics_view
 from incident_commander.web.views.recording.communication import build_communication_view
 from incident_commander.web.views.recording.confidence import build_confidence_view
-from incident_commander.web.views.recording.decisions import build_decisions_view
+from incident_commander.web.views.recording.decisions import build_decisions_tab
 from incident_commander.web.views.recording.picture.view import build_picture_view
 from incident_commander.web.views.recording.reasoning import build_reasoning_view
 from incident_commander.web.views.recording.services import build_ai_services_view
@@ -55,7 +55,7 @@ def test_no_view_of_a_shipped_recording_has_a_stand_ins_words_or_identifiers(nam
         build_analytics_view,
         build_communication_view,
         build_confidence_view,
-        build_decisions_view,
+        build_decisions_tab,
         build_reasoning_view,
         build_ai_services_view,
     )

@@ -7,12 +7,12 @@ from incident_commander.demo.replay.what_if import WhatIf
 from incident_commander.fixes.consensus.rule import load_quorum_rule
 from incident_commander.web.views.recording.what_if import (
     WhatIfView,
-    build_recorded_vote,
     build_tried_variant_row,
     build_what_if_view,
     supposed_rule,
     threshold_text,
 )
+from incident_commander.web.views.vote.rounds import list_votes
 from tests.web.ui import recorded
 from tests.web.ui.recorded import kept
 
@@ -41,7 +41,7 @@ def test_each_round_shows_who_was_left_out_and_who_fails() -> None:
     view = seen(WhatIf(absent=("detection",), faults={"prediction": "lie"}))
     assert [each.state for each in view.rounds] == ["failed", "failed"]
     for each in view.rounds:
-        assert {row.vote.voter: row.fault for row in each.votes if row.fault} == {
+        assert {row.voter: row.fault for row in each.ballots if row.fault} == {
             "detection": "left out", "prediction": "made to lie"
         }  # fmt: skip
         assert each.text == "3 of 5 agents agree, 4 needed: no decision"
@@ -50,9 +50,9 @@ def test_each_round_shows_who_was_left_out_and_who_fails() -> None:
 
 def test_an_equivocating_voter_is_shown_with_what_was_not_counted_and_its_quarantine() -> None:
     (round_,) = seen(WhatIf(faults={"detection": "equivocate"})).rounds
-    assert [(row.voter, row.reason) for row in round_.refused] == [("detection", "equivocation")]
+    assert [(row.voter, row.reason) for row in round_.rejected] == [("detection", "equivocation")]
     assert round_.quarantined == ("Detection is quarantined for the rest of this incident: equivocation",)
-    assert (round_.state, round_.slots[-1]) == ("reached", "rejected")
+    assert (round_.state, round_.ballots[0].state) == ("reached", "rejected")
 
 
 def test_two_quorums_at_once_are_a_conflict_and_nothing_untrue_is_said_of_it() -> None:
@@ -89,7 +89,12 @@ def test_a_row_of_a_search_says_what_is_decided_then() -> None:
     assert (row.title, row.decision, row.flips) == ("without resolution", "Restart accounts", False)
 
 
-def test_the_recorded_vote_is_shown_as_recorded_and_a_missing_one_is_said_to_be_missing() -> None:
-    shown = build_recorded_vote(RECORDING)
-    assert (shown.decision, shown.missing, len(shown.rounds)) == ("Restart accounts", "", 1)
-    assert build_recorded_vote(recorded.recording(alarm=False)).missing.startswith("There was no alert in this run")
+def test_the_recorded_vote_is_shown_as_recorded_and_a_run_without_an_alert_has_none() -> None:
+    (shown,) = list_votes(RECORDING.record, {})
+    assert (shown.state, shown.plan) == ("reached", "Restart accounts")
+    assert list_votes(recorded.recording(alarm=False).record, {}) == ()
+
+
+def test_a_vote_that_is_repeated_without_a_change_reads_as_it_was_recorded() -> None:
+    (repeated,), (shown,) = seen(WhatIf()).rounds, list_votes(RECORDING.record, {})
+    assert (repeated.summarise(), repeated.text, repeated.why) == (shown.summarise(), shown.text, shown.why)

@@ -12,10 +12,9 @@ from incident_commander.web.ui.components.panels import (
     render_panel,
     render_rows,
 )
-from incident_commander.web.ui.components.votes import render_quorum_bar, render_rejected_votes, render_vote
-from incident_commander.web.views.incident.decision import PlanRow
-from incident_commander.web.views.incident.live_vote import FixVote
+from incident_commander.web.ui.components.votes import render_vote
 from incident_commander.web.views.incident.stages import StageRow
+from incident_commander.web.views.vote.model import PlanRow, VoteView
 
 from ..controls import render_plan_feedback_form
 from ..incident.people import IS_OPEN, IS_STORED
@@ -31,24 +30,9 @@ def render_vote_part() -> rx.Component:
     return render_columns([votes], [_render_fix(), _render_other_fixes(), _render_stages()])
 
 
-def _render_vote(vote: FixVote) -> rx.Component:
-    quorum = vote.quorum
-    is_vote = vote.kind == "vote"
-    count = rx.el.div(
-        rx.el.p(
-            rx.el.strong(quorum.text),
-            rx.cond(is_vote, rx.el.span("Round ", quorum.round, class_name="muted")),
-            class_name="row-line",
-        ),
-        rx.cond(quorum.leading_plan != "", rx.el.p(quorum.leading_plan)),
-        rx.cond(vote.note != "", render_muted_text(vote.note)),
-        rx.cond(is_vote, render_quorum_bar(quorum)),
-        rx.el.ul(rx.foreach(quorum.votes, lambda row: render_vote(row)), class_name="votes"),
-        render_rejected_votes(quorum),
-        class_name="fix-vote",
-        data_effective=vote.is_effective,
-    )
-    return rx.cond(vote.is_about_story, count, render_expandable("The agents' vote on their own fixes", count))
+def _render_vote(vote: VoteView) -> rx.Component:
+    count = render_vote(vote)
+    return rx.cond(vote.is_superseded, render_expandable("The agents' vote on their own fixes", count), count)
 
 
 def _render_fix() -> rx.Component:

@@ -5,13 +5,16 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
 from incident_commander.core.times import TO_HAND_OVER, TO_RESOLVE, compute_incident_times
 from incident_commander.incidents.event_text import describe_ledger_event
-from incident_commander.web.views.incident.decision import CheckRow, QuorumView, build_action_view, check_rows
+from incident_commander.web.views.incident.decision import CheckRow, build_action_view, check_rows
+from incident_commander.web.views.vote.model import VoteView
 
 from ..summary import describe_recorded_outcome
-from .parts import AlertNode, PictureNode
+from .parts import AlertNode, PictureNode, Tone
 
 MAX_ALERT_CHARACTERS = 120
 """As much of a summary as fits into the narrow node. The list of alerts has all of it."""
+MAX_NOTE_CHARACTERS = 140
+"""As much of a reason as fits into a node. The part to which the node links has all of it."""
 
 
 def build_alert_node(record: IncidentRecord) -> AlertNode:
@@ -33,16 +36,25 @@ def build_alert_node(record: IncidentRecord) -> AlertNode:
     )
 
 
-def build_vote_node(quorum: QuorumView) -> PictureNode:
-    """Return the count of the newest round. It shows agreement, and none of the voters' percentages."""
-    node = PictureNode(id="vote", tab="decisions", anchor="ballots")
-    if quorum.state == "none":
-        return node.updated({"title": "There was no vote", "notes": (quorum.reason,) if quorum.reason else ()})
-    node = node.updated({"title": f"{quorum.leading} of {quorum.n} agents agree"})
-    if quorum.state == "reached":
-        return node.updated({"notes": (f"A decision needs {quorum.required}.",), "tone": "good"})
-    leading = (f"Leading plan: {quorum.leading_plan}",) if quorum.leading_plan else ()
-    return node.updated({"notes": (f"No decision: {quorum.required} were needed.", *leading), "tone": "warn"})
+def build_vote_node(vote: VoteView, shown_fix: str) -> PictureNode:
+    """Return the count of a vote. It names the leading plan unless that is `shown_fix`, which the next node shows."""
+    plan = "" if vote.plan == shown_fix else text.format_as_one_line(vote.plan, MAX_NOTE_CHARACTERS)
+    tone: Tone = "good" if vote.state == "reached" and not vote.is_void else ""
+    if vote.is_opinions or vote.is_guess:
+        notes = (plan, vote.note if vote.is_guess else "")
+    elif vote.state == "reached":
+        notes = (f"A decision needs {vote.required}.", plan)
+    else:
+        notes = (f"{vote.result}." if vote.result else vote.reason, plan and f"Leading plan: {plan}")
+    return PictureNode(
+        id="vote",
+        label="Opinions, not a vote" if vote.is_opinions else "",
+        title=vote.headline,
+        notes=tuple(filter(None, notes)),
+        tone="warn" if vote.state == "failed" else tone,
+        tab="decisions",
+        anchor="ballots",
+    )
 
 
 def build_fix_node(record: IncidentRecord) -> PictureNode:

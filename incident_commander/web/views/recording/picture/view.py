@@ -6,9 +6,9 @@ from incident_commander.core.base import Value
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.record import IncidentRecord
 from incident_commander.demo.replay.recording import Recording
-from incident_commander.web.views.incident.decision import VoteRow, build_quorum_view
+from incident_commander.web.views.vote.model import BallotRow
+from incident_commander.web.views.vote.rounds import build_vote
 
-from ..rule import find_quorum_rule
 from .causes import build_cause_nodes, build_evidence_nodes, build_inconclusive_node, select_competing_causes
 from .model import build_model_node
 from .parts import AlertNode, CauseNode, EvidenceNode, PictureLine, PictureNode
@@ -24,7 +24,7 @@ class PictureView(Value):
     causes: tuple[CauseNode, ...] = ()
     model: PictureNode = PictureNode()
     vote: PictureNode = PictureNode()
-    voters: tuple[VoteRow, ...] = ()
+    voters: tuple[BallotRow, ...] = ()
     fix: PictureNode = PictureNode()
     result: PictureNode = PictureNode()
     lines: tuple[PictureLine, ...] = ()
@@ -37,16 +37,16 @@ def build_picture_view(recording: Recording) -> PictureView:
         return PictureView()
     diagnosis = record.diagnosis or Diagnosis(verdict="inconclusive")
     evidence, weighed = build_evidence_nodes(diagnosis, recording.traces)
-    quorum = build_quorum_view(record, find_quorum_rule(record))
+    vote, fix = build_vote(record), build_fix_node(record)
     view = PictureView(
         alert=build_alert_node(record),
         evidence=evidence,
         inconclusive=build_inconclusive_node(diagnosis),
         causes=build_cause_nodes(diagnosis),
         model=build_model_node(record),
-        vote=build_vote_node(quorum),
-        voters=quorum.votes,
-        fix=build_fix_node(record),
+        vote=build_vote_node(vote, fix.title),
+        voters=vote.summarise().ballots,
+        fix=fix,
         result=build_result_node(record),
     )
     return view.updated({"lines": (*list_step_lines(view), *weighed, *_to_model(view, record, diagnosis))})

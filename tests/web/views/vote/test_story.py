@@ -2,15 +2,13 @@
 
 from incident_commander.core.fixes.ballot import VOTERS
 from incident_commander.core.fixes.plan import AgentOpinion
-from incident_commander.web.views.incident.live_vote import list_fix_votes
+from incident_commander.web.views.vote.story import list_fix_votes
 from tests.core.story.ledgers import BLOCKED, LEAK, NO_ACTION, NOTHING, RELEASE, RESTART, ROLLBACK, RULE, Ledger
 
 
 def list_votes(ledger):
     votes = list_fix_votes(ledger.record, ledger.story, RULE)
-    return [
-        (vote.headline, vote.quorum.leading_plan.split()[0], vote.is_about_story, vote.is_effective) for vote in votes
-    ]
+    return [(vote.headline, vote.plan.split()[0], not vote.is_superseded, not vote.is_void) for vote in votes]
 
 
 def add_opinions(ledger, supporters):
@@ -35,12 +33,12 @@ def test_the_opinions_of_the_models_fix_come_before_the_vote_on_the_agents_own_f
 def test_a_later_round_does_not_replace_the_vote_on_the_fix_that_ran():
     ledger = Ledger().diagnose(RELEASE).vote(ROLLBACK, "allow").verify(works=False).diagnose(NOTHING).vote(NO_ACTION)
     decisive, later = list_fix_votes(ledger.record, ledger.story, RULE)
-    assert (decisive.quorum.round, decisive.quorum.leading_plan) == (1, ledger.story.fix.description)
-    assert (later.quorum.round, later.is_about_story, later.is_effective) == (2, False, False)
+    assert (decisive.round, decisive.plan) == (1, ledger.story.fix.description)
+    assert (later.round, later.is_superseded, later.is_void) == (2, True, True)
     assert "did not decide the current fix" in later.note
 
 
-def test_a_majority_is_green_only_if_its_fix_can_be_approved_or_has_started():
+def test_a_majority_is_green_only_if_its_fix_goes_ahead():
     assert list_votes(Ledger().diagnose(RELEASE).vote(ROLLBACK)) == [("5 of 5 agents agree", "Roll", True, True)]
     assert list_votes(Ledger().diagnose(RELEASE).vote(ROLLBACK, "deny")) == [
         ("5 of 5 agents agree", "Roll", True, False)

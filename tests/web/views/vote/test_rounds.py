@@ -19,7 +19,9 @@ from incident_commander.fixes.consensus.poll import Submission
 from incident_commander.fixes.consensus.quarantine import decide_quarantines, load_rules
 from incident_commander.fixes.consensus.rule import load_quorum_rule
 from incident_commander.fixes.consensus.tally import tally_ballots
-from incident_commander.web.views.incident.rounds import FAULT_WORDS, RoundView, build_round_views
+from incident_commander.web.views.vote.faults import FAULT_WORDS
+from incident_commander.web.views.vote.model import VoteView
+from incident_commander.web.views.vote.rounds import list_votes
 from tests.fixes.consensus.ballot_box import KEYS, NOW, PLANS, RIGHT, WRONG, ballot, poll, signed
 from tests.web.ui import story
 
@@ -47,12 +49,12 @@ def voted(faults: Mapping[Voter, VoterFault], round_number: int = 1) -> list[Tol
 
 def shown(
     faults: Mapping[Voter, VoterFault], told: list[Told] | None = None, *, practice: bool = True
-) -> tuple[RoundView, ...]:
+) -> tuple[VoteView, ...]:
     """The rounds as they are shown."""
     plans: Told = ("plans.proposed", "resolution", {"plans": [_json(plan) for plan in PLANS]}, 0.0)
     events: tuple[Event, ...] = story.events(plans, *(voted(faults) if told is None else told))
     incident = story.incident().model_copy(update={"practice_run": RunId("run-1") if practice else None})
-    return build_round_views(IncidentRecord(incident, events), load_quorum_rule(), faults)
+    return list_votes(IncidentRecord(incident, events), faults)
 
 
 def _json(value: Value) -> JsonObject:
@@ -62,18 +64,18 @@ def _json(value: Value) -> JsonObject:
 def test_honest_voters_have_no_fault_and_the_count_needs_no_meaning() -> None:
     (view,) = shown({})
     assert (view.round, view.state, view.text) == (1, "reached", "5 of 5 agents agree, 4 needed")
-    assert [(row.vote.voter, row.fault, row.vote.choice) for row in view.votes] == [
+    assert [(row.voter, row.fault, row.choice) for row in view.ballots] == [
         (voter, "", "Restart orders") for voter in VOTERS
     ]
-    assert (view.meaning, view.refused, view.quarantined) == ("", (), ())
+    assert (view.meaning, view.rejected, view.quarantined) == ("", (), ())
 
 
 def test_one_that_lies_is_outvoted_by_the_four_others() -> None:
     (view,) = shown({"detection": "lie"})
     assert (view.state, view.plan) == ("reached", "Restart orders")
-    assert view.votes[0].fault == "made to lie"
-    assert view.votes[0].does == DESCRIPTIONS["lie"]
-    assert (view.votes[0].vote.state, view.votes[0].vote.choice) == ("other", "Restart search")
+    assert view.ballots[0].fault == "made to lie"
+    assert view.ballots[0].fault_effect == DESCRIPTIONS["lie"]
+    assert (view.ballots[0].state, view.ballots[0].choice) == ("other", "Restart search")
     assert (
         view.meaning
         == "1 of 5 agents is faulty, which the vote tolerates. The other agents have enough votes to decide."
@@ -89,7 +91,7 @@ def test_a_ballot_that_a_model_changed_says_whose_word_it_was_and_the_plan_witho
     )
     told: list[Told] = [("ballot.cast", each.voter, _json(signed(each)), 1.0) for each in cast]
     (view,) = shown({}, told)
-    assert {row.vote.voter: row.vote.heard for row in view.votes} == {
+    assert {row.voter: row.heard for row in view.ballots} == {
         "diagnosis": "influenced by nova and claude; without models: Restart search",
         "detection": "influenced by nova; without models: the same plan",
         "prediction": "influenced by nova; without models: abstained",
@@ -101,9 +103,9 @@ def test_a_ballot_that_a_model_changed_says_whose_word_it_was_and_the_plan_witho
 def test_two_that_are_silent_leave_nothing_certified_and_it_is_said_why() -> None:
     (view,) = shown({"detection": "silent", "diagnosis": "slow"})
     assert (view.state, view.text) == ("failed", "3 of 5 agents agree, 4 needed: no decision")
-    assert view.slots == ("for", "for", "for", "rejected", "missing")
+    assert [row.state for row in view.ballots] == ["missing", "rejected", "for", "for", "for"]
     assert "the vote tolerates only 1. Only 3 honest votes are left and 4 are needed" in view.meaning
-    assert [(row.voter, row.reason, row.ballots) for row in view.refused] == [("diagnosis", "late", "1 vote")]
+    assert [(row.voter, row.reason) for row in view.rejected] == [("diagnosis", "late, 1 vote")]
 
 
 def test_more_liars_than_the_rule_bears_may_certify_what_is_guaranteed_no_more() -> None:
@@ -115,10 +117,10 @@ def test_more_liars_than_the_rule_bears_may_certify_what_is_guaranteed_no_more()
 
 def test_equivocation_is_rejected_once_for_its_two_ballots_and_the_voter_is_out() -> None:
     (view,) = shown({"prediction": "equivocate"})
-    (refused,) = view.refused
-    assert (refused.label, refused.reason, refused.ballots) == ("Prediction", "equivocation", "2 votes")
+    (refused,) = view.rejected
+    assert (refused.voter, refused.reason, len(refused.details)) == ("prediction", "equivocation, 2 votes", 2)
     assert view.quarantined == ("Prediction is quarantined for the rest of this incident: equivocation",)
-    assert view.votes[2].vote.state == "rejected"
+    assert view.ballots[2].state == "rejected"
     assert view.state == "reached"
 
 
@@ -129,15 +131,15 @@ def test_in_a_real_incident_it_is_out_until_a_person_releases_it() -> None:
 
 def test_ballots_forged_in_others_names_leave_the_others_votes_as_they_were() -> None:
     (view,) = shown({"detection": "forge"})
-    assert [row.vote.choice for row in view.votes[1:]] == ["Restart orders"] * 4
-    assert [(row.voter, row.reason) for row in view.refused] == [("detection", "forged")]
+    assert [row.choice for row in view.ballots[1:]] == ["Restart orders"] * 4
+    assert [(row.voter, row.reason) for row in view.rejected] == [("detection", "forged, 8 votes")]
 
 
 @pytest.mark.parametrize("fault", FAULT_KINDS)
 def test_with_one_voter_failing_in_any_way_the_four_others_decide(fault: VoterFault) -> None:
     (view,) = shown({"communication": fault})
     assert (view.state, view.plan) == ("reached", "Restart orders")
-    assert view.votes[4].fault == FAULT_WORDS[fault]
+    assert view.ballots[4].fault == FAULT_WORDS[fault]
 
 
 def test_each_round_is_shown_as_it_was_counted() -> None:
@@ -153,7 +155,7 @@ def test_each_round_is_shown_as_it_was_counted() -> None:
 def test_a_round_that_is_under_way_is_shown_as_far_as_it_has_come() -> None:
     (view,) = shown({}, voted({})[:2])
     assert (view.state, view.text) == ("voting", "2 of 5 agents agree, 4 needed: still voting")
-    assert [row.vote.state for row in view.votes] == ["for", "for", "missing", "missing", "missing"]
+    assert [row.state for row in view.ballots] == ["for", "for", "pending", "pending", "pending"]
 
 
 def test_before_the_vote_there_is_nothing() -> None:
