@@ -23,11 +23,11 @@ from .incident.alerts import AlertsView, IncidentAlertRow, RuleRow
 from .incident.decision import (
     ActionView,
     CheckRow,
-    UpdateRow,
 )
 from .incident.findings import ChangedRow, DefectRow, GapRow, HypothesisRow, PredictionRow
 from .incident.insights import InsightsView
 from .incident.learning import LabelView, LearningView
+from .incident.messages import MessageRow
 from .incident.stages import StageRow
 from .incident.timeline import TimelineRow
 from .insights.listing import CountedIncidentsView
@@ -258,7 +258,7 @@ class OpsView(Value):
     action: ActionView = ActionView()
     checks: tuple[CheckRow, ...] = ()
     predictions: tuple[PredictionRow, ...] = ()
-    updates: tuple[UpdateRow, ...] = ()
+    updates: tuple[MessageRow, ...] = ()
     gaps: tuple[GapRow, ...] = ()
     insights: InsightsView = InsightsView()
     postmortem: PostmortemView = PostmortemView()

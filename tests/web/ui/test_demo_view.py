@@ -107,7 +107,7 @@ def test_the_steps_show_the_cause_the_vote_and_the_fix_with_time_to_read_each() 
         "Fix": "Action applied: Raise the connection pool of orders-db (size 80).",
         "Verify": "Resolved.",
     }
-    assert [vote.state for vote in shown.steps[2].updates[0].votes] == ["for"] * 4 + ["other"]
+    assert [vote.state for vote in shown.steps[2].updates[0].votes] == ["for"] * 4 + ["abstained"]
     starts = [shown.pace.playback_seconds(step.at) for step in shown.steps]
     assert min(later - earlier for earlier, later in pairwise(starts)) > 3
     assert shown.pace.simulated_seconds(60) == shown.seconds

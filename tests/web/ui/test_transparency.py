@@ -113,15 +113,20 @@ async def test_the_address_says_which_tab_is_filled(folder: Path, tab: str, fill
     assert [name for name, rows in held.items() if rows] == [filled]
 
 
+async def test_the_postmortem_is_sent_once_as_html(folder: Path) -> None:
+    shown = (await opened("/transparency?recording=whole&tab=communication")).postmortem
+    assert recorded.POSTMORTEM.splitlines()[0].lstrip("# ") in shown.html
+    assert (shown.source, shown.markdown) == ("", "")
+
+
 async def test_a_claim_is_opened_on_demand_with_its_metric_drawn(folder: Path) -> None:
     state = await opened("/transparency")
     assert state.opened == {}
     await handler(state, "open_claim", "anomaly.0")
     claim = state.opened["anomaly.0"]
-    assert claim.drawn
+    assert claim.chart.name == "trace-anomaly-0"
     assert [mark.text for mark in claim.chart.marks] == ["onset", "first alert"]
     assert [curve.name for curve in claim.chart.curves][1] == "usual value: 40%"
-    assert claim.evidence.trace is None, "the samples are drawn, not sent again"
 
 
 @pytest.mark.parametrize("claim", ["", "anomaly.7", "x" * 5000, None, {"a": 1}, 7])

@@ -126,7 +126,7 @@ def test_predictions_carry_their_outcome() -> None:
 
 def test_an_update_is_never_shown_as_sent_when_it_was_not() -> None:
     (update,) = story.view().updates
-    assert update.delivered == "Not sent, because no notification channel is set up"
+    assert update.channel == "Not sent, because no notification channel is set up"
 
 
 def test_gaps_of_stages_and_diagnosis_are_listed_once() -> None:

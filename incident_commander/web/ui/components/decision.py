@@ -94,7 +94,7 @@ def _check(row: CheckRow) -> rx.Component:
     return rx.el.li(render_expandable_line(summary, outcome), data_state=row.state)
 
 
-def render_prediction(row: PredictionRow, *notes: rx.Component) -> rx.Component:
+def render_prediction(row: PredictionRow) -> rx.Component:
     """Render a prediction as a line that opens to its score, its basis and its outcome."""
     return rx.el.li(
         render_expandable_line(
@@ -105,7 +105,7 @@ def render_prediction(row: PredictionRow, *notes: rx.Component) -> rx.Component:
                 rx.cond(row.cost != "", rx.el.span(row.cost)),
                 class_name="row-meta",
             ),
-            *notes,
+            rx.cond(row.interval != "", render_muted_text(row.interval)),
             rx.cond(row.basis != "", render_muted_text(row.basis)),
             rx.cond(row.reason != "", render_muted_text(row.reason)),
         ),

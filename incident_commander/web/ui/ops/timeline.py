@@ -15,7 +15,7 @@ from incident_commander.web.ui.components.panels import (
 from incident_commander.web.ui.components.timeline import render_timeline_event
 from incident_commander.web.ui.hosting.links import render_server_link
 from incident_commander.web.ui.reflex_internals import create_row_list_var
-from incident_commander.web.views.incident.decision import UpdateRow
+from incident_commander.web.views.incident.messages import MessageRow
 
 from .incident.people import IS_STORED, add_note
 from .investigate.pins import render_pinned_row
@@ -63,12 +63,12 @@ def _render_notifications() -> rx.Component:
     )
 
 
-def _update(row: UpdateRow) -> rx.Component:
+def _update(row: MessageRow) -> rx.Component:
     return rx.el.li(
         rx.el.details(
             rx.el.summary(rx.el.strong(row.subject), rx.el.span(row.audience, ", ", row.at, class_name="muted")),
             rx.el.div(row.body, class_name="document", tab_index=0),
-            rx.cond(~row.failed, rx.el.p(row.delivered, class_name="row-meta")),
+            rx.cond(~row.failed, rx.el.p(row.channel, class_name="row-meta")),
         ),
-        rx.cond(row.failed, rx.el.p(row.delivered, class_name="row-meta", data_bad=True)),
+        rx.cond(row.failed, rx.el.p(row.channel, class_name="row-meta", data_bad=True)),
     )

@@ -1,37 +1,12 @@
 """Builds the charts of /transparency from a recording's data."""
 
-from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.reader_zone import format_local_time
 from incident_commander.web.views.recording.analytics import ImpactView
 from incident_commander.web.views.recording.calibration import HeldView
-from incident_commander.web.views.recording.traces import TraceView
 
 from ..components.charts import HEIGHT, WIDTH, ChartRow, ChartSeries, ChartView, SvgCurve, Tick, Tone, draw_line_chart
 
 _TONES: dict[str, Tone] = {"ours": "ours", "human": "human", "nobody": "nobody"}
-
-
-def draw_trace(claim: str, trace: TraceView) -> ChartView:
-    """Build the chart of a metric, including the reference level that the metric is compared with."""
-    known = [value for value in trace.values if value is not None]
-    extremes = ", ".join(
-        f"{name} {text.format_quantity(value, trace.unit)}"
-        for name, value in (("lowest", min(known)), ("highest", max(known)))
-        if known
-    )
-    level = text.format_quantity(trace.level, trace.unit)
-    return draw_line_chart(
-        f"trace-{claim.replace('.', '-')}",
-        f"{trace.title}, from {format_local_time(trace.start)}",
-        f"{trace.title}: {extremes or 'no sample'}; {trace.level_name} {level}",
-        (
-            ChartSeries(name=trace.title, tone="ours", values=trace.values),
-            ChartSeries(name=f"{trace.level_name}: {level}", tone="limit", values=(trace.level,) * len(trace.values)),
-        ),
-        interval_seconds=trace.interval_seconds,
-        unit=trace.unit,
-        marks=tuple((mark.seconds, mark.text, "plain") for mark in trace.marks),
-    )
 
 
 def draw_impact(impact: ImpactView) -> ChartView:

@@ -2,7 +2,7 @@
 
 import reflex as rx
 
-from incident_commander.web.views.recording.communication import MessageRow
+from incident_commander.web.views.incident.messages import MessageRow
 
 from ..components.badges import render_chip
 from ..components.panels import (
@@ -63,13 +63,12 @@ def _message(row: MessageRow) -> rx.Component:
 
 
 def _postmortem() -> rx.Component:
+    shown = TransparencyState.postmortem
     return render_folded_panel(
         "Postmortem",
         rx.cond(
-            TransparencyState.postmortem != "",
-            render_postmortem_document(
-                TransparencyState.postmortem, TransparencyState.figure, TransparencyState.postmortem_after
-            ),
+            shown.html != "",
+            render_postmortem_document(shown.html, shown.figure, shown.html_after),
             render_empty_state("No postmortem was written for this run."),
         ),
         name="postmortem",

@@ -3,7 +3,7 @@
 import reflex as rx
 
 from incident_commander.web.views.recording.calibration import HeldRow
-from incident_commander.web.views.recording.confidence import ForecastRow, LikelihoodRow, SurenessRow
+from incident_commander.web.views.recording.confidence import LikelihoodRow, SurenessRow
 
 from ..components.badges import render_chip
 from ..components.charts import render_chart
@@ -14,7 +14,6 @@ from ..components.panels import (
     render_expandable,
     render_fact,
     render_folded_panel,
-    render_muted_text,
     render_panel,
     render_rows,
     render_scrollable,
@@ -91,7 +90,7 @@ def _forecasts() -> rx.Component:
     scored = shown.calibration
     return render_folded_panel(
         "Predictions and results",
-        render_rows(shown.forecasts, _forecast, render_empty_state("There were no predictions.")),
+        render_rows(shown.forecasts, render_prediction, render_empty_state("There were no predictions.")),
         rx.cond(
             scored.scored > 0,
             rx.el.dl(
@@ -105,10 +104,6 @@ def _forecasts() -> rx.Component:
         rx.el.p(HOW_CHECKED, class_name="note"),
         name="forecasts",
     )
-
-
-def _forecast(forecast: ForecastRow) -> rx.Component:
-    return render_prediction(forecast.row, rx.cond(forecast.interval != "", render_muted_text(forecast.interval)))
 
 
 def _held() -> rx.Component:

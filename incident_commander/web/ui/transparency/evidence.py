@@ -4,13 +4,13 @@ import reflex as rx
 from reflex.event import EventSpec
 
 from incident_commander.web.views.recording.claims import ClaimRow
-from incident_commander.web.views.recording.evidence import ObservationRow
+from incident_commander.web.views.recording.evidence import EvidenceView, ObservationRow
 from incident_commander.web.views.recording.producers import ProducerRow
 
 from ..components.badges import render_chip, render_provenance
 from ..components.charts import render_chart, render_sparkline
 from ..components.panels import render_fact, render_placeholder
-from .state import OpenedClaim, TransparencyState
+from .state import TransparencyState
 
 WEIGHTS = (
     "Each weight is a log-likelihood ratio. Evidence with a weight of +0.7 doubles the odds that a statement is "
@@ -69,14 +69,13 @@ def render_claim_evidence(claim_id: rx.Var[str] | str) -> rx.Component:
     )
 
 
-def _render_loaded_evidence(opened: OpenedClaim) -> rx.Component:
-    evidence = opened.evidence
+def _render_loaded_evidence(evidence: EvidenceView) -> rx.Component:
     return rx.fragment(
         rx.cond(
             evidence.facts,
             rx.el.dl(rx.foreach(evidence.facts, lambda row: render_fact(row.name, row.text)), class_name="fact-list"),
         ),
-        rx.cond(opened.drawn, rx.el.div(render_chart(opened.chart), class_name="metric")),
+        rx.cond(evidence.chart.curves, rx.el.div(render_chart(evidence.chart), class_name="metric")),
         rx.cond(
             evidence.balance != "",
             rx.el.div(
@@ -95,7 +94,7 @@ def _render_loaded_evidence(opened: OpenedClaim) -> rx.Component:
 
 
 def _observation(row: ObservationRow) -> rx.Component:
-    against = row.weight < 0
+    against = row.log_odds < 0
     return rx.el.li(
         rx.el.span(
             rx.el.span(class_name="weight-bar", style={"--share": f"{row.share}%"}, aria_hidden="true"),

@@ -11,9 +11,10 @@ from incident_commander.core.base import Value
 from incident_commander.core.texts.reader_zone import get_reader_zone
 from incident_commander.demo.replay.recording import Recording, UnreadableRecording
 from incident_commander.web.views.local_times import localise_view_times
-from incident_commander.web.views.markdown import render_html_around_figure
+from incident_commander.web.views.ops import PostmortemView
+from incident_commander.web.views.pages.address import PageAddress
 from incident_commander.web.views.pages.incident.data import IncidentData
-from incident_commander.web.views.pages.incident.postmortem_times import localise_postmortem_times
+from incident_commander.web.views.pages.incident.postmortem import build_postmortem_view
 from incident_commander.web.views.recording.analytics import AnalyticsView, build_analytics_view
 from incident_commander.web.views.recording.calibration import HeldView, load_calibration_view
 from incident_commander.web.views.recording.communication import CommunicationView, build_communication_view
@@ -42,14 +43,12 @@ from incident_commander.web.views.recording.summary import (
     describe_recorded_outcome,
 )
 from incident_commander.web.views.recording.tampering import TAMPERINGS, NothingToTamper
-from incident_commander.web.views.reports.figure import PostmortemFigure, build_postmortem_figure
-from incident_commander.web.views.reports.peaks import apply_plotted_peak
 
 from ..components.charts import ChartView
 from ..demo.view import format_scenario_label
 from ..services import NotRunning, get_recording_services
 from .address import PATH, TABS, YOURS, Place
-from .charts import draw_impact, draw_reliability, draw_trace
+from .charts import draw_impact, draw_reliability
 from .own_run_state import get_own_recording
 
 View = TypeVar("View")
@@ -67,14 +66,6 @@ class CardRow(Value):
     verdict: str = ""
     services: str = ""
     problem: str = ""
-
-
-class OpenedClaim(Value):
-    """The evidence for an expanded statement, with a chart of its metric."""
-
-    evidence: EvidenceView = EvidenceView()
-    chart: ChartView = ChartView()
-    drawn: bool = False
 
 
 class TransparencyState(rx.State):
@@ -106,13 +97,11 @@ class TransparencyState(rx.State):
     held: HeldView = HeldView()
     reliability: ChartView = ChartView()
     communication: CommunicationView = CommunicationView()
-    postmortem: str = ""
-    figure: PostmortemFigure = PostmortemFigure()
-    postmortem_after: str = ""
+    postmortem: PostmortemView = PostmortemView()
     services: RecordedServicesView = RecordedServicesView()
     analytics: AnalyticsView = AnalyticsView()
     impact: ChartView = ChartView()
-    opened: dict[str, OpenedClaim] = {}
+    opened: dict[str, EvidenceView] = {}
     proof: ProofView = ProofView()
     _digest: str = ""
     _zone: str = ""
@@ -159,12 +148,7 @@ class TransparencyState(rx.State):
             evidence = await _compute_view(lambda shown: build_evidence_view(shown, claim), recording)
         except NoSuchClaim:
             return
-        trace = evidence.trace
-        self.opened[claim] = OpenedClaim(
-            evidence=evidence.model_copy(update={"trace": None}),
-            chart=draw_trace(claim, trace) if trace else ChartView(),
-            drawn=trace is not None,
-        )
+        self.opened[claim] = evidence
 
     @rx.event()
     async def verify(self) -> None:
@@ -235,7 +219,8 @@ class TransparencyState(rx.State):
                 self.held = await asyncio.to_thread(load_calibration_view)
                 self.reliability = draw_reliability(self.held)
             case "communication":
-                self._show_communication(name, recording)
+                self.communication = await _compute_view(build_communication_view, recording)
+                self.postmortem = await asyncio.to_thread(_build_postmortem, name, recording)
             case "services":
                 self.contributions = await self._build_contributions(name, recording)
                 self.services = await _compute_view(build_ai_services_view, recording)
@@ -256,30 +241,28 @@ class TransparencyState(rx.State):
         steps = await asyncio.to_thread(build_contributions_view, await folder.open(example), example)
         return fill_unused_steps(steps, own, recording.run.seed)
 
-    def _show_communication(self, name: str, recording: Recording) -> None:
-        view = build_communication_view(recording)
-        self.communication = localise_view_times(view.updated({"postmortem": ""}), recording.courses.start)
-        if recording.record is None:
-            return
-        data = IncidentData.of_recording(name, recording)
-        self.figure = build_postmortem_figure(data.record, data.snapshot) or PostmortemFigure()
-        markdown = localise_postmortem_times(apply_plotted_peak(view.postmortem, self.figure), data.record)
-        self.postmortem, self.postmortem_after = render_html_around_figure(markdown, folded=True)
-
     def _forget(self, name: str) -> None:
         """Clear all data of the previously displayed recording."""
         self.name, self.problem, self._digest, self._sent = name, "", "", []
         self.label, self.head, self.opened, self.proof = "", HeadView(), {}, ProofView()
         self.reasoning, self.decisions, self.confidence = ReasoningView(), DecisionsTab(), ConfidenceView()
-        self.communication, self.postmortem, self.postmortem_after = CommunicationView(), "", ""
+        self.communication, self.postmortem = CommunicationView(), PostmortemView()
         self.picture, self.contributions = PictureView(), ContributionsView()
-        self.figure = PostmortemFigure()
         self.services, self.analytics, self.impact = RecordedServicesView(), AnalyticsView(), ChartView()
 
 
 async def _compute_view(view_of: Callable[[Recording], View], recording: Recording) -> View:
     """Compute a view in a thread, and convert the times in its stored sentences to the reader's time zone."""
     return await asyncio.to_thread(lambda: localise_view_times(view_of(recording), recording.courses.start))
+
+
+def _build_postmortem(name: str, recording: Recording) -> PostmortemView:
+    """Return the postmortem as the incident's page shows it, without the Markdown that only its buttons need."""
+    if recording.record is None:
+        return PostmortemView()
+    data = IncidentData.of_recording(name, recording)
+    view = build_postmortem_view(data.record, data.snapshot, PageAddress("incident"), None)
+    return view.updated({"source": "", "markdown": ""})
 
 
 def card_row(card: RecordingCard) -> CardRow:

@@ -1,10 +1,8 @@
-"""Shows what followed the decision on an incident: the action, its checks and the updates."""
+"""Shows what followed the decision on an incident: the action and its checks."""
 
-from collections.abc import Sequence
 from typing import Literal
 
 from incident_commander.core.base import Value
-from incident_commander.core.event import Event, Update
 from incident_commander.core.fixes.attempts import list_received_steps
 from incident_commander.core.fixes.ballot import Tally
 from incident_commander.core.fixes.plan import Check, CheckOutcome, Receipt
@@ -16,8 +14,7 @@ from incident_commander.core.texts.stored_reasons import update_stored_wording
 from incident_commander.fixes.consensus.certificate import list_certificate_supporters
 from incident_commander.incidents.event_text.words import ENDED_WORDS
 
-from ..local_times import Verbatim, localise_text_times
-from .timeline import list_verbatim_texts
+from ..local_times import Verbatim
 
 
 class ActionView(Value):
@@ -53,17 +50,6 @@ class CheckRow(Value):
     observed: str
     reason: str
     guard: bool
-
-
-class UpdateRow(Value):
-    """A message that was sent to people, and the channels on which it was actually sent."""
-
-    at: str
-    audience: str
-    subject: Verbatim
-    body: Verbatim
-    delivered: str
-    failed: bool
 
 
 def build_action_view(record: IncidentRecord) -> ActionView:
@@ -182,25 +168,4 @@ def _check(check: Check, outcome: CheckOutcome | None) -> CheckRow:
         observed=_format_observed_value(check, outcome.observed) if outcome else "",
         reason=outcome.reason if outcome else "",
         guard=check.guard,
-    )
-
-
-def build_update_rows(record: IncidentRecord) -> tuple[UpdateRow, ...]:
-    """Return the updates sent to people, newest first."""
-    written = [each for event in record.events for each in list_verbatim_texts(event)]
-    return tuple(_update(event, written) for event in reversed(record.of_kind("update.published")))
-
-
-def _update(event: Event, written_by_others: Sequence[str]) -> UpdateRow:
-    update = Update.model_validate(event.payload)
-    parts = [f"Sent to {', '.join(update.delivered_to)}"] if update.delivered_to else []
-    if update.failures:
-        parts.append(f"Delivery failed: {'; '.join(update.failures)}")
-    return UpdateRow(
-        at=format_local_time(event.occurred_at),
-        audience=text.format_as_label(update.audience),
-        subject=update.subject,
-        body=localise_text_times(update.body, event.occurred_at, written_by_others),
-        delivered=". ".join(parts) or "Not sent, because no notification channel is set up",
-        failed=bool(update.failures),
     )

@@ -2,7 +2,6 @@
 
 import math
 from collections.abc import Sequence
-from datetime import datetime
 from typing import Literal
 
 from incident_commander.core.base import Value
@@ -17,7 +16,7 @@ from incident_commander.core.texts.diagnosis_texts import (
 )
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.texts.missing_data import sort_gaps_by_importance
-from incident_commander.core.texts.reader_zone import convert_to_reader_zone, format_zone_name
+from incident_commander.core.texts.reader_zone import convert_to_reader_zone, format_local_time, format_zone_name
 from incident_commander.core.texts.titles import format_capitalised_title
 from incident_commander.incidents.event_text.words import describe_prediction
 
@@ -28,6 +27,8 @@ MAX_STATED_RATIO = 100
 """The largest ratio of probabilities that is stated. The weights of the evidence are too rough for larger ones."""
 _OUTCOMES = {"pending": "Not due yet", "hit": "Correct", "miss": "Incorrect", "unscored": "Not scored"}
 _NO_REASON = "reason not known"
+_MOVED_FILES = {"sandbox/assumptions.toml": "demo/simulator/assumptions.toml"}
+"""The current paths of the files that stored evidence cites by an earlier path."""
 ALREADY_TRUE = "The metric had already crossed this threshold, so the prediction is not counted."
 
 
@@ -86,10 +87,11 @@ class ChangedRow(Value):
 
 
 class PredictionRow(Value):
-    """A prediction with its outcome."""
+    """A prediction with its outcome. `interval` says when it is likely to come true, if a trend was extrapolated."""
 
     text: str
     by: str
+    interval: str
     probability_text: str
     cost: str
     basis: str
@@ -141,8 +143,8 @@ def _hypothesis(hypothesis: Hypothesis, leading: bool, traces: Sequence[MetricTr
         probability=hypothesis.probability,
         probability_text="" if hypothesis.fault == "unknown" else text.format_probability(hypothesis.probability),
         leading=leading,
-        evidence=tuple(_evidence(item, traces) for item in hypothesis.evidence),
-        against=tuple(_evidence(item, traces) for item in hypothesis.against),
+        evidence=tuple(build_evidence_row(item, traces) for item in hypothesis.evidence),
+        against=tuple(build_evidence_row(item, traces) for item in hypothesis.against),
         counts=f"{len(hypothesis.evidence)} for, {len(hypothesis.against)} against",
         defect=_defect(hypothesis.defect.updated({"affected": ()})) if hypothesis.defect else DefectRow(),
     )
@@ -163,22 +165,18 @@ def _defect(defect: Defect) -> DefectRow:
     return DefectRow(what=defect.what, about=about, fix=defect.fix, command=defect.command)
 
 
-def _evidence(evidence: Evidence, traces: Sequence[MetricTrace]) -> EvidenceRow:
+def build_evidence_row(evidence: Evidence, traces: Sequence[MetricTrace]) -> EvidenceRow:
+    """Return the row of an observation, with a plot if it cites one of the `traces`."""
     return EvidenceRow(
         signal=text.format_signal_name(evidence.signal),
         what=evidence.what,
-        at=format_time_with_zone(evidence.when),
+        at=format_local_time(evidence.when),
         weight=_odds(evidence.weight),
         strength="strong" if abs(evidence.weight) >= 2.5 else "moderate" if abs(evidence.weight) >= 1 else "weak",
         kind=evidence.provenance.kind,
-        source=evidence.provenance.source,
+        source=_MOVED_FILES.get(evidence.provenance.source, evidence.provenance.source),
         plot=draw_sparkline(evidence, traces),
     )
-
-
-def format_time_with_zone(moment: datetime) -> str:
-    """Format a time in the reader's time zone, such as `14:03:22 UTC`."""
-    return f"{convert_to_reader_zone(moment):%H:%M:%S} {format_zone_name(moment)}"
 
 
 def _odds(weight: float) -> str:
@@ -217,7 +215,8 @@ def _prediction(prediction: Prediction, outcome: PredictionOutcome | None) -> Pr
     state = outcome.outcome if outcome else "pending"
     row = PredictionRow(
         text=describe_prediction(prediction),
-        by=format_time_with_zone(prediction.by),
+        by=format_local_time(prediction.by),
+        interval=describe_prediction_interval(prediction),
         probability_text=text.format_probability(prediction.probability),
         cost=f"would cost {text.format_usd(prediction.usd_per_minute)} per minute"
         if prediction.usd_per_minute is not None
@@ -229,6 +228,18 @@ def _prediction(prediction: Prediction, outcome: PredictionOutcome | None) -> Pr
     )
     uncounted = {"state": "unscored", "state_text": "Already happening", "reason": ALREADY_TRUE}
     return row.updated(uncounted) if prediction.was_already_true else row
+
+
+def describe_prediction_interval(prediction: Prediction) -> str:
+    """Describe the 80% interval for when a prediction will come true.
+
+    Return an empty string if no trend was extrapolated.
+    """
+    if prediction.earliest is None:
+        return ""
+    earliest, latest = format_local_time(prediction.earliest), prediction.latest
+    when = f"between {earliest} and {format_local_time(latest)}" if latest else f"after {earliest} or never"
+    return f"80% likely {when}"
 
 
 def build_gap_rows(record: IncidentRecord) -> tuple[GapRow, ...]:

@@ -10,11 +10,10 @@ from incident_commander.core.story import StoryCause, build_story
 from incident_commander.core.story.cause import select_cause_events
 from incident_commander.core.telemetry import Change
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.reader_zone import convert_to_reader_zone
+from incident_commander.core.texts.reader_zone import convert_to_reader_zone, format_local_time
 from incident_commander.core.texts.titles import format_diagnosis_title
 
 from ..local_times import localise_text_times
-from .findings import format_time_with_zone
 from .timeline import TimelineRow, build_timeline_rows, insert_timeline_rows
 
 MAX_CHANGES = 3
@@ -120,7 +119,7 @@ def _build_change_row(change: Change) -> TimelineRow:
         kind="change",
         actor="",
         title=f"Change to {change.service or 'an unknown service'}: {summary}",
-        detail=f"It was made {text.describe_time_range(change.at, change.latest, format_time_with_zone)}."
+        detail=f"It was made {text.describe_time_range(change.at, change.latest, format_local_time)}."
         if change.latest
         else "",
         tone="mark",

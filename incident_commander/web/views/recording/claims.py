@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import Literal
 
 from incident_commander.core.base import Value
-from incident_commander.core.diagnosis.findings import Anomaly, Prediction
+from incident_commander.core.diagnosis.findings import Anomaly
 from incident_commander.core.incident import Stage
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
@@ -116,7 +116,7 @@ def _predictions(record: IncidentRecord) -> Iterator[ClaimRow]:
         yield ClaimRow(
             id=f"prediction.{place}",
             text=row.text,
-            detail=", ".join(part for part in (f"by {row.by}", describe_prediction_interval(prediction)) if part),
+            detail=", ".join(part for part in (f"by {row.by}", row.interval) if part),
             figure=row.probability_text,
             figure_name="score",
             share=prediction.probability,
@@ -124,18 +124,6 @@ def _predictions(record: IncidentRecord) -> Iterator[ClaimRow]:
             state_text=row.state_text,
             opens="metric",
         )
-
-
-def describe_prediction_interval(prediction: Prediction) -> str:
-    """Describe the 80% interval for when a prediction will come true.
-
-    Return an empty string if no trend was extrapolated.
-    """
-    if prediction.earliest is None:
-        return ""
-    earliest, latest = format_local_time(prediction.earliest), prediction.latest
-    when = f"between {earliest} and {format_local_time(latest)}" if latest else f"after {earliest} or never"
-    return f"80% likely {when}"
 
 
 def _plans(record: IncidentRecord) -> Iterator[ClaimRow]:

@@ -17,7 +17,6 @@ from incident_commander.incidents.event_text.words import format_cause_title, fo
 
 from ..incident.findings import GapRow, PredictionRow, build_gap_rows, build_prediction_rows, format_probability_ratio
 from .cause_names import format_cause_heading, format_cause_phrase
-from .claims import describe_prediction_interval
 
 
 class LikelihoodRow(Value):
@@ -38,13 +37,6 @@ class SurenessRow(Value):
     confidence: float
     confidence_text: str
     why: str
-
-
-class ForecastRow(Value):
-    """A prediction with its interval and outcome."""
-
-    row: PredictionRow
-    interval: str
 
 
 class TruthView(Value):
@@ -94,7 +86,7 @@ class ConfidenceView(Value):
     rest: str = ""
     margin: str = ""
     agents: tuple[SurenessRow, ...] = ()
-    forecasts: tuple[ForecastRow, ...] = ()
+    forecasts: tuple[PredictionRow, ...] = ()
     calibration: CalibrationView = CalibrationView()
     truth: TruthView = TruthView()
     next_question: str = ""
@@ -125,7 +117,7 @@ def build_confidence_view(recording: Recording) -> ConfidenceView:
         rest=_rest(ranked),
         margin=_margin(diagnosis),
         agents=tuple(_sureness(record)),
-        forecasts=_forecasts(record),
+        forecasts=build_prediction_rows(record),
         calibration=_calibration(record),
         truth=_truth(recording, record),
         next_question=diagnosis.next_question,
@@ -202,13 +194,6 @@ def _sureness(record: IncidentRecord) -> Iterator[SurenessRow]:
             confidence_text=text.format_probability(run.confidence) if run.confidence is not None else "failed",
             why=run.error or f"It read {read}.",
         )
-
-
-def _forecasts(record: IncidentRecord) -> tuple[ForecastRow, ...]:
-    return tuple(
-        ForecastRow(row=row, interval=describe_prediction_interval(prediction))
-        for row, prediction in zip(build_prediction_rows(record), record.predictions, strict=True)
-    )
 
 
 def _calibration(record: IncidentRecord) -> CalibrationView:

@@ -7,7 +7,7 @@ from datetime import timedelta
 from incident_commander.core.alert import Alert
 from incident_commander.core.base import Value
 from incident_commander.core.diagnosis.findings import Anomaly, Evidence, Hypothesis, Prediction
-from incident_commander.core.fixes.ballot import Judgement, SignedBallot
+from incident_commander.core.fixes.ballot import SignedBallot
 from incident_commander.core.fixes.plan import Check, Plan
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
@@ -15,42 +15,34 @@ from incident_commander.core.texts.reader_zone import format_local_time
 from incident_commander.demo.replay.recording import Recording
 from incident_commander.fixes.agents.plan_reason import describe_plan_reason
 
-from ..incident.sparklines import Sparkline, draw_sparkline
-from .claims import describe_prediction_interval
+from ..charts import ChartView
+from ..incident.findings import EvidenceRow, build_evidence_row, describe_prediction_interval
 from .producers import ProducerRow, build_producer_row
-from .traces import TraceView, build_metric_trace_view
+from .traces import draw_claim_metric
 
 MAX_CLAIM_ID_LENGTH = 40
 """The maximum length of a claim ID."""
 _SHOWN_DIGEST = 12
-_MOVED_FILES = {"sandbox/assumptions.toml": "demo/simulator/assumptions.toml"}
-"""The current paths of the files that stored evidence cites by an earlier path."""
 
 
 class NoSuchClaim(LookupError):
     """Raised when a recording has no such claim. The message names the claim."""
 
 
-class ObservationRow(Value):
-    """One observation for or against a claim.
+class ObservationRow(EvidenceRow):
+    """One observation for or against a claim, with its weight in figures.
 
     Attributes:
-        weight: The amount that the observation adds to the natural log-odds of the claim.
+        log_odds: The amount that the observation adds to the natural log-odds of the claim.
         share: The weight as a percentage of the strongest weight.
         reference: The first characters of the digest that votes use to cite the observation.
     """
 
-    signal: str
     service: str
-    what: str
-    at: str
-    weight: float
+    log_odds: float
     weight_text: str
     share: float
-    kind: str
-    source: str
     reference: str
-    plot: Sparkline = Sparkline()
 
 
 class FactRow(Value):
@@ -65,8 +57,7 @@ class EvidenceView(Value):
         balance: The total weight of the evidence for the claim and against it. It is empty if there is no weighted
             evidence.
         note: A caveat about the evidence, such as what is missing.
-        trace: The metric that the claim refers to. It is None if the claim refers to no metric or the metric was not
-            recorded.
+        chart: The metric that the claim refers to. It has no curves if there is no such metric in the recording.
     """
 
     facts: tuple[FactRow, ...] = ()
@@ -75,7 +66,7 @@ class EvidenceView(Value):
     balance: str = ""
     note: str = ""
     producer: ProducerRow = ProducerRow()
-    trace: TraceView | None = None
+    chart: ChartView = ChartView()
 
 
 def build_evidence_view(recording: Recording, claim: str) -> EvidenceView:
@@ -89,9 +80,10 @@ def build_evidence_view(recording: Recording, claim: str) -> EvidenceView:
     if record is None or len(claim) > MAX_CLAIM_ID_LENGTH:
         raise NoSuchClaim(f"there is no claim {claim[:MAX_CLAIM_ID_LENGTH]!r} in this recording")
     try:
-        return _view(recording, record, kind, which)
+        view = _view(recording, record, kind, which)
     except (LookupError, StopIteration) as error:
         raise NoSuchClaim(f"there is no claim {claim!r} in this recording") from error
+    return view.updated({"chart": view.chart.updated({"name": f"trace-{kind}-{which}"})})
 
 
 def _view(recording: Recording, record: IncidentRecord, kind: str, which: str) -> EvidenceView:
@@ -156,7 +148,7 @@ def _anomaly(recording: Recording, record: IncidentRecord, anomaly: Anomaly) -> 
                 FactRow(name="When detected", text="still abnormal" if anomaly.ongoing else "back to normal"),
             ),
             producer=build_producer_row(recording, "detection"),
-            trace=build_metric_trace_view(recording, record, of, anomaly.baseline, "usual value", moments),
+            chart=draw_claim_metric(recording, record, of, anomaly.baseline, "usual value", moments),
         ),
         observed,
     )
@@ -205,7 +197,7 @@ def _prediction(recording: Recording, record: IncidentRecord, prediction: Predic
         note="The plot shows the incident with the fix. The prediction is checked against the same incident "
         "simulated with nobody responding.",
         producer=build_producer_row(recording, "prediction"),
-        trace=build_metric_trace_view(
+        chart=draw_claim_metric(
             recording, record, (prediction.service, prediction.metric), prediction.threshold, "threshold", moments
         ),
     )
@@ -229,29 +221,17 @@ def _plan(recording: Recording, plan: Plan) -> EvidenceView:
     )
 
 
-def _without_models(record: IncidentRecord, judgement: Judgement) -> tuple[FactRow, ...]:
-    if not judgement.models:
-        return ()
-    without = judgement.choice_without_models
-    return (
-        FactRow(
-            name="Vote without models",
-            text="abstained" if without is None else text.describe_plan(record.plan(without)),
-        ),
-    )
-
-
 def _ballot(recording: Recording, record: IncidentRecord, signed: SignedBallot) -> EvidenceView:
     ballot, judgement = signed.ballot, signed.ballot.judgement
     known = {each.reference(): each for each in _told(record)}
     cited = [known[reference] for reference in judgement.evidence if reference in known]
     unknown = len(judgement.evidence) - len(cited)
+    influence = text.describe_model_influence(judgement, lambda plan: text.describe_plan(record.plan(plan)))
     view = EvidenceView(
         facts=(
             FactRow(name="Cast", text=f"{format_local_time(ballot.cast_at)} in round {ballot.round}"),
             FactRow(name="Valid until", text=format_local_time(ballot.expires_at)),
-            FactRow(name="Language models that influenced it", text=", ".join(judgement.models) or "none"),
-            *_without_models(record, judgement),
+            FactRow(name="Language models that influenced it", text=influence or "none"),
             FactRow(name="Signature", text=signed.signature),
         ),
         note=(
@@ -287,7 +267,7 @@ def _check(recording: Recording, record: IncidentRecord, check: Check) -> Eviden
     return EvidenceView(
         facts=tuple(facts),
         producer=build_producer_row(recording, "verification"),
-        trace=build_metric_trace_view(
+        chart=draw_claim_metric(
             recording, record, (check.service, check.metric), check.threshold, f"must be {check.direction}", moments
         ),
     )
@@ -295,31 +275,26 @@ def _check(recording: Recording, record: IncidentRecord, check: Check) -> Eviden
 
 def _add_observations(recording: Recording, view: EvidenceView, evidence: Iterable[Evidence]) -> EvidenceView:
     """Add observations to the view, strongest first."""
-    rows = [_observation(each).updated({"plot": draw_sparkline(each, recording.traces)}) for each in evidence]
-    heaviest = max((abs(row.weight) for row in rows), default=0.0) or 1.0
-    scaled = [row.model_copy(update={"share": round(100 * abs(row.weight) / heaviest, 1)}) for row in rows]
-    pro = sorted((row for row in scaled if row.weight >= 0), key=lambda row: -row.weight)
-    contra = sorted((row for row in scaled if row.weight < 0), key=lambda row: row.weight)
+    ranked = sorted(evidence, key=lambda observation: -abs(observation.weight))
+    rows = [_observation(observation, recording, abs(ranked[0].weight) or 1.0) for observation in ranked]
+    pro = [row for row in rows if row.log_odds >= 0]
+    contra = [row for row in rows if row.log_odds < 0]
     return view.model_copy(update={"pro": tuple(pro), "contra": tuple(contra), "balance": _balance(pro, contra)})
 
 
 def _balance(pro: list[ObservationRow], contra: list[ObservationRow]) -> str:
-    supporting, against = (math.fsum(row.weight for row in rows) for rows in (pro, contra))
+    supporting, against = (math.fsum(row.log_odds for row in rows) for rows in (pro, contra))
     if pro and contra:
         return f"{supporting + against:+.2f} ({supporting:+.2f} for, {against:+.2f} against)"
     return f"{supporting:+.2f}, all in favour" if pro else f"{against:+.2f}, all against" if contra else ""
 
 
-def _observation(evidence: Evidence) -> ObservationRow:
+def _observation(evidence: Evidence, recording: Recording, heaviest: float) -> ObservationRow:
     return ObservationRow(
-        signal=text.format_signal_name(evidence.signal),
+        **dict(build_evidence_row(evidence, recording.traces)),
         service=evidence.service or "",
-        what=evidence.what,
-        at=format_local_time(evidence.when),
-        weight=evidence.weight,
+        log_odds=evidence.weight,
         weight_text=f"{evidence.weight:+.2f}",
-        share=0.0,
-        kind=evidence.provenance.kind,
-        source=_MOVED_FILES.get(evidence.provenance.source, evidence.provenance.source),
+        share=round(100 * abs(evidence.weight) / heaviest, 1),
         reference=evidence.reference()[:_SHOWN_DIGEST],
     )

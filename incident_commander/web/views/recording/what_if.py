@@ -62,11 +62,12 @@ class WhatIfView(Value):
 
 
 class TriedRow(Value):
-    """One variation that a search tried, and the decision that resulted from it."""
+    """One variation of a vote and the decision that resulted from it. `why` has the cause and the count."""
 
     title: str
     decision: str
     ending_text: str
+    why: str
     flips: bool
 
 
@@ -100,9 +101,13 @@ def build_what_if_view(recording: Recording, question: WhatIfQuestion, replay: R
 
 
 def build_tried_variant_row(found: Replayed) -> TriedRow:
-    """Return one of the variants that a search tried."""
+    """Return one variation of the vote on a recording or on a stored incident."""
     return TriedRow(
-        title=found.title, decision=found.decision, ending_text=ENDING_WORDS[found.ending], flips=found.flips
+        title=found.title,
+        decision=found.decision,
+        ending_text=ENDING_WORDS[found.ending],
+        why=f"Cause: {_cause(found)}; {found.why}{', in a second round' if len(found.rounds) > 1 else ''}",
+        flips=found.flips,
     )
 
 

@@ -44,17 +44,20 @@ def list_fix_votes(record: IncidentRecord, story: Story, rule: QuorumRule) -> tu
 def _find_decision(record: IncidentRecord, plan: Plan) -> Certificate | Proposal | None:
     """Return the newest certificate or proposal for a plan. If none has its digest, one with the same steps will do."""
     matches = []
-    for decision in filter(None, map(_read_decision, reversed(record.of_kind("quorum.reached", "approval.requested")))):
-        decided = decision.plan if isinstance(decision, Proposal) else record.plan(decision.plan_digest)
+    for event in record.of_kind("quorum.reached", "approval.requested"):
+        decided, decision = _read_decision(record, event)
         if decided is not None and is_same_plan(decided, plan):
-            matches.append((decided.digest == plan.digest, decision))
+            matches.append(((decided.digest == plan.digest, event.sequence), decision))
     return max(matches, key=lambda match: match[0])[1] if matches else None
 
 
-def _read_decision(event: Event) -> Certificate | Proposal | None:
+def _read_decision(record: IncidentRecord, event: Event) -> tuple[Plan | None, Certificate | Proposal | None]:
+    """Return the plan that an event puts forward, with its certificate or the model's proposal."""
     if event.kind == "quorum.reached":
-        return Tally.model_validate(event.payload).certificate
-    return ApprovalRequest.model_validate(event.payload).proposal
+        certificate = Tally.model_validate(event.payload).certificate
+        return record.plan(certificate.plan_digest) if certificate else None, certificate
+    proposal = ApprovalRequest.model_validate(event.payload).proposal
+    return proposal.plan if proposal else None, proposal
 
 
 def _build_story_vote(

@@ -3,6 +3,7 @@
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.telemetry import Change
 from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.reader_zone import format_local_time
 from incident_commander.core.texts.stored_reasons import lacks_source
 
 from ..incident.alerts import AlertsView, build_alert_rows
@@ -13,7 +14,6 @@ from ..incident.findings import (
     build_hypothesis_rows,
     build_prediction_rows,
     build_side_note_rows,
-    format_time_with_zone,
 )
 from ..ops import HintRow, OpsView, RecentChangeRow
 from ..pages.incident.data import IncidentData
@@ -69,7 +69,7 @@ def _build_change_row(change: Change) -> RecentChangeRow:
         reference=change.reference,
         title=f"Change to {change.service or 'an unknown service'} ({change.kind})",
         summary=change.summary[:MAX_CHANGE_CHARACTERS],
-        at=text.describe_time_range(change.at, change.latest, format_time_with_zone).removeprefix("at "),
+        at=text.describe_time_range(change.at, change.latest, format_local_time).removeprefix("at "),
     )
 
 

@@ -1,11 +1,13 @@
 """What opens below a claim is what the recording holds about it, for and against, and what produced it."""
 
 import contextlib
+import re
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from incident_commander.web.views.charts import WIDTH
 from incident_commander.web.views.recording.evidence import NoSuchClaim, build_evidence_view
 from incident_commander.web.views.recording.reasoning import build_reasoning_view
 from tests.web.ui import story
@@ -34,19 +36,18 @@ def test_a_cause_opens_to_what_speaks_for_and_against_it_with_weights_and_their_
 
 def test_an_anomaly_opens_to_its_metric_with_its_usual_value_and_its_onset() -> None:
     view = build_evidence_view(RECORDING, "anomaly.0")
-    assert view.trace is not None
-    assert (view.trace.level, view.trace.level_name, view.trace.unit) == (40.0, "usual value", "percent")
-    onset, alert = view.trace.marks
+    assert view.chart.summary == "orders-db connection pool utilization: lowest 40%, highest 100%; usual value 40%"
+    onset, alert = view.chart.marks
     assert (onset.text, alert.text) == ("onset", "first alert")
-    place = round(onset.seconds / view.trace.interval_seconds)
-    assert view.trace.values[place - 2] == 40
-    assert view.trace.values[place + 2] == 100
+    points = [tuple(map(float, point.split())) for point in re.findall(r"[^ML]+", view.chart.curves[0].path)]
+    last_calm = max(x for x, y in points if y == points[0][1] and x <= alert.at * WIDTH / 100)
+    assert last_calm / WIDTH * 100 == pytest.approx(onset.at, abs=2), "the metric rises at the mark"
     assert [row.what for row in view.pro] == [recorded.SEEN.what]
     assert view.producer.what == "Compares each metric with its past."
 
 
 def test_a_metric_that_was_not_kept_is_not_drawn() -> None:
-    assert build_evidence_view(RECORDING, "prediction.0").trace is None
+    assert build_evidence_view(RECORDING, "prediction.0").chart.curves == ()
 
 
 def test_a_ballot_opens_to_the_observations_that_it_names_and_says_which_have_no_words() -> None:

@@ -170,7 +170,6 @@ def test_a_message_says_to_whom_when_and_by_which_channel_it_went() -> None:
     assert (message.audience, message.at, message.after) == ("The on-call engineer", "14:03:31 UTC", "2 min 26 s")
     assert (message.channel, message.sent) == ("Sent to slack", True)
     assert story.HOSTILE in message.subject, "text is passed on as it is; the page shows it as text"
-    assert view.postmortem == recorded.POSTMORTEM
 
 
 def test_the_two_clocks_are_never_added_up() -> None:
@@ -222,7 +221,8 @@ def test_every_tab_of_every_shipped_recording_can_be_shown(file: Path) -> None:
     assert build_reasoning_view(shipped).steps
     assert build_decisions_tab(shipped).vote.plans
     assert build_confidence_view(shipped).agents
-    assert build_communication_view(shipped).postmortem
+    assert build_communication_view(shipped).messages
+    assert shipped.record.postmortem
     assert build_analytics_view(shipped).durations
 
 

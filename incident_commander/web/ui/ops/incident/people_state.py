@@ -5,10 +5,11 @@ import contextlib
 import reflex as rx
 from reflex.event import EventSpec
 
-from incident_commander.core.base import IncidentId, Value
+from incident_commander.core.base import IncidentId
 from incident_commander.core.store import UnknownIncident
 from incident_commander.web.ui.operator import CALLER, TOAST, OperatorState, run_control
 from incident_commander.web.views.operations import Operations
+from incident_commander.web.views.recording.what_if import TriedRow, build_tried_variant_row
 
 from ...operator import Form
 from .commands import run_incident_command
@@ -62,21 +63,11 @@ async def _title(operations: Operations, name: str) -> str:
     return ""
 
 
-class VariantRow(Value):
-    """The result of repeating a vote without one agent or one kind of telemetry."""
-
-    title: str
-    cause: str
-    decision: str
-    why: str
-    flips: bool
-
-
 class InquiryState(OperatorState):
     """The result of the viewer's most recent vote replay, and the incident that the vote belongs to."""
 
     repeated: str = ""
-    variants: list[VariantRow] = []
+    variants: list[TriedRow] = []
 
     @rx.event(background=True)
     async def repeat_vote(self, form: Form) -> None:
@@ -90,16 +81,7 @@ class InquiryState(OperatorState):
             found, differs = await operations.stored_votes.repeat(incident)
             async with self:
                 self.repeated = incident
-                self.variants = [
-                    VariantRow(
-                        title=each.title.capitalize() + (" agent" if each.suppose.absent else ""),
-                        cause=each.cause or (f"{each.failing}, reason not known" if each.failing else "no cause found"),
-                        decision=("Not run: " if each.ending == "kept_back" else "") + each.decision,
-                        why=each.why + (", in a second round" if len(each.rounds) > 1 else ""),
-                        flips=each.flips,
-                    )
-                    for each in found
-                ]
+                self.variants = [build_tried_variant_row(variant) for variant in found]
             return f"{sum(each.flips for each in found)} of {len(found) - 1} variations change the decision. {differs}"
 
         await run_control(self, "what-if", work)

@@ -195,5 +195,5 @@ def _render_gaps() -> rx.Component:
 
 
 def _render_predictions() -> rx.Component:
-    rows = render_rows(LiveState.predictions, lambda row: render_prediction(row))
+    rows = render_rows(LiveState.predictions, render_prediction)
     return rx.cond(LiveState.predictions, render_folded_panel("What happens if nobody acts", rows, name="predictions"))

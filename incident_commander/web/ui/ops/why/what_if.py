@@ -11,9 +11,10 @@ from incident_commander.web.ui.components.operator import (
     render_submit_button,
 )
 from incident_commander.web.ui.components.panels import render_empty_state, render_muted_text, render_rows
+from incident_commander.web.views.recording.what_if import TriedRow
 
 from ..incident.people import IS_STORED
-from ..incident.people_state import InquiryState, VariantRow
+from ..incident.people_state import InquiryState
 from ..state import LiveState
 
 
@@ -47,13 +48,13 @@ def render_what_if_part() -> rx.Component:
     )
 
 
-def _variant(row: VariantRow) -> rx.Component:
+def _variant(row: TriedRow) -> rx.Component:
     return rx.el.li(
         rx.el.div(
-            rx.el.strong(row.title),
+            rx.el.strong(row.title.capitalize()),
             rx.el.span(row.decision),
             rx.cond(row.flips, render_chip("Changes the decision", "degraded", "status")),
             class_name="row-line",
         ),
-        rx.el.p(row.cause, "; ", row.why, class_name="row-meta"),
+        rx.el.p(row.ending_text, ". ", row.why, class_name="row-meta"),
     )

@@ -17,11 +17,9 @@ from incident_commander.web.views.incident.alerts import (
     count_firing_alerts,
     format_day_and_time,
 )
-from incident_commander.web.views.incident.decision import (
-    build_update_rows,
-)
 from incident_commander.web.views.incident.key_events import build_ranked_timeline
 from incident_commander.web.views.incident.learning import build_cause_label_view
+from incident_commander.web.views.incident.messages import build_update_rows
 from incident_commander.web.views.model.suggestions import build_suggestions_view
 from incident_commander.web.views.model.work import summarise_model_work
 from incident_commander.web.views.ops import AboutView, OpsView
