@@ -1,5 +1,6 @@
 """Loads the catalogue of actions and their bounds, and creates actions and the actions that undo them."""
 
+from collections.abc import Iterable
 from functools import cache
 from pathlib import Path
 from typing import Annotated, Literal, Protocol, Self, cast
@@ -17,7 +18,7 @@ from incident_commander.core.fixes.arguments import ChoiceArgument as ChoiceArgu
 from incident_commander.core.fixes.arguments import NumberArgument as NumberArgument
 from incident_commander.core.fixes.arguments import TextArgument as TextArgument
 from incident_commander.core.fixes.arguments import explain_invalid_argument
-from incident_commander.core.fixes.plan import Action, ActionName, Argument, Plan
+from incident_commander.core.fixes.plan import Action, ActionName, Argument, Check, Plan
 from incident_commander.core.telemetry import ServiceKind
 
 MetricKind = Literal["latency", "errors", "traffic", "saturation", "availability"]
@@ -235,6 +236,28 @@ class Catalogue(Value):
         action = Action(name=name, target=target, arguments=given)
         self.check(action)
         return action
+
+    def build_plan(
+        self,
+        action: Action,
+        rationale: str,
+        *,
+        addresses: FaultKind | None = None,
+        checks: tuple[Check, ...] = (),
+        cure: DefectFix | None = None,
+        warnings: Iterable[str] = (),
+    ) -> Plan:
+        """Return the plan for an action, with its undo. Raises OutOfBounds if the undo is not allowed."""
+        return Plan(
+            action=action,
+            addresses=addresses,
+            undo=self.undo(action),
+            reversible=self.is_reversible(action),
+            checks=checks,
+            rationale=rationale,
+            cure=cure,
+            warnings=tuple(dict.fromkeys(warnings)),
+        )
 
     def undo(self, action: Action) -> Action | None:
         """Return the action that undoes this one, or None if the catalogue has none."""

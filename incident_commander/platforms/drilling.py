@@ -45,10 +45,7 @@ class DrillSystems(ABC):
         cure = build_example_plan(action.name, action.target, use, self.catalogue).cure
         if cure and self.catalogue[action.name].cure_only:  # The gate requires that the two agree.
             cure = cure.updated({key: value for key, value in action.arguments.items() if hasattr(cure, key)})
-        undo = self.catalogue.undo(action)
-        return Plan(
-            action=action, addresses=None, undo=undo, reversible=bool(undo), checks=(), rationale="Drill", cure=cure
-        )
+        return self.catalogue.build_plan(action, "Drill", cure=cure)
 
     def needs_diagnosis(self, action: Action) -> bool:
         """Return whether an action has placeholders. It then has no dry run, and only its permission is tested."""

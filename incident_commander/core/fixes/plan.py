@@ -105,6 +105,10 @@ class FirewallEdit(Value):
     chain_part: Literal["", "order", "policy"] = Field(default="", exclude_if=lambda part: not part)
     is_undo: bool = False
 
+    def reverse(self) -> "FirewallEdit":
+        """Return the edit that undoes this one."""
+        return self.updated({"is_undo": not self.is_undo})
+
 
 class LimitEdit(Value):
     """The number in a configuration file that a step changes. `ConfiguredLimit` describes the fields."""
@@ -144,6 +148,12 @@ class HostStep(Value):
     def is_undo(self) -> bool:
         """Whether the step reverses an earlier one. The undo of a runbook is an ordinary runbook."""
         return any(part.is_undo for part in (self.subject, self.firewall, self.limit, self.file) if part)
+
+    def reverse(self) -> "HostStep":
+        """Return the step that undoes this one."""
+        parts = {"subject": self.subject, "firewall": self.firewall, "limit": self.limit}
+        undone = {name: part.reverse() for name, part in parts.items() if part}
+        return self.updated({**undone, "file": self.file and self.file.swap_versions()})
 
 
 class TouchedService(Value):

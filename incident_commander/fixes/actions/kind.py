@@ -30,20 +30,15 @@ class ActionKind(ActionClass):
         undoes_change: It returns its target to an earlier release, setting or file.
         undoes_release: The change that it undoes is a deployment, which `get_undone_release` identifies.
         restarts_processes: It ends the target's processes, and starts them again with the same configuration.
-        switches_to_standby: Another instance takes over, so the target needs a standby.
         adds_instances: It starts more instances like the present ones.
         resizes_service: It changes a service's number of instances or its pool, which a machine does not have.
-        adds_storage: It enlarges the target's volume.
         enlarges: The resource that it gives more room, so that it cannot help while that resource has plenty.
         adds_load: The target sends more work to its dependencies afterwards.
-        stops_attack: It keeps hostile requests from the target and from the services behind it.
-        ends_credential_misuse: It makes stolen credentials worthless.
         removes_trigger: It removes what led to a fault, so it helps whatever the kind of fault is.
         names_setting: Its arguments name an AWS resource and one of the settings in `settings.toml`.
         changes_configuration: A deployment tool can undo its result.
         counts_as_release: The action and its undo appear as releases, which a later rollback could undo.
         needs_defect: It is proposed only for a defect, because metrics cannot show that it is needed.
-        precedes_other_cure: It ends the cause, and a defect's next cure on the same host repairs the damage.
         has_own_terms: An admin says for each use what it fixes and how it is undone, so its entry does not.
         frees_shared_resource: It frees something that all services on a host use, such as a disk. The diagnosis
             attributes such a fault to the host, while the action's target is a service on it.
@@ -54,20 +49,15 @@ class ActionKind(ActionClass):
     undoes_change: ClassVar[bool] = False
     undoes_release: ClassVar[bool] = False
     restarts_processes: ClassVar[bool] = False
-    switches_to_standby: ClassVar[bool] = False
     adds_instances: ClassVar[bool] = False
     resizes_service: ClassVar[bool] = False
-    adds_storage: ClassVar[bool] = False
     enlarges: ClassVar[Literal["pool", "disk"] | None] = None
     adds_load: ClassVar[bool] = False
-    stops_attack: ClassVar[bool] = False
-    ends_credential_misuse: ClassVar[bool] = False
     removes_trigger: ClassVar[bool] = False
     names_setting: ClassVar[bool] = False
     changes_configuration: ClassVar[bool] = False
     counts_as_release: ClassVar[bool] = False
     needs_defect: ClassVar[bool] = False
-    precedes_other_cure: ClassVar[bool] = False
     has_own_terms: ClassVar[bool] = False
     frees_shared_resource: ClassVar[bool] = False
 
@@ -79,7 +69,7 @@ class ActionKind(ActionClass):
     @property
     def replaces_instances(self) -> bool:
         """Whether other processes take the place of the present ones, which interrupts the target."""
-        return self.restarts_processes or self.switches_to_standby
+        return self.restarts_processes
 
     @property
     def restores_value(self) -> bool:
@@ -96,10 +86,31 @@ class ActionKind(ActionClass):
         is_on_faulty_host = cause.defect is not None and cause.defect.host in action.host_names
         return action.target == cause.service or (is_on_faulty_host and self.frees_shared_resource)
 
-    def suits_target(self, target: ServiceName, telemetry: Observations) -> bool:
-        """Return whether the action makes sense for a target, which may be a machine or be named after one."""
+    def stops_fault(self, fault: FaultKind | None) -> bool:
+        """Return whether the action keeps a fault from its target and from the services behind it."""
+        return False
+
+    def is_last_resort(self, fault: FaultKind) -> bool:
+        """Return whether the other actions that address a fault should be tried first."""
+        return False
+
+    def is_completed_by(self, action: Action, other: Action) -> bool:
+        """Return whether the action only ends a cause, and another cure of the same defect repairs the damage."""
+        return False
+
+    def explain_unsuitable(self, target: ServiceName, filler: "Filler | None", telemetry: Observations) -> str:
+        """Explain why the action cannot help a target, whose disk `filler` may fill. It is empty if it can help."""
         machines = {machine.name for machine in telemetry.topology.machines}
-        return not self.resizes_service or target not in machines.union(host.component for host in telemetry.hosts)
+        is_machine = target in machines.union(host.component for host in telemetry.hosts)
+        return f"{target} is a machine." if self.resizes_service and is_machine else ""
+
+    def explain_unknown_requirement(self, target: ServiceName, telemetry: Observations) -> str:
+        """Name what the action needs and a target is not known to have, or return an empty string."""
+        return ""
+
+    def describe_ruled_out(self, target: ServiceName, reason: str) -> str:
+        """Say that the action was ruled out for a target, followed by the reason."""
+        return f"{self.spec.noun} was ruled out. {reason}"
 
     def is_mild(self, action: Action, telemetry: Observations) -> bool:
         """Return whether this use of the action can do little harm, so that a model's proposal needs less evidence."""
@@ -159,6 +170,10 @@ class ActionKind(ActionClass):
     def suits_filler(self, filler: "Filler | None") -> bool:
         """Return whether the action is appropriate for the kind of data that is filling a volume."""
         return True
+
+    def rate_data_protection(self, target: ServiceName, compromised: dict[ServiceName, float]) -> Rating | None:
+        """Rate how the action protects customer data, given how surely each service's credentials are misused."""
+        return None
 
     def predict_direct_benefit(self, action: Action, outlook: "Outlook") -> Rating | None:
         """Return the action's benefit if it targets a fault other than an exhausted resource, or else None."""

@@ -28,6 +28,8 @@ The factor is a constant, because an OOM kill does not show how much memory the 
 """
 TOO_SMALL: tuple[FaultKind, ...] = ("out_of_memory", "memory_leak", "overload")
 """The faults that a larger instance class ends. Moving to it restarts a data store."""
+LOAD_FAULTS: tuple[FaultKind, ...] = ("overload", "connection_pool_exhaustion", "queue_backlog")
+"""The kinds of fault that increased traffic can cause."""
 RESTART_SUCCESS_PROBABILITY = 0.7
 """The probability that a restart fixes high CPU usage or a full pool.
 
@@ -85,6 +87,12 @@ class RestartKind(ActionKind):
     name = "restart"
     restarts_processes = True
 
+    def is_last_resort(self, fault: FaultKind) -> bool:
+        return fault in (*LOAD_FAULTS, "node_failure", "cache_failure")  # The cause is usually outside the process.
+
+    def describe_ruled_out(self, target: ServiceName, reason: str) -> str:
+        return f"A restart of {target} was ruled out. {reason}"
+
     def is_mild(self, action: Action, telemetry: Observations) -> bool:
         return is_known_stateless(action.target, telemetry)
 
@@ -120,7 +128,17 @@ class ScaleOutKind(ActionKind):
 
 class FailoverKind(ActionKind):
     name = "failover"
-    switches_to_standby = True
+
+    @property
+    def replaces_instances(self) -> bool:
+        return True
+
+    def is_last_resort(self, fault: FaultKind) -> bool:
+        return fault == "disk_full"  # The standby would fill up too.
+
+    def explain_unknown_requirement(self, target: ServiceName, telemetry: Observations) -> str:
+        is_unknown = telemetry.topology.established().kind_of(target) == "unknown"
+        return f"No standby of {target} is known." if is_unknown else ""
 
     def predict_direct_benefit(self, action: Action, outlook: "Outlook") -> Rating | None:
         target = action.target
@@ -156,9 +174,11 @@ class RateLimitKind(ActionKind):
 class BlockSourcesKind(ActionKind):
     name = "block_sources"
     reverse_verb: ClassVar[dict[Argument, str]] = {"lift": "Unblock the sources at"}
-    stops_attack = True
     removes_trigger = True
     changes_configuration = True
+
+    def stops_fault(self, fault: FaultKind | None) -> bool:
+        return fault == "attack_traffic"
 
     def predict_direct_benefit(self, action: Action, outlook: "Outlook") -> Rating:
         protected = outlook.find_reachable_services(action.target)
@@ -181,9 +201,12 @@ class FreeStorageKind(ActionKind):
 
 class GrowStorageKind(ActionKind):
     name = "grow_storage"
-    adds_storage = True
     enlarges = "disk"
     changes_configuration = True
+
+    def explain_unsuitable(self, target: ServiceName, filler: "Filler | None", telemetry: Observations) -> str:
+        reason = f"Logs or temporary files are filling the disk of {target}, and they would fill a larger one too."
+        return reason if filler in ("logs", "temporary") else ""
 
     def describe_side_effect(self, action: Action, telemetry: Observations) -> str:
         resources = (resource for account in telemetry.accounts for resource in account.resources)
@@ -201,8 +224,11 @@ class GrowStorageKind(ActionKind):
 
 class RevokeCredentialsKind(ActionKind):
     name = "revoke_credentials"
-    ends_credential_misuse = True
     removes_trigger = True
+
+    def rate_data_protection(self, target: ServiceName, compromised: dict[ServiceName, float]) -> Rating:
+        reason = f"Customer data is at risk, because the credentials of {target} are being misused."
+        return Rating(compromised.get(target, 0.0), reason)
 
     def predict_direct_benefit(self, action: Action, outlook: "Outlook") -> Rating:
         target = action.target

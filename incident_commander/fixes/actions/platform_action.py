@@ -1,13 +1,17 @@
-"""Defines the base class of one action on one platform."""
+"""Defines the base class of one action on one platform, and the candidates that it lists.
+
+An action lists each of its possible uses once, as a `FixCandidate`. The agents, a model and a person's order select
+from that list, and `plan_fix` builds the plan for all three.
+"""
 
 from abc import abstractmethod
-from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass, field
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from datetime import datetime
-from typing import Any, ClassVar, Generic, TypeVar, cast
+from typing import Any, ClassVar, Generic, Self, TypeVar, cast
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.diagnosis.findings import Defect, DefectFix, FaultKind
+from incident_commander.core.diagnosis.findings import Defect, DefectFix, FaultKind, Hypothesis
 from incident_commander.core.fixes.arguments import ArgumentSpec
 from incident_commander.core.fixes.plan import Action, ActionName, Argument, Check, Plan
 from incident_commander.core.telemetry import Change, Observations, Signal
@@ -22,9 +26,6 @@ MAX_ROLLBACKS = 3
 """How many of a component's newest releases can be rolled back. Going back further would undo too much else."""
 PlanOrReason = Plan | str
 """A plan, or a sentence that explains why its action was ruled out."""
-
-Fix = TypeVar("Fix")
-Target = TypeVar("Target")
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,44 +45,65 @@ class FixContext:
 
 @dataclass(frozen=True, kw_only=True)
 class FixCandidate:
-    """A use of an action that a platform's state gives a reason for, even if it shows no defect.
+    """One possible use of an action, on `service`.
 
     Attributes:
-        sign: A sentence about what is wrong, which began at `since`.
-        defect: The defect that the action would remove, if there is one.
-        restores: The host, the path and the version of a file that the action puts back.
+        sign: A sentence about what is wrong, which began at `since`. Without it, the agents ignore the use.
+        defect: The defect for which the use was chosen as a cure.
+        measured: The defect that is a model's evidence for the use.
+        cures: The cures that it carries out. Its plan records the first.
+        addresses: The kinds of fault for which the agents propose it even if it is no defect's cure.
+        concerns: The components for which a model is offered it.
+        change: The change that it undoes, or that caused the defect.
+        restores: The host, the path and the version of a file that it puts back.
+        parameters: What a model chooses, as values that code has listed or bounded. The use is then only an example.
+        same_as: The general action that makes the same change to the target. If that can run, a model sees only that.
+        together_with: The undos of the other changes of the same rollout. They are offered whenever this one is.
+        ruled_out: Why it would not help. Only a person can still order it, and is warned.
+        refusal: Why its target would not run it, even for a person.
+        blocked_by: The setting that would let it be proposed.
     """
 
     service: ServiceName
-    sign: str
-    since: datetime
     arguments: dict[str, Argument] = field(default_factory=dict)
+    sign: str = ""
+    since: datetime | None = None
     defect: Defect | None = None
+    measured: Defect | None = None
+    cures: tuple[DefectFix, ...] = ()
+    addresses: Collection[str] = ()
+    concerns: Collection[ServiceName] = ()
+    change: Change | None = None
     restores: tuple[str, str, str] | None = None
+    parameters: Mapping[str, ArgumentSpec] = field(default_factory=dict)
+    same_as: ActionName | None = None
+    together_with: tuple[Self, ...] = ()
+    ruled_out: str = ""
+    refusal: str = ""
+    blocked_by: str = ""
+
+    @property
+    def warnings(self) -> tuple[str, ...]:
+        """What a person who orders the use must know about its chances."""
+        return (f"This fix is not recommended. {self.ruled_out}",) if self.ruled_out else ()
+
+    def set_values(self, values: Mapping[str, Argument]) -> Self:
+        """Return the use with chosen values. Raises OutOfBounds with a sentence that helps to correct them."""
+        return replace(self, arguments={**self.arguments, **values})
 
 
 @dataclass(frozen=True, slots=True)
 class CandidatePlan:
-    """A plan with an action, which a model can choose.
+    """A use of an action with its plan, which a model can choose.
 
     Attributes:
-        change: The change that the action undoes, or that caused the defect, if it is known.
-        defect: The defect that the action fixes, if there is one.
-        parameters: What the model chooses, as values that code has listed or bounded. `plan` is then only an example.
-        plan_with: Returns the plan for a valid value of each parameter. It may still raise OutOfBounds, with a sentence
-            from which the model can correct its choice.
-        blocked_by: If the configuration keeps the action from running, a sentence that names the setting to change.
-        same_as: The general action that makes the same change to the target. If that can run, a model sees only that.
-        together_with: The undos of the other changes of the same rollout. They are offered whenever this one is.
+        plan_with: Returns the plan for a value of each of the use's parameters. Raises OutOfBounds.
+        together_with: The plans for the use's `together_with`.
     """
 
+    use: FixCandidate
     plan: Plan
-    change: Change | None = None
-    defect: Defect | None = None
-    parameters: Mapping[str, ArgumentSpec] = field(default_factory=dict)
     plan_with: Callable[[Mapping[str, Argument]], Plan] | None = None
-    blocked_by: str = ""
-    same_as: ActionName | None = None
     together_with: tuple["CandidatePlan", ...] = ()
 
     @property
@@ -94,8 +116,13 @@ class CandidatePlan:
         return get_action_kind(self.action).undoes_change
 
 
-class PlatformAction(ActionKind, Generic[Fix, Target]):
-    """One action on one platform. `Fix` is the platform's type of candidate, and `Target` is what it runs on.
+Use = TypeVar("Use", bound=FixCandidate)
+Fix = TypeVar("Fix")
+Target = TypeVar("Target")
+
+
+class PlatformAction(ActionKind, Generic[Use, Fix, Target]):
+    """One action on one platform. `Use` is its type of candidate, the voters rate a `Fix`, and it runs on a `Target`.
 
     The classes are in `platforms/PLATFORM/actions/kinds/`. Each builds on the `base.py` of its platform and, if the
     action has a table in `actions.toml`, on its kind. `describe` and `build_undo` are inherited from `ActionKind`.
@@ -104,16 +131,40 @@ class PlatformAction(ActionKind, Generic[Fix, Target]):
     signal: ClassVar[Signal]
     """The kind of telemetry that the ratings are read from."""
 
-    @abstractmethod
+    def list_candidates(self, component: ServiceName, telemetry: Observations) -> Sequence[Use]:
+        """Return every use on a component or for its sake, besides the cures that defects list themselves."""
+        return ()
+
+    def select_for_cause(self, cause: Hypothesis, telemetry: Observations) -> Iterable[Use]:
+        """Return the uses that the agents consider for a cause that has no cure."""
+        uses = self.list_candidates(cause.service, telemetry)
+        own = (use for use in uses if use.service == cause.service or self.frees_shared_resource)
+        return [use for use in own if use.sign and cause.fault in use.addresses and not use.refusal]
+
+    def select_for_order(self, action: Action, telemetry: Observations) -> Use | None:
+        """Return the use that a person's order means, or None if this platform has nothing to say about the order.
+
+        Raises:
+            OutOfBounds: The order's arguments do not identify one use.
+            FixRefused: The action has no use on the order's target.
+        """
+        return None
+
+    def select_for_cure(self, defect: Defect, cure: DefectFix, telemetry: Observations) -> Use:
+        """Return the use that carries out a defect's cure. Raises OutOfBounds with the reason if there is none."""
+        cures = (cure,) if cure in defect.cures else ()
+        return cast(Use, FixCandidate(service=defect.service, sign=defect.what, defect=defect, cures=cures))
+
     def find_candidate(self, defect: Defect, cure: DefectFix, telemetry: Observations) -> Fix | None:
         """Return what a defect's cure would act on, for the voters to rate. Return None if that is not found."""
+        return None
 
     @abstractmethod
-    def plan_defect_fix(self, defect: Defect, cure: DefectFix, context: FixContext) -> PlanOrReason:
-        """Return the plan that carries out a defect's cure, or a sentence that explains why it was ruled out."""
+    def plan_fix(self, fix: Use, context: FixContext) -> Plan:
+        """Create the action for a use, and return its plan from `build_plan`. Raises OutOfBounds."""
 
     @abstractmethod
-    def list_harms(self, action: Action, fix: Fix, telemetry: Observations) -> Iterable[str]:
+    def list_harms(self, action: Action, fix: Use, telemetry: Observations) -> Iterable[str]:
         """Return a sentence about each thing that the action can lose, interrupt or overwrite, for the approver."""
 
     @abstractmethod
@@ -137,21 +188,23 @@ class PlatformAction(ActionKind, Generic[Fix, Target]):
         """Return the operation through which the executor runs the action and follows its progress."""
 
     @abstractmethod
-    def build_checks(self, action: Action, fix: Fix, context: FixContext) -> tuple[Check, ...]:
+    def build_checks(self, action: Action, fix: Use, context: FixContext) -> tuple[Check, ...]:
         """Return the checks that verify the action. The result is empty if nothing could show that it worked."""
 
-    def build_plan(self, action: Action, fix: Fix, context: FixContext, rationale: str, cure: DefectFix | None) -> Plan:
-        """Return the complete plan for an action, with its undo, its checks and its warnings."""
-        return Plan(
-            action=action,
+    def build_plan(self, action: Action, fix: Use, context: FixContext) -> Plan:
+        """Return the complete plan for a use and its action, with its undo, its checks and its warnings."""
+        return context.catalogue.build_plan(
+            action,
+            self.describe_rationale(action, fix),
             addresses=context.fault,
-            undo=context.catalogue.undo(action),
-            reversible=context.catalogue[self.name].reversible,
             checks=self.build_checks(action, fix, context),
-            rationale=rationale,
-            cure=cure,
-            warnings=tuple(dict.fromkeys(self.list_harms(action, fix, context.telemetry))),
+            cure=next(iter(fix.cures), None),
+            warnings=(*fix.warnings, *self.list_harms(action, fix, context.telemetry)),
         )
 
+    def describe_rationale(self, action: Action, fix: Use) -> str:
+        """Return the rationale that the agents sign. A model's proposal and an order have their own."""
+        return f"{self.spec.verb} {fix.service} ({self.spec.summary}). {fix.sign}"
 
-AnyAction = PlatformAction[Any, Any]
+
+AnyAction = PlatformAction[Any, Any, Any]

@@ -9,20 +9,22 @@ from functools import cache
 from typing import TYPE_CHECKING
 
 from incident_commander.core.extensions.platforms import list_platforms
+from incident_commander.core.fixes.possible_fixes import FixRefused
 
 if TYPE_CHECKING:  # Every process loads this module with the platforms.
     from incident_commander.core.base import ServiceName
-    from incident_commander.core.diagnosis.findings import Defect, DefectFix, Hypothesis
+    from incident_commander.core.diagnosis.findings import Defect, DefectFix
     from incident_commander.core.fixes.plan import Action, ActionName, Plan
     from incident_commander.core.kubernetes import ClusterState
     from incident_commander.core.telemetry import Change, Observations
     from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
+    from incident_commander.diagnosis.root_cause.lead_rules.volumes import Filler
 
-    from .platform_action import AnyAction, CandidatePlan, FixCandidate, FixContext, PlanOrReason
+    from .platform_action import AnyAction, FixCandidate, FixContext
 
 
 class PlatformFixes(ABC):
-    """The actions of a platform. By default, a platform plans only the cures of its defects."""
+    """The actions of a platform, and what its state says about the general actions."""
 
     @abstractmethod
     def list_actions(self) -> Mapping[ActionName, AnyAction]:
@@ -36,16 +38,12 @@ class PlatformFixes(ABC):
         """Return the ways to remove one of the platform's defects, the most direct one first."""
         return defect.cures
 
-    def list_candidates(self, telemetry: Observations) -> Iterable[tuple[AnyAction, FixCandidate]]:
+    def list_present_actions(self, telemetry: Observations) -> Iterable[AnyAction]:
+        """Return the actions if the telemetry has any of the platform's systems. Otherwise, they are not loaded."""
+        return self.list_actions().values()
+
+    def list_rated_candidates(self, telemetry: Observations) -> Iterable[tuple[AnyAction, FixCandidate]]:
         """Return further fixes for the voters to rate. The first that matches a plan applies."""
-        return ()
-
-    def plan_for_cause(self, cause: Hypothesis, context: FixContext) -> Iterable[PlanOrReason]:
-        """Return the platform's own plans for a cause that has no cure, or the reasons why they were ruled out."""
-        return ()
-
-    def plan_for_model(self, service: ServiceName, context: FixContext) -> Iterable[CandidatePlan]:
-        """Return the platform's own plans for a service, from which a model can choose."""
         return ()
 
     def list_represented(self, name: str, telemetry: Observations) -> Iterable[ServiceName]:
@@ -55,14 +53,6 @@ class PlatformFixes(ABC):
     def list_unreported_changes(self, telemetry: Observations) -> Iterable[Change]:
         """Return the changes that only the state of an object shows, and that no action can undo."""
         return ()
-
-    def plan_order(self, action: Action, context: FixContext) -> Plan | None:
-        """Return the platform's own plan for a person's order, or None if it has none.
-
-        Raises:
-            OutOfBounds: The order's arguments do not identify one of the candidates.
-        """
-        return None
 
     def list_own_defects(self, reading: IncidentReading) -> Iterable[Defect]:
         """Return the defects that the platform's observations show, besides those in `reading.defects`."""
@@ -76,13 +66,13 @@ class PlatformFixes(ABC):
         """Return each service that the platform knows to be down, with a sentence about it and since when."""
         return ()
 
-    def is_service_down(self, service: ServiceName, telemetry: Observations) -> bool:
-        """Return whether the platform shows that instances of a service are down."""
-        return False
-
-    def describe_suspect_configuration(self, service: ServiceName, telemetry: Observations) -> str:
-        """Describe a change of a service that a restart would keep, or return an empty string if none is suspected."""
+    def explain_ruled_out(self, action: Action, telemetry: Observations) -> str:
+        """Explain why the platform's state rules out a general action, or return an empty string if it does not."""
         return ""
+
+    def identify_filler(self, service: ServiceName, telemetry: Observations) -> Filler | None:
+        """Return the kind of files that fill a service's disk, if the platform has measured that."""
+        return None
 
 
 class FixablePlatform(ABC):
@@ -105,17 +95,26 @@ def list_defect_fixes(defect: Defect) -> list[tuple[AnyAction, DefectFix]]:
     return [(platform.list_actions()[cure.action], cure) for cure in platform.list_fixes(defect)]
 
 
+def list_present_actions(telemetry: Observations) -> list[AnyAction]:
+    """Return the actions of every platform that the telemetry has systems of."""
+    return [action for platform in list_platform_fixes() for action in platform.list_present_actions(telemetry)]
+
+
 def plan_order_on_platform(action: Action, context: FixContext) -> Plan | None:
-    """Return a platform's own plan for a person's order, or None if no platform has one. Raises OutOfBounds."""
-    return next(filter(None, (platform.plan_order(action, context) for platform in list_platform_fixes())), None)
+    """Return the plan for the use that a person's order means, or None if no platform lists one.
+
+    Raises:
+        OutOfBounds: The order's arguments do not identify one use.
+        FixRefused: The use cannot run. The message says why.
+    """
+    for kind in list_present_actions(context.telemetry):
+        if kind.name == action.name and (use := kind.select_for_order(action, context.telemetry)):
+            if use.refusal:
+                raise FixRefused(use.refusal)
+            return kind.plan_fix(use, context)
+    return None
 
 
 def list_platform_defects(reading: IncidentReading) -> list[Defect]:
     """Return the defects that the platforms' observations show, besides those in `reading.defects`."""
     return [defect for platform in list_platform_fixes() for defect in platform.list_own_defects(reading)]
-
-
-def describe_suspect_configuration(service: ServiceName, telemetry: Observations) -> str:
-    """Describe a change of a service that a restart would keep, or return an empty string if none is suspected."""
-    suspicions = (platform.describe_suspect_configuration(service, telemetry) for platform in list_platform_fixes())
-    return next(filter(None, suspicions), "")

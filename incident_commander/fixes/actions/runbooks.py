@@ -1,14 +1,12 @@
 """Plans a described runbook, in the same way on every platform."""
 
-from abc import abstractmethod
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
-from functools import partial
-from typing import TYPE_CHECKING
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING, Self
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.fixes.arguments import ArgumentSpec, ChoiceArgument, NumberArgument
-from incident_commander.core.fixes.plan import Action, Argument, Plan
+from incident_commander.core.fixes.plan import Action, Argument
 from incident_commander.core.fixes.runbooks import (
     UNDO_STATEMENTS,
     RunbookDescription,
@@ -16,15 +14,16 @@ from incident_commander.core.fixes.runbooks import (
     RunbookTerms,
     format_parameter_value,
     format_parameter_values,
+    parse_parameter_values,
 )
-from incident_commander.core.telemetry import Observations
+from incident_commander.core.telemetry import Observations, convert_epoch_to_utc
 from incident_commander.core.texts.wording import add_full_stop, join_with_and
 
 from ..agents.case import Case
 from ..agents.preference import PLAUSIBLE, SHOWN, Rating
 from ..catalogue import Catalogue, OutOfBounds
 from .kinds import RunbookKind
-from .platform_action import CandidatePlan, FixCandidate
+from .platform_action import FixCandidate
 
 if TYPE_CHECKING:  # Notifications load the classes of actions, and must not load the diagnosis.
     from incident_commander.diagnosis.observations.observation import Observation
@@ -40,29 +39,54 @@ class RunbookFix(FixCandidate):
     """A runbook with a value for each of its parameters. `others` are the runbooks that could undo it."""
 
     runbook: RunbookDescription
-    values: Values
+    values: Values = field(default_factory=dict)
     others: Sequence[RunbookDescription] = ()
+
+    def set_values(self, values: Mapping[str, Argument]) -> Self:
+        given = dict(self.values)
+        for name, value in values.items():
+            given[name] = value if isinstance(value, str) else str(value).removesuffix(".0")
+        return replace(self, values=given, arguments=_build_arguments(self.runbook, given))
+
+    def set_ordered_values(self, order: Action) -> Self:
+        """Return the use with the values of an order, which may leave out a parameter that has only one."""
+        given = parse_parameter_values(order.arguments.get("parameters"))
+        return replace(self, values=_find_only_values(self.runbook)).set_values(given)
+
+    def list_examples(self, telemetry: Observations, closed: str) -> Iterator[Self]:
+        """Yield the uses of the runbook. `closed` names the setting that would let it be proposed."""
+        runbook, proof = self.runbook, _find_proof(self.runbook, self.service, telemetry)
+        for fixed in _list_fixed_values(runbook):
+            free = [parameter for parameter in runbook.parameters if parameter.name not in fixed]
+            yield replace(
+                self.set_values(fixed | {parameter.name: _pick_example(parameter) for parameter in free}),
+                sign=proof.sentence if proof else "",
+                since=convert_epoch_to_utc(proof.since) if proof else None,
+                addresses=runbook.fixes,
+                concerns=self.concerns if runbook.propose or runbook.fixes else (),
+                parameters={parameter.name: _build_argument_spec(parameter) for parameter in free},
+                blocked_by="" if runbook.propose else closed,
+            )
 
 
 class RunbookPlanner(RunbookKind):
     """What the runbooks of all platforms share."""
-
-    @abstractmethod
-    def explain_closed(self, action: Action) -> str:
-        """Name the setting that would let a runbook be proposed."""
 
     def build_runbook_action(self, fix: RunbookFix, catalogue: Catalogue) -> Action:
         """Return the action with its terms. Raises OutOfBounds unless the runbook and its undo allow the values."""
         runbook = fix.runbook
         if mistake := explain_invalid_values(runbook, fix.values):
             raise OutOfBounds(f"the runbook {runbook.name} of {fix.service}: {mistake}")
-        action = catalogue.action(self.name, fix.service, build_runbook_arguments(runbook, fix.values))
+        action = catalogue.action(self.name, fix.service, fix.arguments)
         if not runbook.version:
             return action
         terms = RunbookTerms(version=runbook.version, fixes=runbook.fixes, propose=runbook.propose)
         if runbook.undo not in ("", *UNDO_STATEMENTS):
             terms = terms.updated({"undo": runbook.undo, "undo_parameters": _select_undo_values(fix)})
         return action.updated({"runbook": terms})
+
+    def describe_rationale(self, action: Action, fix: FixCandidate) -> str:
+        return f"{self.describe(action)}."
 
     def list_harms(self, action: Action, fix: RunbookFix, telemetry: Observations) -> Iterator[str]:
         """Yield the harm that a runbook can do, followed by what its values mean and what it is for."""
@@ -79,25 +103,6 @@ class RunbookPlanner(RunbookKind):
         if runbook.purpose:
             yield f"Its purpose: {add_full_stop(runbook.purpose)}"
 
-    def offer_runbook(
-        self, runbook: RunbookDescription, plan: Callable[[Values], Plan], fault: str | None
-    ) -> Iterator[CandidatePlan]:
-        """Yield the plans that a model can choose. A closed runbook is shown as blocked if it fixes the fault."""
-        if not runbook.propose and fault not in runbook.fixes:
-            return
-        for fixed in _list_fixed_values(runbook):
-            free = [parameter for parameter in runbook.parameters if parameter.name not in fixed]
-            try:
-                example = plan({**fixed, **{parameter.name: _pick_example(parameter) for parameter in free}})
-            except OutOfBounds:  # Nothing is listed now, or its undo would refuse the value.
-                continue
-            yield CandidatePlan(
-                example,
-                parameters={parameter.name: _build_argument_spec(parameter) for parameter in free},
-                plan_with=partial(_plan_with_chosen, plan, fixed) if free else None,
-                blocked_by="" if runbook.propose or not example.action else self.explain_closed(example.action),
-            )
-
     def rate_recovery(self, fix: RunbookFix, case: Case) -> Rating:
         if fix.runbook.is_shipped:
             return Rating(SHOWN, f"The runbook {fix.runbook.name} removes this defect: {fix.sign}")
@@ -105,11 +110,6 @@ class RunbookPlanner(RunbookKind):
 
     def rate_feasibility(self, fix: RunbookFix, case: Case) -> Rating:
         return Rating(SHOWN, f"An admin has enabled the runbook {fix.runbook.name} for {fix.service}.")
-
-
-def build_runbook_arguments(runbook: RunbookDescription, values: Values) -> dict[str, Argument]:
-    """Return the arguments of the action that runs a runbook."""
-    return {"name": runbook.name, **({"parameters": format_parameter_values(values)} if values else {})}
 
 
 def explain_invalid_values(runbook: RunbookDescription, values: Values) -> str:
@@ -121,30 +121,22 @@ def explain_invalid_values(runbook: RunbookDescription, values: Values) -> str:
     return next(filter(None, mistakes), "")
 
 
-def find_only_values(runbook: RunbookDescription) -> dict[str, str]:
+def _build_arguments(runbook: RunbookDescription, values: Values) -> dict[str, Argument]:
+    return {"name": runbook.name, **({"parameters": format_parameter_values(values)} if values else {})}
+
+
+def _find_only_values(runbook: RunbookDescription) -> dict[str, str]:
     """Return the value of each parameter that has exactly one."""
     return {parameter.name: parameter.values[0].value for parameter in runbook.parameters if len(parameter.values) == 1}
 
 
-def choose_ordered_runbook(action: Action, names: Sequence[str]) -> str:
-    """Return the runbook that an order means. It need not name the only one. Raises OutOfBounds."""
-    wanted = action.arguments.get("name", names[0] if len(names) == 1 else None)
-    if wanted not in names:
-        raise OutOfBounds(
-            f"{action.name} of {action.target}: the argument 'name' must be one of {join_with_and(names)}"
-        )
-    return str(wanted)
-
-
-def find_runbook_proof(
-    runbook: RunbookDescription, service: ServiceName, telemetry: Observations
-) -> "Observation | None":
+def _find_proof(runbook: RunbookDescription, service: ServiceName, telemetry: Observations) -> "Observation | None":
     """Return the measurement for which the built-in checks propose a team's runbook. They never choose a value."""
     from incident_commander.diagnosis.meaning.observation_kinds import find_faults_for_sign
     from incident_commander.diagnosis.observations.observation import MIN_SIGNIFICANT_STRENGTH
     from incident_commander.diagnosis.root_cause.incident_reading import build_incident_reading
 
-    if not runbook.propose or runbook.is_shipped or explain_invalid_values(runbook, find_only_values(runbook)):
+    if not runbook.propose or runbook.is_shipped or explain_invalid_values(runbook, _find_only_values(runbook)):
         return None
     for seen in build_incident_reading(telemetry).observations if runbook.fixes else ():
         is_measured = seen.signal in ("metrics", "host") and seen.is_ongoing and not seen.is_hint
@@ -165,11 +157,11 @@ def _select_undo_values(fix: RunbookFix) -> str:
 
 
 def _list_fixed_values(runbook: RunbookDescription) -> list[dict[str, str]]:
-    only = find_only_values(runbook)
+    only = _find_only_values(runbook)
     listed = [parameter for parameter in runbook.parameters if parameter.is_listed and parameter.name not in only]
     if len(listed) != 1 or len(listed[0].values) > MAX_SEPARATE_VALUES:
         return [only]
-    return [{**only, listed[0].name: known.value} for known in listed[0].values]
+    return [{**only, listed[0].name: known.value} for known in listed[0].values] or [only]
 
 
 def _pick_example(parameter: RunbookParameter) -> str:
@@ -187,10 +179,3 @@ def _build_argument_spec(parameter: RunbookParameter) -> ArgumentSpec:
     labels = "; ".join(f"{known.value}: {known.label}" for known in parameter.values if known.label)
     choices = tuple(known.value for known in parameter.values)
     return ChoiceArgument(type="choice", choices=choices, describe=labels or f"the runbook's {parameter.name}")
-
-
-def _plan_with_chosen(plan: Callable[[Values], Plan], fixed: Values, chosen: Mapping[str, Argument]) -> Plan:
-    written = {
-        name: value if isinstance(value, str) else str(value).removesuffix(".0") for name, value in chosen.items()
-    }
-    return plan({**written, **fixed})

@@ -179,7 +179,7 @@ def _benefit(action: Action, findings: CommunicationFindings) -> Rating:
     """Return the greatest of the ways in which an action would help customers, now or soon."""
     target = action.target
     reach = _reach(target, findings)
-    if get_action_kind(action).stops_attack:
+    if get_action_kind(action).stops_fault("attack_traffic"):
         reason = f"Attack traffic at {target} is crowding out customers."
         reach = select_best_rating(reach, Rating(findings.attacked.get(target, 0.0), reason))
     benefits = [
@@ -193,9 +193,8 @@ def _benefit(action: Action, findings: CommunicationFindings) -> Rating:
             f"Customers are waiting for the background work of {target}.",
         ),
     ]
-    if get_action_kind(action).ends_credential_misuse:
-        reason = f"Customer data is at risk, because the credentials of {target} are being misused."
-        benefits.append(Rating(findings.compromised.get(target, 0.0), reason))
+    if protection := get_action_kind(action).rate_data_protection(target, findings.compromised):
+        benefits.append(protection)
     return select_best_rating(*benefits)
 
 

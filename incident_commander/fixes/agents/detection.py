@@ -244,7 +244,7 @@ def _rate_by_problems(plan: Plan, action: Action, findings: DetectionFindings) -
     problems = {each.fault: each for each in findings.problems if each.service == action.target}
     fixable = [problems[fault] for fault in _faults_fixed(plan, action, spec.addresses) if fault in problems]
     fit = max((each.strength * math.exp(-each.lag_seconds / _LAG_DECAY_SECONDS) for each in fixable), default=0.0)
-    if "attack_traffic" in problems and not get_action_kind(action).stops_attack:
+    if "attack_traffic" in problems and not get_action_kind(action).stops_fault("attack_traffic"):
         fit *= 1.0 - _UNBLOCKED_ATTACK_PENALTY * problems["attack_traffic"].strength
     if fit > _MIN_FIT_TO_RECOMMEND:
         return Rating(findings.ongoing * fit, f"{spec.noun} can fix the kind of anomaly found in {action.target}.")

@@ -31,8 +31,8 @@ def estimate_fix_chance(plan: Plan, hypothesis: Hypothesis) -> float:
     if get_action_kind(action).acts_at_cause(action, hypothesis):
         return _chance_at_faulty_service(action, hypothesis)
     # Hostile requests can be blocked wherever they pass.
-    blocks_attack = get_action_kind(action).stops_attack and plan.addresses == hypothesis.fault
-    return _FITS_FAULT if blocks_attack and _is_meant_for(action, hypothesis) else 0.0
+    is_stopped = get_action_kind(action).stops_fault(hypothesis.fault) and plan.addresses == hypothesis.fault
+    return _FITS_FAULT if is_stopped else 0.0
 
 
 def _chance_at_faulty_service(action: Action, hypothesis: Hypothesis) -> float:
@@ -45,7 +45,7 @@ def _chance_at_faulty_service(action: Action, hypothesis: Hypothesis) -> float:
         return 0.0
     if kind.undoes_release:
         return _UNDOES_OTHER_CHANGE
-    if hypothesis.fault == "attack_traffic" and not kind.stops_attack:
+    if hypothesis.fault == "attack_traffic" and not kind.stops_fault(hypothesis.fault):
         return _BUYS_TIME
     return _FITS_FAULT if hypothesis.change is None else _LEAVES_CHANGE
 

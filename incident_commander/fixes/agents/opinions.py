@@ -121,7 +121,7 @@ def score_defect_fixes(case: Case, question: Question) -> Opinions:
         every += _score_defect_fixes(defect, question, case, is_near=is_near(defect.service, defect))
     candidates: list[CandidateOpinion] = []
     for platform in list_platform_fixes():
-        for action, fix in platform.list_candidates(telemetry):
+        for action, fix in platform.list_rated_candidates(telemetry):
             rating = question(action)(fix, case)
             candidates.append(
                 CandidateOpinion(
@@ -131,7 +131,11 @@ def score_defect_fixes(case: Case, question: Question) -> Opinions:
                     restores=fix.restores,
                     score=rating.score,
                     evidence=build_rating_evidence(
-                        rating, telemetry, signal=action.signal, service=fix.service, when=fix.since
+                        rating,
+                        telemetry,
+                        signal=action.signal,
+                        service=fix.service,
+                        when=fix.since or telemetry.window.start,
                     ),
                     is_near=is_near(fix.service, fix.defect),
                 )

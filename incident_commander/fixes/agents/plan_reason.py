@@ -44,5 +44,5 @@ def _find_addressed_hypothesis(plan: Plan, action: Action, diagnosis: Diagnosis 
     kind = get_action_kind(action)
     causes = [cause for cause in (diagnosis.hypotheses if diagnosis else ()) if cause.fault == plan.addresses]
     # An attack is blocked at the edge, and a cure may act on a neighbour, so the target is not always at fault.
-    elsewhere = causes[0] if causes and (kind.stops_attack or plan.cure) else None
+    elsewhere = causes[0] if causes and (kind.stops_fault(plan.addresses) or plan.cure) else None
     return next((cause for cause in causes if kind.acts_at_cause(action, cause)), elsewhere)

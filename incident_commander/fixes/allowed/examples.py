@@ -41,13 +41,4 @@ def build_example_plan(name: ActionName, service: ServiceName, use: FixUse, cata
         texts = (key for key, argument in spec.arguments.items() if argument.type == "text" and not argument.optional)
         arguments: dict[str, Argument] = dict.fromkeys(texts, _ANY)
         action = catalogue.action(name, service, {**arguments, **use.arguments}).updated({"hosts": use.hosts})
-    undo = catalogue.undo(action)
-    return Plan(
-        action=action,
-        addresses=None,
-        undo=undo,
-        reversible=undo is not None,
-        checks=(),
-        rationale="",
-        cure=cure if spec.cure_only or use.is_for_any_kind else None,
-    )
+    return catalogue.build_plan(action, "", cure=cure if spec.cure_only or use.is_for_any_kind else None)

@@ -5,19 +5,19 @@ from incident_commander.core.fixes.possible_fixes import PossibleFix, PossibleFi
 from incident_commander.core.texts.wording import describe_action
 
 from ..actions.platform_action import CandidatePlan, FixContext
-from ..actions.platform_fixes import list_platform_fixes
 from ..agents.case import Case
 from ..catalogue import Catalogue
+from .plans import plan_platform_uses
 
 
 def list_blocked_cures(case: Case, defect: Defect, catalogue: Catalogue) -> PossibleFixes:
     """Return the blocked fixes that would remove a defect, those that undo its change first. This runs in a worker."""
     context = FixContext(case.observations, catalogue, case.incident.services, defect.fault)
-    candidates: list[CandidatePlan] = []
-    for platform in list_platform_fixes():
-        candidates += platform.plan_for_model(defect.service, context)
+    candidates = plan_platform_uses(defect.service, context)
     cures = [
-        candidate for candidate in candidates if candidate.blocked_by and _removes_defect(candidate, defect, catalogue)
+        candidate
+        for candidate in candidates
+        if candidate.use.blocked_by and _removes_defect(candidate, defect, catalogue)
     ]
     blocked = (
         PossibleFix(
@@ -25,7 +25,7 @@ def list_blocked_cures(case: Case, defect: Defect, catalogue: Catalogue) -> Poss
             plan=cure.plan,
             cause=0,
             description=describe_action(cure.action),
-            blocked_by=cure.blocked_by,
+            blocked_by=cure.use.blocked_by,
         )
         for cure in sorted(cures, key=lambda cure: not cure.undoes_change)
     )
@@ -38,8 +38,8 @@ def _removes_defect(candidate: CandidatePlan, defect: Defect, catalogue: Catalog
         return False
     if candidate.plan.cure in defect.cures:
         return True
-    if candidate.undoes_change and candidate.change is not None:
-        return candidate.change.reference == defect.change
-    if candidate.defect is not None and candidate.defect.fault == defect.fault:
+    if candidate.undoes_change and candidate.use.change is not None:
+        return candidate.use.change.reference == defect.change
+    if candidate.use.measured is not None and candidate.use.measured.fault == defect.fault:
         return True
     return not defect.change and defect.fault in catalogue[candidate.action.name].addresses

@@ -43,8 +43,8 @@ class FixEvidence:
 
 def find_fix_evidence(candidate: CandidatePlan, facts: ComponentFacts, cited: Sequence[Citation] = ()) -> FixEvidence:
     """Return the evidence for a candidate. `cited` has the quotations of the conclusion that the fix responds to."""
-    action, change = candidate.action, candidate.change
-    responds_to_change = candidate.undoes_change or candidate.defect is None
+    action, change = candidate.action, candidate.use.change
+    responds_to_change = candidate.undoes_change or candidate.use.measured is None
     if change is not None and responds_to_change and facts.is_response(change):
         return FixEvidence()
     if of_defect := _find_defect_facts(candidate, facts):
@@ -65,7 +65,7 @@ def find_fix_evidence(candidate: CandidatePlan, facts: ComponentFacts, cited: Se
 
 def build_rollout_evidence(partner: CandidatePlan, evidence: FixEvidence, facts: ComponentFacts) -> FixEvidence:
     """Return the evidence for undoing another change of a rollout, given the evidence for undoing one of them."""
-    recorded = _find_change_facts(partner.change, facts)
+    recorded = _find_change_facts(partner.use.change, facts)
     return FixEvidence((*recorded, *evidence.facts), evidence.warning) if recorded else FixEvidence()
 
 
@@ -90,7 +90,7 @@ def _justify_mild_fix(target: str, own: list[ComponentFact], facts: ComponentFac
 
 def _find_defect_facts(candidate: CandidatePlan, facts: ComponentFacts) -> list[ComponentFact]:
     """Return the facts about the defects that a candidate removes."""
-    own = candidate.defect
+    own = candidate.use.measured
     if own is not None and own.host:
         return [build_defect_fact(own)]  # The host probe has measured it.
     services = dict.fromkeys((candidate.action.target, own.service if own else candidate.action.target))

@@ -120,7 +120,7 @@ def _plan_undos(
 
 
 def _undoes_any(candidate: CandidatePlan, references: set[str]) -> bool:
-    return candidate.undoes_change and candidate.change is not None and candidate.change.reference in references
+    return candidate.undoes_change and candidate.use.change is not None and candidate.use.change.reference in references
 
 
 def _attach_evidence(
@@ -151,7 +151,7 @@ def _list_represented(name: ServiceName, facts: ComponentFacts) -> list[ServiceN
 
 def _enlarges_idle_resource(candidate: CandidatePlan, spec: ActionSpec, facts: ComponentFacts) -> bool:
     resource = get_action_kind(candidate.action).enlarges
-    if resource is None or candidate.defect is not None:
+    if resource is None or candidate.use.measured is not None:
         return False
     return facts.has_room(candidate.action.target, resource, spec.addresses)
 
@@ -174,15 +174,14 @@ def _applies(
     """
     action = candidate.action
     is_workload = spec.any_workload and any(check.workload for check in candidate.plan.checks)
-    if candidate.defect is not None or get_action_kind(action).is_allowed_by_target or is_workload or spec.opt_in:
+    if candidate.use.measured is not None or get_action_kind(action).is_allowed_by_target or is_workload or spec.opt_in:
         return True
-    stated_kind = telemetry.topology.established().kind_of(action.target)
     if has_executor:
-        return stated_kind in (*spec.target_kinds, "unknown")
+        return telemetry.topology.established().kind_of(action.target) in (*spec.target_kinds, "unknown")
     if _runs_only_on_hosts(action.target, telemetry):
         return False
-    if get_action_kind(action).switches_to_standby and stated_kind == "unknown":
-        return False  # No standby is known.
+    if get_action_kind(action).explain_unknown_requirement(action.target, telemetry):
+        return False
     kind = telemetry.topology.kind_of(action.target)
     is_justified = any(not fact.faults.isdisjoint(spec.addresses) for fact in evidence.facts)
     is_usual = ("api" in spec.target_kinds or is_justified) if kind == "unknown" else kind in spec.target_kinds
@@ -198,7 +197,7 @@ def _runs_only_on_hosts(service: ServiceName, telemetry: Observations) -> bool:
 
 def _components_of(candidate: CandidatePlan) -> tuple[ServiceName, ...]:
     """Return the action's target and, for a cure, the component that the defect is attributed to."""
-    owner = candidate.defect.service if candidate.defect else candidate.action.target
+    owner = candidate.use.measured.service if candidate.use.measured else candidate.action.target
     return tuple(dict.fromkeys((candidate.action.target, owner)))
 
 
@@ -230,10 +229,10 @@ def _build_possible_fix(
             *candidate.plan.warnings,
         ),
         support=tuple(dict.fromkeys(fact.shown for fact in evidence.facts)),
-        parameters=dict(candidate.parameters),
-        blocked_by=candidate.blocked_by,
-        undoes_change_at=candidate.change.at if candidate.change and candidate.undoes_change else None,
-        same_as=candidate.same_as,
+        parameters=dict(candidate.use.parameters),
+        blocked_by=candidate.use.blocked_by,
+        undoes_change_at=candidate.use.change.at if candidate.use.change and candidate.undoes_change else None,
+        same_as=candidate.use.same_as,
     )
 
 
@@ -247,7 +246,7 @@ def _describe_undo(candidate: CandidatePlan) -> str:
 
 
 def _describe_change(candidate: CandidatePlan) -> str:
-    if (change := candidate.change) is None or not candidate.undoes_change:
+    if (change := candidate.use.change) is None or not candidate.undoes_change:
         return ""
     when = describe_time_range(change.at, change.latest, "{:%H:%M:%S}".format)
     return f"It undoes the change that was made {when}: {add_full_stop(change.summary)}"

@@ -26,7 +26,7 @@ def apply_chosen_values(candidate: CandidatePlan, chosen: ChosenValues, catalogu
     values = chosen.get(candidate.action.content_digest())
     if values is None or candidate.plan_with is None:
         return candidate
-    for name, spec in candidate.parameters.items():
+    for name, spec in candidate.use.parameters.items():
         if fault := explain_invalid_argument(spec, values.get(name, "")):
             raise FixRefused(f"The value of {name} {fault}.")
     try:
@@ -35,18 +35,19 @@ def apply_chosen_values(candidate: CandidatePlan, chosen: ChosenValues, catalogu
         raise FixRefused(str(error)) from error
     if not plan.checks:
         raise FixRefused("With these values, nothing would show whether the action helped.")
-    return replace(candidate, plan=plan, parameters={}, plan_with=None)
+    return replace(candidate, use=replace(candidate.use, parameters={}), plan=plan, plan_with=None)
 
 
 def _offer_factor(candidate: CandidatePlan, catalogue: Catalogue) -> CandidatePlan:
     """Make the factor of an action a parameter, unless its platform has chosen other parameters."""
     action = candidate.action
     spec, usual = catalogue[action.name].arguments.get("factor"), action.arguments.get("factor", "")
-    is_editable = not candidate.parameters and not get_action_kind(action).has_fixed_steps
+    is_editable = not candidate.use.parameters and not get_action_kind(action).has_fixed_steps
     if not is_editable or not isinstance(spec, NumberArgument) or isinstance(usual, str):
         return candidate
     factor = spec.updated({"minimum": min(usual, max(spec.minimum, MIN_FACTOR)), "default": usual, "undo": None})
-    return replace(candidate, parameters={"factor": factor}, plan_with=partial(_plan_with_factor, candidate, catalogue))
+    use = replace(candidate.use, parameters={"factor": factor})
+    return replace(candidate, use=use, plan_with=partial(_plan_with_factor, candidate, catalogue))
 
 
 def _plan_with_factor(candidate: CandidatePlan, catalogue: Catalogue, values: Mapping[str, Argument]) -> Plan:

@@ -1,29 +1,23 @@
-"""Builds a complete plan for each action that is possible on a component, whichever fault the component has."""
+"""Selects the uses of actions that a model may propose for a component, and builds a complete plan for each."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Defect, FaultKind
-from incident_commander.core.fixes.plan import Action, Plan, is_same_fix
-from incident_commander.core.hosts import DISPOSABLE_PATH
-from incident_commander.core.telemetry import Change, Observations
+from incident_commander.core.fixes.plan import Argument, Plan, is_same_fix
+from incident_commander.core.telemetry import Observations
 from incident_commander.diagnosis.root_cause.incident_reading import build_incident_reading
 
+from ..actions.general import list_general_candidates, plan_general_fix
 from ..actions.kind import get_action_kind, get_named_kind
-from ..actions.kinds import RollbackKind
-from ..actions.platform_action import MAX_ROLLBACKS, CandidatePlan, FixContext
+from ..actions.platform_action import MAX_ROLLBACKS, AnyAction, CandidatePlan, FixCandidate, FixContext
 from ..actions.platform_fixes import (
-    describe_suspect_configuration,
     list_platform_defects,
-    list_platform_fixes,
+    list_present_actions,
 )
-from ..agents.plan_warnings import add_plan_warnings
-from ..agents.resolution.action_plans import find_later_aws_release
-from ..agents.resolution.defect_plans import build_plans_for_defect
 from ..agents.resolution.planning import PlanningContext
-from ..agents.workloads import find_running_workload
 from ..catalogue import OutOfBounds
-from ..verification import build_order_checks
 
 
 def build_candidate_plans(
@@ -34,26 +28,60 @@ def build_candidate_plans(
     Args:
         relieved: The other services that a fix should help, so that their metrics can verify it.
     """
-    offered = list(_fixes(service, fault, context))
-    for platform in list_platform_fixes():
-        offered += platform.plan_for_model(service, FixContext(context.telemetry, context.catalogue, relieved, fault))
+    fix_context = FixContext(context.telemetry, context.catalogue, relieved, fault)
     distinct: list[CandidatePlan] = []
-    for candidate in offered:
+    for candidate in (*_fixes(service, fault, context), *plan_platform_uses(service, fix_context)):
         has_fixed_steps = get_action_kind(candidate.action).has_fixed_steps
         if not has_fixed_steps or not any(is_same_fix(candidate.action, other.action) for other in distinct):
             distinct.append(candidate)
-    # AWS goes back by one release, whichever change is named, so a cure's rollback is the only one.
-    has_aws_rollback = any(other.plan.cure and get_action_kind(other.action).undoes_release for other in distinct)
-    rollbacks = () if has_aws_rollback else _rollbacks(service, context)
-    for action, change in (*rollbacks, *_other_actions(service, context)):
-        if not any(is_same_fix(action, other.action) and not other.blocked_by for other in distinct):
-            distinct.append(CandidatePlan(_plan(action, fault, relieved, context), change))
+    # A platform that names a rollback as a cure goes back by one release, whichever change is named.
+    has_rollback_cure = any(other.plan.cure and get_action_kind(other.action).undoes_release for other in distinct)
+    for candidate in _plan_general_uses(service, fix_context, context):
+        is_covered = any(is_same_fix(candidate.action, other.action) and not other.use.blocked_by for other in distinct)
+        if not is_covered and not (has_rollback_cure and candidate.undoes_change):
+            distinct.append(candidate)
     verifiable = (candidate for candidate in distinct if candidate.plan.checks)
     return [
         candidate
         for candidate in verifiable
-        if candidate.blocked_by or context.catalogue.may_model_propose(candidate.action)
+        if candidate.use.blocked_by or context.catalogue.may_model_propose(candidate.action)
     ]
+
+
+def plan_platform_uses(service: ServiceName, context: FixContext) -> Iterator[CandidatePlan]:
+    """Yield the plans for the platforms' uses that concern a component, including those that a setting blocks."""
+    for action in list_present_actions(context.telemetry):
+        for use in action.list_candidates(service, context.telemetry):
+            if service in use.concerns and _is_worth_offering(use, context.fault):
+                with suppress(OutOfBounds):  # For example, a runbook's host lists no value for it now.
+                    yield _plan_use(action, use, context)
+
+
+def _is_worth_offering(use: FixCandidate, fault: FaultKind | None) -> bool:
+    """Return whether a use could help. One that is blocked is not named if it is meant for other faults."""
+    if use.ruled_out:
+        return False
+    return (not use.addresses or fault in use.addresses) if use.blocked_by else not use.refusal
+
+
+def _plan_use(action: AnyAction, use: FixCandidate, context: FixContext) -> CandidatePlan:
+    def plan_with(values: Mapping[str, Argument]) -> Plan:
+        return action.plan_fix(use.set_values({name: values[name] for name in use.parameters}), context)
+
+    partners = tuple(_plan_use(action, partner, context) for partner in use.together_with)
+    return CandidatePlan(use, action.plan_fix(use, context), plan_with if use.parameters else None, partners)
+
+
+def _plan_general_uses(
+    service: ServiceName, fix_context: FixContext, context: PlanningContext
+) -> Iterator[CandidatePlan]:
+    for name, spec in context.catalogue.proposed.items():
+        if spec.never_by_model or get_named_kind(name).needs_defect:
+            continue
+        uses = list_general_candidates(name, service, context.signs.get(service), context.telemetry)
+        for use in (use for use in uses[:MAX_ROLLBACKS] if not use.ruled_out):
+            with suppress(OutOfBounds):  # A posted reference can be too long or unprintable.
+                yield CandidatePlan(use, plan_general_fix(use, fix_context, context.defects))
 
 
 def _fixes(service: ServiceName, fault: FaultKind, context: PlanningContext) -> Iterator[CandidatePlan]:
@@ -67,67 +95,12 @@ def _fixes(service: ServiceName, fault: FaultKind, context: PlanningContext) -> 
         change = next(
             (each for name in references for each in context.telemetry.changes if each.reference == name), None
         )
-        for plan in build_plans_for_defect(defect, fault, context):
+        for plan in context.plan_cures(defect, fault):
             if isinstance(plan, Plan) and plan.action and service in (*blamed, plan.action.target):
-                yield CandidatePlan(plan, change, defect)
+                yield CandidatePlan(FixCandidate(service=plan.action.target, change=change, measured=defect), plan)
 
 
 def _list_components_showing(defect: Defect, telemetry: Observations) -> tuple[ServiceName, ...]:
     """Return the components that can be blamed for a defect. On a host, they include its machine and its victims."""
     machines = (host.component for host in telemetry.hosts if host.name == defect.host)
     return (defect.service, *defect.affected, *machines) if defect.host else (defect.service,)
-
-
-def _rollbacks(service: ServiceName, context: PlanningContext) -> Iterator[tuple[Action, Change]]:
-    """Yield a rollback of each recent release. One that came after the first symptoms was a response to them."""
-    telemetry = context.telemetry
-    first_symptoms = build_incident_reading(telemetry).alert_symptoms
-    workload = find_running_workload(telemetry.clusters, service)
-    deploys = context.signs[service].deploys if service in context.signs else ()
-    for change in [each for each in deploys if not first_symptoms.precede(each)][:MAX_ROLLBACKS]:
-        reference = workload.reference_from(change.reference) if workload else change.reference
-        try:
-            action = context.catalogue.action(RollbackKind.name, service, {"reference": reference})
-        except OutOfBounds:
-            continue  # A posted reference can be too long or unprintable, and no executor would accept it.
-        if find_later_aws_release(action, telemetry) is None:
-            yield action, change
-
-
-def _other_actions(service: ServiceName, context: PlanningContext) -> Iterator[tuple[Action, None]]:
-    """Yield the actions whose arguments come neither from a change nor from a defect."""
-    is_restart_useless = bool(describe_suspect_configuration(service, context.telemetry))
-    for name, spec in context.catalogue.proposed.items():
-        kind = get_named_kind(name)
-        if kind.undoes_release or kind.needs_defect or spec.never_by_model:
-            continue
-        if (kind.restarts_processes and is_restart_useless) or (
-            kind.adds_storage and _has_runaway_files(service, context)
-        ):
-            continue
-        if kind.suits_target(service, context.telemetry):
-            yield context.catalogue.action(name, service), None
-
-
-def _has_runaway_files(service: ServiceName, context: PlanningContext) -> bool:
-    """Return whether logs or temporary files fill a service's disk. They would fill a larger one too."""
-    for host in context.telemetry.hosts:
-        if host.report is not None and service in (host.component, *(name for _, name in host.services)):
-            grown = (growth for disk in host.report.disks for growth in disk.grown)
-            if largest := max(grown, key=lambda growth: growth.added_bytes or growth.bytes, default=None):
-                return DISPOSABLE_PATH.search(largest.path) is not None
-    return service in context.signs and context.signs[service].filler in ("logs", "temporary")
-
-
-def _plan(action: Action, fault: FaultKind, relieved: tuple[ServiceName, ...], context: PlanningContext) -> Plan:
-    telemetry, spec = context.telemetry, context.catalogue[action.name]
-    checks = build_order_checks(action, spec, telemetry, relieved, context.defects)
-    plan = Plan(
-        action=action,
-        addresses=fault,
-        undo=context.catalogue.undo(action),
-        reversible=spec.reversible,
-        checks=checks,
-        rationale=spec.summary,
-    )
-    return add_plan_warnings(plan, telemetry)

@@ -12,6 +12,7 @@ from incident_commander.core.files.sections import SYSTEM_SECTIONS
 from incident_commander.core.fixes.action_names import HOST_ACTIONS
 from incident_commander.core.fixes.manual import Order
 from incident_commander.core.fixes.plan import Action, ApprovalAnswer, Authorisation, Plan
+from incident_commander.core.fixes.possible_fixes import FixRefused
 from incident_commander.core.incident import Incident
 from incident_commander.core.ports import Environment, Environments
 from incident_commander.core.record import IncidentRecord
@@ -20,6 +21,7 @@ from incident_commander.core.store.manual_changes import NotPossible, record_man
 from incident_commander.core.story.fix_run import find_plan
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.unseen_changes import find_unseen_warnings
+from incident_commander.fixes.actions.general import build_general_candidate, plan_general_fix
 from incident_commander.fixes.actions.kind import get_action_kind
 from incident_commander.fixes.actions.platform_action import (
     FixContext,
@@ -27,12 +29,11 @@ from incident_commander.fixes.actions.platform_action import (
 from incident_commander.fixes.actions.platform_fixes import plan_order_on_platform
 from incident_commander.fixes.actions.touched_services import add_resource_sharers
 from incident_commander.fixes.agents.defect_fixes import list_defects_with_impact
-from incident_commander.fixes.agents.plan_warnings import add_plan_warnings
+from incident_commander.fixes.agents.signs import read_signs
 from incident_commander.fixes.catalogue import Catalogue
 from incident_commander.fixes.policy.authority import explain_missing_approval
 from incident_commander.fixes.policy.former_targets import is_listed
 from incident_commander.fixes.policy.gate import Gate
-from incident_commander.fixes.verification import build_order_checks
 
 from ..collecting.file_diffs import store_file_diffs
 from ..collecting.observe import collect_telemetry, find_wave_start
@@ -141,34 +142,39 @@ class Orders:
 
     async def _plan(self, record: IncidentRecord, action: Action, rationale: str, environment: Environment) -> Plan:
         incident = record.incident
-        may_run_on_hosts = runs_on_hosts(action, environment)
-        if not may_run_on_hosts:
+        if not runs_on_hosts(action, environment):
             _require_offered(action, environment)
         async with self.database.read() as unit:
             alerts = await unit.alerts.of_incident(incident.id)
         seen, _ = await collect_telemetry(
             environment, find_wave_start(incident, alerts), await environment.clock.now(), alerts
         )
-        context = FixContext(seen, self.catalogue, incident.services)
-        is_named_runbook = environment.read_runbooks is not None and "name" in action.arguments
-        is_planned_by_platform = may_run_on_hosts or is_named_runbook or get_action_kind(action).has_fixed_steps
-        if is_planned_by_platform and (plan := await asyncio.to_thread(plan_order_on_platform, action, context)):
-            if not plan.checks:
-                raise NotPossible(_UNVERIFIABLE)
-            # A file may have changed since the last diagnosis, and the order's review shows its diff.
-            await store_file_diffs(self.database, incident.id, record.diagnosis, seen)
-            return add_resource_sharers(plan.updated({"rationale": rationale}), environment.listing, seen)
-        _require_offered(action, environment)
-        spec = self.catalogue[action.name]
-        defects = await asyncio.to_thread(list_defects_with_impact, seen)
-        checks = await asyncio.to_thread(build_order_checks, action, spec, seen, incident.services, defects)
-        if not checks:
-            raise NotPossible(_UNVERIFIABLE)
-        undo = self.catalogue.undo(action)
-        plan = Plan(
-            action=action, addresses=None, undo=undo, reversible=spec.reversible, checks=checks, rationale=rationale
+        plan = await asyncio.to_thread(
+            _plan_order, action, FixContext(seen, self.catalogue, incident.services), environment
         )
-        return add_resource_sharers(add_plan_warnings(plan, seen), environment.listing, seen)
+        if not plan.checks:
+            raise NotPossible(_UNVERIFIABLE)
+        # A file may have changed since the last diagnosis, and the order's review shows its diff.
+        await store_file_diffs(self.database, incident.id, record.diagnosis, seen)
+        return add_resource_sharers(plan.updated({"rationale": rationale}), environment.listing, seen)
+
+
+def _plan_order(action: Action, context: FixContext, environment: Environment) -> Plan:
+    """Return the plan for a platform's use that an order means, or else for the general action. Raises NotPossible."""
+    telemetry, has_fixed_steps = context.telemetry, get_action_kind(action).has_fixed_steps
+    is_named_runbook = environment.read_runbooks is not None and "name" in action.arguments
+    try:
+        is_on_platform = runs_on_hosts(action, environment) or is_named_runbook or has_fixed_steps
+        if is_on_platform and (plan := plan_order_on_platform(action, context)):
+            return plan
+    except FixRefused as refusal:
+        if not environment.offers(action):  # Otherwise, a plugin or a cluster runs what the host would not.
+            raise NotPossible(str(refusal)) from refusal
+    _require_offered(action, environment)
+    if has_fixed_steps:
+        raise NotPossible(f"the present settings of {action.target} could not be read, so none can be changed")
+    use = build_general_candidate(action, read_signs(telemetry).get(action.target), telemetry)
+    return plan_general_fix(use, context, list_defects_with_impact(telemetry))
 
 
 def may_be_ordered(action: Action, environment: Environment) -> bool:

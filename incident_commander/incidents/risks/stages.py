@@ -143,15 +143,8 @@ async def plan_risk_fix(risk: Risk, environment: Environment, catalogue: Catalog
         with suppress(SourceUnavailable):  # the gate treats a kind that cannot be read as unknown too
             kind = (await environment.topology.topology()).established().kind_of(risk.service)
         if defect_fix or kind == "unknown" or kind in spec.target_kinds:
-            return Plan(
-                action=action,
-                addresses=None,
-                undo=catalogue.undo(action),
-                reversible=spec.reversible,
-                checks=(build_risk_check(risk, spec),),
-                rationale=f"{spec.description} {risk.what}",
-                cure=defect_fix,
-            )
+            rationale = f"{spec.description} {risk.what}"
+            return catalogue.build_plan(action, rationale, checks=(build_risk_check(risk, spec),), cure=defect_fix)
     return None
 
 

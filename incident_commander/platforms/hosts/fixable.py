@@ -10,7 +10,7 @@ from incident_commander.core.discovery.host_programs import has_role
 from incident_commander.core.entries import NotSaved
 from incident_commander.core.fixes.action_names import HOST_ACTIONS
 from incident_commander.core.fixes.live_actions import add_live_action, explain_missing_live
-from incident_commander.core.fixes.plan import Action, ActionName, HostStep
+from incident_commander.core.fixes.plan import ActionName, HostStep
 from incident_commander.core.hosts import PROBE_POLICY_FILE, HostReport, HostService, HostState
 from incident_commander.core.ports import Environment
 from incident_commander.core.telemetry import Gap, Topology
@@ -20,11 +20,11 @@ from incident_commander.core.utilities.grouping import group_by
 from incident_commander.fixes.actions.kind import get_named_kind
 from incident_commander.fixes.allowed.targets import FixableSystems, FixBlocker, FixSurvey, FixTarget, FixUse
 
+from .actions.base import describe_allow_setting
 from .client.client import ListedHost
 from .client.hosts_file import HostsFile
 from .client.ssm_documents import PROBE_PATH
 from .drill import REHEARSED_ACTION
-from .fixes import HostFixes
 from .places import MACHINE, build_host_place, build_live_name, list_ec2_systems
 from .probe.policy import HOST_SECTION_ACTIONS
 from .probe.suggesting.consent import FIX_DESCRIPTIONS
@@ -169,9 +169,7 @@ def _describe_edit(action: ActionName, subjects: Sequence[_Subject], hosts: str)
         return f"Add {action} to `allow`, and set {_MACHINE_KEYS[action]}, under [host] in {file}."
     if not first.has_section:
         return f"Add a section `[service {first.name}]` with `allow = {action}` to {file}."
-    steps = tuple(subject.step for subject in subjects[:MAX_NAMED_HOSTS])
-    refused = Action(name=action, target=first.service, hosts=steps)
-    return HostFixes().list_actions()[action].explain_not_allowed(refused)
+    return describe_allow_setting(action, [subject.step for subject in subjects[:MAX_NAMED_HOSTS]])
 
 
 def _describe_gap(gap: Gap) -> str:

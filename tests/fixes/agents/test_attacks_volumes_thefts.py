@@ -85,7 +85,7 @@ def test_hostile_requests_are_blocked_at_the_edge_and_the_block_can_be_lifted() 
     ("said", "action"),
     [
         ((), "grow_storage"),
-        (lines("orders-db", "statement log rotated, 2.1 GiB in the last minute, 41 files kept"), "grow_storage"),
+        (lines("orders-db", "statement log rotated, 2.1 GiB in the last minute, 41 files kept"), "free_storage"),
         (lines("orders-db", "temporary file spool/backup-0317.part is 80 GiB"), "free_storage"),
     ],
     ids=["data", "logs", "a left-over"],

@@ -56,7 +56,7 @@ def judge(plans: tuple[Plan, ...], findings: PredictionFindings) -> Judgement:
 def _rate_by_forecast(plan: Plan, action: Action, findings: PredictionFindings) -> Rating:
     spec = load_catalogue()[action.name]
     rating = estimate_action_benefit(action, spec, findings)
-    if not get_action_kind(action).stops_attack:
+    if not get_action_kind(action).stops_fault("attack_traffic"):
         rating = rating.scale_score(1.0 - _UNBLOCKED_ATTACK_PENALTY * findings.attacked.get(action.target, 0.0))
     rating = rating.scale_score(findings.persists)
     if get_action_kind(action).restarts_processes:

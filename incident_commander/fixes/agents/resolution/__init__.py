@@ -1,6 +1,6 @@
 """The resolution agent, which proposes plans and votes on them using each service's resources, logs and changes.
 
-`proposal` chooses the plans, which `action_plans` and `defect_plans` build. `findings` and `scoring` cast the vote.
+`proposal` chooses the plans, which `action_plans` and `planning` build. `findings` and `scoring` cast the vote.
 """
 
 from .findings import ResolutionFindings, examine

@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterable, Iterator
 from incident_commander.core.base import ServiceName, Value
 from incident_commander.core.diagnosis.findings import Diagnosis, Hypothesis
 from incident_commander.core.fixes.plan import Action, Plan
+from incident_commander.core.fixes.steps import join_plans
 from incident_commander.core.telemetry import Observations
 from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
 from incident_commander.diagnosis.root_cause.links import is_only_a_lead
@@ -17,7 +18,6 @@ from incident_commander.fixes.catalogue import Catalogue
 from ..case import Case
 from ..signs import Signs
 from .action_plans import build_plans_for_cause, build_platform_plans_for_cause, plan_action
-from .defect_plans import build_plans_for_defect, join_dependent_plans
 from .planning import PlanningContext
 
 MAX_PLANS = 6
@@ -116,7 +116,7 @@ def _causes_to_address(diagnosis: Diagnosis) -> list[Hypothesis]:
 
 def _candidates(cause: Hypothesis, context: PlanningContext) -> Iterator[PlanOrReason]:
     if cause.defect is not None and not cause.defect.only_advises:
-        yield from join_dependent_plans(build_plans_for_defect(cause.defect, cause.fault, context))
+        yield from _join_dependent_plans(context.plan_cures(cause.defect, cause.fault))
         return
     if cause.rank == 1:  # A second fix on a host would only split the vote.
         yield from build_platform_plans_for_cause(cause, context)
@@ -125,7 +125,18 @@ def _candidates(cause: Hypothesis, context: PlanningContext) -> Iterator[PlanOrR
         # There is no release to roll back, but a higher memory limit delays the next OOM kill.
         for defect in context.defects:
             if (defect.service, defect.fault) == (cause.service, "out_of_memory") and not defect.account:
-                yield from build_plans_for_defect(defect, cause.fault, context)
+                yield from context.plan_cures(defect, cause.fault)
+
+
+def _join_dependent_plans(plans: list[PlanOrReason]) -> list[PlanOrReason]:
+    """Return one plan with two steps if a defect's first cure needs another one, or else the plans as they are."""
+    first, *others = plans
+    if isinstance(first, Plan) and first.action:
+        kind = get_action_kind(first.action)
+        for other in others:
+            if isinstance(other, Plan) and other.action and kind.is_completed_by(first.action, other.action):
+                return [join_plans([first, other])]
+    return plans
 
 
 def _add_fallbacks(shortlist: _Shortlist, causes: list[Hypothesis], context: PlanningContext) -> None:
@@ -167,5 +178,5 @@ def _services_fixed(plan: Plan, telemetry: Observations) -> tuple[ServiceName, .
     if plan.action is None:
         return ()
     target = plan.action.target
-    behind = telemetry.topology.callees(target) if get_action_kind(plan.action).stops_attack else ()
+    behind = telemetry.topology.callees(target) if get_action_kind(plan.action).stops_fault(plan.addresses) else ()
     return (target, *behind)

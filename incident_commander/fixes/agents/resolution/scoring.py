@@ -96,7 +96,7 @@ def _fit(action: Action, spec: ActionSpec, state: ServiceScoringData) -> float:
         fit *= _INSUFFICIENT_SCALING_FACTOR
     if not kind.suits_filler(state.filler):
         fit *= _WRONG_STORAGE_ACTION_FACTOR
-    if not kind.stops_attack and "attack_traffic" in state.faults:
+    if not kind.stops_fault("attack_traffic") and "attack_traffic" in state.faults:
         fit *= _UNBLOCKED_ATTACK_FACTOR
     return fit
 

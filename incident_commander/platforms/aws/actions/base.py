@@ -1,6 +1,6 @@
 """Defines the base class of the actions on AWS."""
 
-from collections.abc import Iterable
+from dataclasses import replace
 from datetime import timedelta
 from typing import NamedTuple, cast
 
@@ -13,13 +13,13 @@ from incident_commander.core.telemetry import Observations
 from incident_commander.core.texts.wording import join_with_and
 from incident_commander.diagnosis.anomalies.deviations import find_significant_deviations
 from incident_commander.diagnosis.call_graph import build_call_graph
-from incident_commander.fixes.actions.platform_action import CandidatePlan, FixContext, PlanOrReason, PlatformAction
+from incident_commander.fixes.actions.platform_action import FixCandidate, FixContext, PlatformAction
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.defect_fixes import MAX_DEFECT_AGE, find_fix_resource, list_defects_with_impact
 from incident_commander.fixes.agents.opinions import rate_alert_relief
 from incident_commander.fixes.agents.plan_warnings import list_plan_warnings
 from incident_commander.fixes.agents.preference import DOUBTFUL, PLAUSIBLE, SHOWN, Rating
-from incident_commander.fixes.catalogue import Catalogue, OutOfBounds, ResourceType
+from incident_commander.fixes.catalogue import Catalogue, ResourceType
 from incident_commander.fixes.verification import build_aws_fix_checks
 
 from .operation import ActionResource, Task
@@ -31,7 +31,7 @@ _SCALED_SETTINGS = {"ecs_service": "desiredCount", "lambda_function": "ReservedC
 
 
 class AccountFix(NamedTuple):
-    """A candidate on AWS: one cure of a defect.
+    """What the voters rate on AWS: one cure of a defect.
 
     Attributes:
         resource: The resource that the cure acts on, or None if it was not read.
@@ -52,7 +52,7 @@ class AwsTarget(NamedTuple):
     catalogue: Catalogue
 
 
-class AwsAction(PlatformAction[AccountFix, AwsTarget]):
+class AwsAction(PlatformAction[FixCandidate, AccountFix, AwsTarget]):
     """An action that makes one call to AWS. Each type of resource has its own operation for it, in `operations/`."""
 
     signal = "account"
@@ -62,33 +62,24 @@ class AwsAction(PlatformAction[AccountFix, AwsTarget]):
         service = resource.service if resource is not None and resource.service else defect.service
         return AccountFix(defect, cure, resource, service)
 
-    def plan_defect_fix(self, defect: Defect, cure: DefectFix, context: FixContext) -> PlanOrReason:
-        fix, spec = self.find_candidate(defect, cure, context.telemetry), context.catalogue[self.name]
-        if reason := self.explain_ruled_out(fix, context.telemetry):
-            return f"{spec.noun} was ruled out. {reason}"
-        try:
-            action = self.build_action(fix.service, defect, cure, context.catalogue)
-        except OutOfBounds as error:
-            return str(error)
-        return self.build_plan(action, fix, context, f"{spec.verb} {fix.service} ({spec.summary}). {defect.what}", cure)
+    def select_for_cure(self, defect: Defect, cure: DefectFix, telemetry: Observations) -> FixCandidate:
+        fix, use = self.find_candidate(defect, cure, telemetry), super().select_for_cure(defect, cure, telemetry)
+        return replace(use, service=fix.service, ruled_out=self.explain_ruled_out(fix, telemetry))
 
-    def plan_for_model(self, service: ServiceName, context: FixContext) -> Iterable[CandidatePlan]:
-        """Return the plans that a model can choose from, besides the cures of defects and the general actions."""
-        return ()
-
-    def plan_order(self, action: Action, context: FixContext) -> Plan | None:
-        """Return the plan for a person's order, or None if the general plan suits it. Raises OutOfBounds."""
-        return None
+    def plan_fix(self, fix: FixCandidate, context: FixContext) -> Plan:
+        action = self.build_action(fix.service, fix.defect, fix.cures[0], context.catalogue)
+        return self.build_plan(action, fix, context)
 
     def explain_ruled_out(self, fix: AccountFix, telemetry: Observations) -> str:
         """Explain why a cure cannot be planned, or return an empty string if it can."""
         return ""
 
-    def list_harms(self, action: Action, fix: AccountFix, telemetry: Observations) -> tuple[str, ...]:
-        return list_plan_warnings(action, fix.cure, telemetry, fix.defect)
+    def list_harms(self, action: Action, fix: FixCandidate, telemetry: Observations) -> tuple[str, ...]:
+        return list_plan_warnings(action, fix.cures[0], telemetry, fix.defect)
 
-    def build_checks(self, action: Action, fix: AccountFix, context: FixContext) -> tuple[Check, ...]:
-        relieved = (fix.defect.service, *fix.defect.affected, *context.relieved)
+    def build_checks(self, action: Action, fix: FixCandidate, context: FixContext) -> tuple[Check, ...]:
+        defect = fix.defect or fix.measured
+        relieved = (defect.service, *defect.affected, *context.relieved) if defect else context.relieved
         return build_aws_fix_checks(fix.service, context.catalogue[self.name], context.telemetry, relieved)
 
     def create_operation(self, action: Action, target: AwsTarget) -> Task:

@@ -1,16 +1,19 @@
 """Lists the changes of settings that are possible in an incident, with the values that each setting may get."""
 
 import re
-from collections.abc import Iterator
-from typing import NamedTuple
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, replace
+from typing import Self
 
 from incident_commander.core.aws.account import AllowedValues, Resource
 from incident_commander.core.base import ServiceName
-from incident_commander.core.diagnosis.findings import Defect
+from incident_commander.core.fixes.plan import Argument
 from incident_commander.core.telemetry import Change, Observations
 from incident_commander.diagnosis.defects.detected import DetectedDefect
 from incident_commander.diagnosis.root_cause.incident_reading import MAX_ALERT_DELAY_SECONDS, build_incident_reading
 from incident_commander.fixes.actions.kinds import TOO_SMALL
+from incident_commander.fixes.actions.platform_action import FixCandidate
+from incident_commander.fixes.catalogue import OutOfBounds
 from incident_commander.fixes.settings import AwsSetting
 
 from .bounds import list_resource_settings, normalise_setting_value
@@ -20,31 +23,49 @@ MAX_SETTINGS = 10
 _NUMBER = re.compile(r"\d+", re.ASCII)
 
 
-class SettingChoice(NamedTuple):
-    """A setting of a resource that could be changed.
+@dataclass(frozen=True, kw_only=True)
+class SettingChoice(FixCandidate):
+    """The change of one setting of a resource. Its cure has the new value as `previous`.
 
     Attributes:
         allowed: Its possible values, or None if the resources file does not allow the action on the resource.
-        defect: The defect that a check found in the resource, if there is one.
+        offered: Those of the values that a model may choose. None of them undoes what a responder has done.
+        measured: The defect that a check found in the resource, if there is one.
         change: The change of this setting just before the problem began, if there is one.
     """
 
-    service: ServiceName
     resource: Resource
     setting: AwsSetting
     current: str
     allowed: AllowedValues | None
-    defect: Defect | None = None
-    change: Change | None = None
+    offered: AllowedValues | None
 
     @property
     def earlier(self) -> str:
         """The value before the present one, or an empty string if that is unknown."""
         return normalise_setting_value(self.resource.previous(self.setting.written) or "")
 
+    @property
+    def can_help(self) -> bool:
+        """Whether a model should be offered the setting, or be told that it is blocked."""
+        if self.setting.rules.needs_defect and self.measured is None:
+            return False
+        if self.offered is None:  # An admin should hear of the action only if something points to this setting.
+            return self.current not in self.setting.rules.values and bool(self.change or self.measured)
+        return bool(self.offered.suggest_value(self.current))
 
-def list_choices_for_model(blamed: ServiceName, telemetry: Observations) -> list[SettingChoice]:
-    """Return the settings of a component, and those of the defective resources that make it fail."""
+    def set_values(self, values: Mapping[str, Argument]) -> Self:
+        value, allowed = normalise_setting_value(str(values["value"])), self.allowed or AllowedValues()
+        what = f"{self.setting.written} of {self.service}"
+        if value == self.current:
+            raise OutOfBounds(f"{what} is already {value}; choose another value")
+        if not allowed.allows(value):
+            raise OutOfBounds(f"{what} cannot be set to {value}, because its allowed values are {allowed.text}")
+        return replace(self, cures=(self.cures[0].updated({"previous": value}),))
+
+
+def list_setting_choices(blamed: ServiceName, telemetry: Observations) -> list[SettingChoice]:
+    """Return the settings of a component, and those of the defective resources that make it fail, best first."""
     defects = [defect for defect in build_incident_reading(telemetry).defects if not defect.is_latent]
     choices: dict[tuple[str, str], SettingChoice] = {}
     for resource in _list_current_resources(telemetry):
@@ -54,20 +75,11 @@ def list_choices_for_model(blamed: ServiceName, telemetry: Observations) -> list
         for choice in _list_choices(resource):
             choice = _fit_to_incident(_add_defect(choice, defect), telemetry)
             key = _identify(choice)
-            is_related = resource.service == blamed or choice.defect is not None
-            if is_related and _can_help(choice) and (key not in choices or choice.defect):
+            is_related = resource.service == blamed or choice.measured is not None
+            is_better = key not in choices or (choice.can_help and (choice.measured or not choices[key].can_help))
+            if is_related and is_better:
                 choices[key] = choice
-    ranked = sorted(choices.values(), key=lambda choice: (choice.change is None, choice.defect is None))
-    return ranked[:MAX_SETTINGS]
-
-
-def list_choices_for_person(service: ServiceName, telemetry: Observations) -> list[SettingChoice]:
-    """Return all settings of a service for which the resources file allows the action."""
-    resources = [resource for resource in _list_current_resources(telemetry) if resource.service == service]
-    choices: list[SettingChoice] = []
-    for resource in resources:
-        choices += (choice for choice in _list_choices(resource) if choice.allowed is not None)
-    return list({_identify(choice): choice for choice in choices}.values())
+    return sorted(choices.values(), key=lambda choice: (choice.change is None, choice.measured is None))
 
 
 def _list_current_resources(telemetry: Observations) -> Iterator[Resource]:
@@ -90,7 +102,7 @@ def _add_defect(choice: SettingChoice, defect: DetectedDefect | None) -> Setting
     """Return a choice with its resource's defect. A defect such as a full disk is no reason for a larger instance."""
     if defect is None or (choice.setting.rules.is_size and defect.fault not in TOO_SMALL):
         return choice
-    return choice._replace(defect=defect.stored)
+    return replace(choice, measured=defect.stored)
 
 
 def _list_choices(resource: Resource) -> Iterator[SettingChoice]:
@@ -101,7 +113,14 @@ def _list_choices(resource: Resource) -> Iterator[SettingChoice]:
         if allowed is not None:
             bounds = (resource.settings.get(name, "") for name in setting.rules.within)
             allowed = _narrow(allowed, *bounds)
-        yield SettingChoice(resource.service, resource, setting, current, allowed)
+        yield SettingChoice(
+            service=resource.service,
+            resource=resource,
+            setting=setting,
+            current=current,
+            allowed=allowed,
+            offered=allowed,
+        )
 
 
 def _narrow(allowed: AllowedValues, lowest: str, highest: str) -> AllowedValues:
@@ -118,9 +137,9 @@ def _fit_to_incident(choice: SettingChoice, telemetry: Observations) -> SettingC
     reading = build_incident_reading(telemetry)
     for change, before in _list_changes(choice, telemetry):
         if reading.alert_symptoms.precede(change):
-            choice = choice._replace(allowed=_keep_response(choice, before))
+            choice = replace(choice, offered=_keep_response(choice, before))
         elif reading.period.onset - change.at.timestamp() <= MAX_ALERT_DELAY_SECONDS:
-            choice = choice._replace(change=change)
+            choice = replace(choice, change=change)
     return choice
 
 
@@ -137,15 +156,7 @@ def _list_changes(choice: SettingChoice, telemetry: Observations) -> Iterator[tu
 
 def _keep_response(choice: SettingChoice, before: str) -> AllowedValues:
     """Return the values that go further in the direction in which a responder has changed a number."""
-    allowed, current = choice.allowed, choice.current
+    allowed, current = choice.offered, choice.current
     if allowed is None or allowed.range is None or not (_NUMBER.fullmatch(before) and _NUMBER.fullmatch(current)):
         return AllowedValues()
     return _narrow(allowed, current, "") if int(before) < int(current) else _narrow(allowed, "", current)
-
-
-def _can_help(choice: SettingChoice) -> bool:
-    if choice.setting.rules.needs_defect and choice.defect is None:
-        return False
-    if choice.allowed is None:  # An admin should hear of the action only if something points to this setting.
-        return choice.current not in choice.setting.rules.values and bool(choice.change or choice.defect)
-    return bool(choice.allowed.suggest_value(choice.current))

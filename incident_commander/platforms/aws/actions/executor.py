@@ -3,6 +3,7 @@
 import json
 from collections.abc import Callable
 from datetime import timedelta
+from typing import cast
 
 import httpx
 from pydantic import SecretStr
@@ -226,9 +227,8 @@ class AwsExecutor(JournalExecutor):
         from ..fixes import AwsFixes
         from .base import AwsTarget
 
-        return (
-            AwsFixes().list_actions()[action.name].create_operation(action, AwsTarget(resource, aws, self._catalogue))
-        )
+        kind = AwsFixes().list_actions()[action.name]
+        return cast(Task, kind.create_operation(action, AwsTarget(resource, aws, self._catalogue)))
 
     async def _find_outside_change(self, execution: Execution) -> OutsideChange | None:
         await self.listing.load()

@@ -1,29 +1,28 @@
 """Defines the base class of the actions on hosts."""
 
 from abc import abstractmethod
-from collections.abc import Iterable, Iterator, Sequence
-from copy import copy
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, TypeVar
 
 from incident_commander.core.base import JsonObject, ServiceName
-from incident_commander.core.diagnosis.findings import Defect, DefectFix, Hypothesis
-from incident_commander.core.fixes.plan import Action, Check, HostStep, Plan, TouchedService, is_same_fix
+from incident_commander.core.diagnosis.findings import Defect, DefectFix
+from incident_commander.core.fixes.plan import Action, ActionName, Check, HostStep, Plan, TouchedService
+from incident_commander.core.fixes.possible_fixes import FixRefused
 from incident_commander.core.hosts import PROBE_POLICY_FILE
 from incident_commander.core.telemetry import Observations
 from incident_commander.core.texts.wording import join_with_and
+from incident_commander.core.utilities.grouping import group_pairs
 from incident_commander.fixes.actions.platform_action import (
-    CandidatePlan,
     FixCandidate,
     FixContext,
-    PlanOrReason,
     PlatformAction,
 )
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.preference import DOUBTFUL, PLAUSIBLE, SHOWN, Rating
 from incident_commander.fixes.catalogue import Catalogue, OutOfBounds
 
-from .units import HostUnit, find_failed_units, list_host_units, list_service_units
+from .units import HostUnit, find_failed_units, list_host_components, list_host_units, list_reports
 
 if TYPE_CHECKING:
     from ..client.client import Fleet
@@ -32,18 +31,29 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, kw_only=True)
 class HostFix(FixCandidate):
-    """A candidate on hosts. `units` are the instances of the service that the action would run on."""
+    """A candidate on hosts.
+
+    Attributes:
+        units: The instances of the service that the action would run on.
+        steps: What runs on each host, if that takes more than the names of the `units`.
+    """
 
     units: tuple[HostUnit, ...] = ()
+    steps: tuple[HostStep, ...] = ()
+    can_be_ordered: bool = True
+
+    def is_named_by(self, order: Action) -> bool:
+        """Return whether an order can mean this use. It may leave out any argument."""
+        return all(order.arguments.get(name, value) == value for name, value in self.arguments.items())
 
 
 Fix = TypeVar("Fix", bound=HostFix)
 
 
-class HostAction(PlatformAction[Fix, "Fleet"]):
+class HostAction(PlatformAction[Fix, Fix, "Fleet"]):
     """An action that the host probe runs, on one host after another.
 
-    A subclass lists its candidates, and this class plans them for the agents, for a model and for a person's order.
+    A subclass lists its uses, and this class adds those that a host's policy file blocks, and plans them.
     Notifications load the subclasses to describe them, so the diagnosis is imported only inside methods.
     """
 
@@ -52,11 +62,12 @@ class HostAction(PlatformAction[Fix, "Fleet"]):
     has_fixed_steps = True
     can_restart_unit = False
     """Whether the probe may restart the unit of a step, and with it the services that the unit stands for."""
-    _assumes_allowed = False
+    no_use = ""
+    """Why an order is refused if the action has no use on a `{component}` of the hosts."""
 
     @abstractmethod
-    def list_candidates(self, units: Sequence[HostUnit], telemetry: Observations) -> Iterable[Fix]:
-        """Return the possible uses of the action on some instances, all of which allow it."""
+    def list_fixes(self, units: Sequence[HostUnit], telemetry: Observations) -> Iterable[Fix]:
+        """Return the possible uses of the action on some instances, as if all of them allowed it."""
 
     @abstractmethod
     def describe_step(self, action: Action, step: HostStep) -> str:
@@ -66,9 +77,9 @@ class HostAction(PlatformAction[Fix, "Fleet"]):
     def build_request(self, action: Action, step: HostStep) -> JsonObject:
         """Return the fields that the probe needs for a step, besides those that every request has."""
 
-    @abstractmethod
     def build_undo(self, action: Action, catalogue: Catalogue) -> Action | None:
-        """Return the action that undoes this one, with its steps, or None if it cannot be undone."""
+        """Return the action that reverses each step, beginning with the last one."""
+        return action.updated({"hosts": tuple(step.reverse() for step in reversed(action.hosts))})
 
     def describe(self, action: Action) -> str:
         if not action.hosts:  # an order that no host allows
@@ -79,88 +90,75 @@ class HostAction(PlatformAction[Fix, "Fleet"]):
     def describe_details(self, action: Action, plan: Plan) -> str:
         return ""  # The description already names the hosts.
 
+    def describe_rationale(self, action: Action, fix: Fix) -> str:
+        return f"{self.describe(action)}."
+
     def select_allowing(self, units: Iterable[HostUnit]) -> list[HostUnit]:
         """Return the instances for which the host's policy file allows the action."""
-        return [unit for unit in units if self._assumes_allowed or unit.reported.is_allowed(self.name)]
+        return [unit for unit in units if unit.reported.is_allowed(self.name)]
 
-    def list_service_fixes(self, service: ServiceName, telemetry: Observations) -> Sequence[Fix]:
-        """Return the candidates of one service. Those with the same arguments become one fix for all their hosts."""
-        merged: dict[frozenset[object], Fix] = {}
-        for fix in self.list_candidates(self.select_allowing(list_service_units(service, telemetry)), telemetry):
-            key = frozenset(fix.arguments.items())
-            merged[key] = replace(merged[key], units=merged[key].units + fix.units) if key in merged else fix
-        return list(merged.values())
+    def list_runnable_fixes(self, telemetry: Observations) -> list[Fix]:
+        """Return the uses that the hosts would run, on any service."""
+        fixes = self.list_fixes(self.select_allowing(list_host_units(telemetry)), telemetry)
+        return [fix for fix in fixes if not fix.refusal]
+
+    def list_candidates(self, component: ServiceName, telemetry: Observations) -> list[Fix]:
+        fixes = [fix for fix in self.list_runnable_fixes(telemetry) if component in (fix.service, *fix.concerns)]
+        runnable = [(fix.service, fix.arguments) for fix in fixes]
+        for fix in self.list_fixes(list(list_host_units(telemetry)), telemetry):
+            if component in (fix.service, *fix.concerns) and (fix.service, fix.arguments) not in runnable:
+                steps = [unit.step for unit in fix.units]
+                fixes.append(fix if fix.refusal else block_fix(fix, describe_allow_setting(self.name, steps)))
+        return fixes
 
     def find_candidate(self, defect: Defect, cure: DefectFix, telemetry: Observations) -> Fix | None:
-        for fix in self.list_service_fixes(defect.service, telemetry):
-            if any(unit.host.name == cure.resource for unit in fix.units):
-                return replace(fix, sign=defect.what, since=defect.since, defect=defect)
-        return None
+        """Return the use for a cure. The cures of several hosts share one plan, which must not split the vote."""
+        fixes = (fix for fix in self.list_runnable_fixes(telemetry) if cure in fix.cures)
+        # Services that share a file or a release have the same cure, and the one with the defect is the target.
+        fix = max(fixes, key=lambda fix: (fix.service == defect.service, len(fix.units)), default=None)
+        return fix and apply_to_defect(fix, defect)
 
-    def plan_defect_fix(self, defect: Defect, cure: DefectFix, context: FixContext) -> PlanOrReason:
-        fix = self.find_candidate(defect, cure, context.telemetry)
-        return self.plan_fix(fix, context).updated({"cure": cure}) if fix else self.explain_refusal(defect, cure)
+    def select_for_cure(self, defect: Defect, cure: DefectFix, telemetry: Observations) -> Fix:
+        if fix := self.find_candidate(defect, cure, telemetry):
+            return fix
+        raise OutOfBounds(f"The probe on {defect.host} does not allow {self.name} for {defect.service}.")
 
-    def explain_refusal(self, defect: Defect, cure: DefectFix) -> str:
-        """Say that the host of a defect cannot carry out its cure."""
-        return f"The probe on {defect.host} does not allow {self.name} for {defect.service}."
-
-    def plan_for_cause(self, cause: Hypothesis, context: FixContext) -> Iterator[PlanOrReason]:
-        """Yield the plans for a cause that has no cure, or the reasons why they were ruled out."""
-        if cause.fault in context.catalogue[self.name].addresses:
-            for fix in self._list_component_fixes(cause.service, context.telemetry):
-                yield self.plan_fix(fix, context)
-
-    def plan_for_model(self, service: ServiceName, context: FixContext) -> Iterator[CandidatePlan]:
-        """Yield the plans that a model can choose. A defect of a kind that the action addresses is their evidence."""
-        if self.spec.addresses:
-            for fix in self._list_component_fixes(service, context.telemetry):
-                yield CandidatePlan(self.plan_fix(fix, context), defect=self._find_defect(fix, context.telemetry))
-
-    def plan_with_blocked(self, service: ServiceName, context: FixContext) -> Iterator[CandidatePlan]:
-        """Yield the plans of `plan_for_model`, and then those that it would have if the hosts allowed the action."""
-        allowed = list(self.plan_for_model(service, context))
-        yield from allowed
-        unrestricted = copy(self)
-        unrestricted._assumes_allowed = True
-        for candidate in unrestricted.plan_for_model(service, context):
-            if not any(is_same_fix(candidate.action, other.action) for other in allowed):
-                yield replace(candidate, blocked_by=candidate.blocked_by or self.explain_not_allowed(candidate.action))
-
-    def explain_not_allowed(self, action: Action) -> str:
-        """Say which setting of the hosts' policy files would allow an action."""
-        sections = join_with_and(list(dict.fromkeys(f"[service {step.unit}]" for step in action.hosts)))
-        return (
-            f"Add {self.name} to `allow` under {sections} in {PROBE_POLICY_FILE} on {join_with_and(action.host_names)}."
-        )
-
-    def plan_order(self, action: Action, context: FixContext) -> Plan | None:
-        """Return the plan for a person's order. It may leave out an argument that has only one possible value.
-
-        Raises:
-            OutOfBounds: The order does not identify one of the candidates.
-        """
-        fixes = self.list_service_fixes(action.target, context.telemetry)
+    def select_for_order(self, action: Action, telemetry: Observations) -> Fix | None:
+        uses = self.list_candidates(action.target, telemetry)
+        fixes = [fix for fix in uses if fix.service == action.target and fix.can_be_ordered]
         if not fixes:
+            if reason := self.explain_no_use(action.target, telemetry):
+                raise FixRefused(reason)
             return None
-        for argument in fixes[0].arguments:
-            known = list(dict.fromkeys(fix.arguments[argument] for fix in fixes))
-            wanted = action.arguments.get(argument, known[0] if len(known) == 1 else None)
-            if wanted not in known:
-                options = join_with_and([str(value) for value in known])
-                raise OutOfBounds(f"{self.name} of {action.target}: the argument {argument!r} must be one of {options}")
-            fixes = [fix for fix in fixes if fix.arguments[argument] == wanted]
-        return self.plan_fix(replace(fixes[0], arguments=action.arguments | fixes[0].arguments), context)
+        named = [fix for fix in fixes if fix.is_named_by(action)]
+        meant = [fix for fix in named if not fix.refusal] or named[:1]
+        if not meant or any(fix.arguments != meant[0].arguments for fix in meant):
+            raise OutOfBounds(self.explain_choice(action, [fix for fix in fixes if not fix.refusal] or fixes))
+        return replace(meant[0], arguments=action.arguments | meant[0].arguments)
+
+    def explain_choice(self, action: Action, fixes: Sequence[Fix]) -> str:
+        """Say which values an order can choose from, if it does not identify one of some uses."""
+        values = group_pairs((name, str(value)) for fix in fixes for name, value in fix.arguments.items())
+        options = (
+            f"the argument {name!r} must be one of {join_with_and(list(dict.fromkeys(known)))}"
+            for name, known in values.items()
+        )
+        return f"{self.name} of {action.target}: {'; '.join(options)}"
+
+    def explain_no_use(self, component: ServiceName, telemetry: Observations) -> str:
+        """Say why the action has no use on a component. It is empty if the hosts have nothing to do with that."""
+        if any(component in list_host_components(host) for host, _ in list_reports(telemetry)):
+            return self.no_use.format(component=component)
+        silent = join_with_and([host.name for host in telemetry.hosts if host.report is None])
+        return silent and f"No host that has reported runs {component}, and there is no report from {silent}."
 
     def plan_fix(self, fix: Fix, context: FixContext) -> Plan:
-        """Return the plan for a candidate."""
         from incident_commander.fixes.actions.touched_services import add_touched_services
 
         action = context.catalogue.action(self.name, fix.service, fix.arguments)
         action = action.updated({"hosts": self.build_steps(fix, context.telemetry)})
         action = action.updated({"also_touches": self.list_touched(action, context.telemetry)})
-        plan = self.build_plan(action, fix, context, f"{self.describe(action)}.", self.build_defect_fix(fix))
-        return add_touched_services(plan, action.also_touches, context.telemetry)
+        return add_touched_services(self.build_plan(action, fix, context), action.also_touches, context.telemetry)
 
     def list_touched(self, action: Action, telemetry: Observations) -> tuple[TouchedService, ...]:
         """Return each service that the steps change without naming it as their unit."""
@@ -180,11 +178,7 @@ class HostAction(PlatformAction[Fix, "Fleet"]):
 
     def build_steps(self, fix: Fix, telemetry: Observations) -> tuple[HostStep, ...]:
         """Return the steps of a fix, in the order in which they run."""
-        return tuple(unit.step for unit in fix.units)
-
-    def build_defect_fix(self, fix: Fix) -> DefectFix | None:
-        """Return the cure that a fix carries out. The voters rate a plan by its candidate only if it has one."""
-        return DefectFix(action=self.name, resource=fix.units[0].host.name)
+        return fix.steps or tuple(unit.step for unit in fix.units)
 
     def rate_problem(self, fix: Fix, case: Case) -> Rating:
         if case.alerts and all(alert.status != "firing" for alert in case.alerts):
@@ -215,25 +209,23 @@ class HostAction(PlatformAction[Fix, "Fleet"]):
         spec = context.catalogue[self.name]
         return build_host_action_checks(action, spec, context.telemetry, context.relieved, is_down=is_down)
 
-    def _list_component_fixes(self, component: ServiceName, telemetry: Observations) -> Sequence[Fix]:
-        """Return the fixes for a service or, if the action frees a shared resource, for the services on a machine."""
-        on_machine = [unit for unit in list_host_units(telemetry) if unit.host.machine == component]
-        if self.frees_shared_resource and on_machine:
-            return list(self.list_candidates(self.select_allowing(on_machine), telemetry))
-        return self.list_service_fixes(component, telemetry)
 
-    def _find_defect(self, fix: Fix, telemetry: Observations) -> Defect | None:
-        """Return a defect that the fix addresses, and for which the diagnosis has only advice."""
-        from incident_commander.diagnosis.root_cause.incident_reading import build_incident_reading
+def apply_to_defect(fix: Fix, defect: Defect) -> Fix:
+    """Return a use as the cure of a defect."""
+    cures = tuple(cure for cure in defect.cures if cure in fix.cures)
+    return replace(fix, sign=defect.what, since=defect.since, defect=defect, cures=cures)
 
-        from .evidence import list_host_defects
 
-        hosts = {unit.host.name for unit in fix.units}
-        for defect in list_host_defects(build_incident_reading(telemetry)):
-            is_affected = defect.service == fix.service or self.frees_shared_resource
-            if defect.only_advises and defect.fault in self.spec.addresses and defect.host in hosts and is_affected:
-                return defect
-        return None
+def block_fix(fix: Fix, setting: str) -> Fix:
+    """Return a use that its host refuses until a setting is changed."""
+    return replace(fix, blocked_by=setting, refusal=f"The host does not allow this fix. {setting}")
+
+
+def describe_allow_setting(name: ActionName, steps: Sequence[HostStep]) -> str:
+    """Say which setting of the hosts' policy files would allow an action for the services of some steps."""
+    sections = join_with_and(list(dict.fromkeys(f"[service {step.unit}]" for step in steps)))
+    hosts = join_with_and(list(dict.fromkeys(step.host for step in steps)))
+    return f"Add {name} to `allow` under {sections} in {PROBE_POLICY_FILE} on {hosts}."
 
 
 def _rate_change_link(fix: HostFix, case: Case) -> Rating:

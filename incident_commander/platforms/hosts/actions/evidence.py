@@ -42,10 +42,7 @@ def list_host_defects(reading: IncidentReading) -> Iterator[Defect]:
 
 def list_edits_before_problem(units: Iterable[HostUnit], telemetry: Observations) -> list[HostFileEdit]:
     """Return the last change of each of a service's files before the first symptoms, the latest one first."""
-    own = list_undoable_edits(units)
-    earlier = sorted((each for each in own if not _is_response(each, telemetry)), key=lambda each: each.change.at)
-    last_of_file = {each.change.subject: each for each in earlier}
-    return sorted(last_of_file.values(), key=lambda each: each.change.at, reverse=True)
+    return _select_last_before_problem(list_undoable_edits(units), telemetry)
 
 
 def list_blocked_edits(units: Iterable[HostUnit], telemetry: Observations) -> list[HostFileEdit]:
@@ -56,9 +53,13 @@ def list_blocked_edits(units: Iterable[HostUnit], telemetry: Observations) -> li
     edits: list[HostFileEdit] = []
     for unit in units:
         edits += (HostFileEdit(unit, change) for change in unit.report.file_changes if _is_blocked(change, unit))
+    return _select_last_before_problem(edits, telemetry)[:_MAX_BLOCKED_EDITS]
+
+
+def _select_last_before_problem(edits: Iterable[HostFileEdit], telemetry: Observations) -> list[HostFileEdit]:
     earlier = sorted((edit for edit in edits if not _is_response(edit, telemetry)), key=lambda edit: edit.change.at)
     last_of_file = {edit.change.subject: edit for edit in earlier}
-    return sorted(last_of_file.values(), key=lambda edit: edit.change.at, reverse=True)[:_MAX_BLOCKED_EDITS]
+    return sorted(last_of_file.values(), key=lambda edit: edit.change.at, reverse=True)
 
 
 def _is_blocked(change: FileChange, unit: HostUnit) -> bool:

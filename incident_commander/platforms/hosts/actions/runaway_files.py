@@ -15,8 +15,8 @@ from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.preference import PLAUSIBLE, SHOWN, Rating
 
 from ..runaways import Runaway, build_file_cure, lacks_inodes, lacks_space, list_runaways
-from .permitted import PermittedAction, PermittedFix, list_host_components, list_reports
-from .units import list_host_units
+from .permitted import PermittedAction, PermittedFix
+from .units import list_host_components, list_host_units, list_reports
 
 FILE_ARGUMENTS: dict[str, ArgumentSpec] = {
     "path": TextArgument(
@@ -34,6 +34,7 @@ class RunawayFileAction(PermittedAction):
     """An action that frees the space of one file. Its target is the machine, because all services share the disk."""
 
     frees_shared_resource = True
+    no_use = "The host probe has found no file that fills a disk of {component}."
 
     @abstractmethod
     def get_permit(self, file: RunawayFile) -> Permit:
@@ -43,7 +44,7 @@ class RunawayFileAction(PermittedAction):
     def describe_loss(self, file: RunawayFile, *, is_open: bool) -> str:
         """Say what becomes of the file's content."""
 
-    def list_fixes(self, telemetry: Observations) -> Iterator[PermittedFix]:
+    def list_permits(self, telemetry: Observations) -> Iterator[PermittedFix]:
         for host, report in list_reports(telemetry):
             disks = {disk.mount: disk for disk in report.disks if disk.samples}
             for file in report.runaway_files:
@@ -90,9 +91,6 @@ class RunawayFileAction(PermittedAction):
             if unit.host.name in action.host_names and unit.reported.name in writers:
                 touched.append(unit.build_touched(unit.reported.name, path))
         return tuple(touched)
-
-    def describe_disruption(self, target: str, host_names: tuple[str, ...] = ()) -> str:
-        return ""
 
     def rate_recovery(self, fix: PermittedFix, case: Case) -> Rating:
         if len(fix.harms) > 1:

@@ -3,32 +3,25 @@
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from incident_commander.core.base import ServiceName
-from incident_commander.core.diagnosis.findings import Defect, FaultKind
+from incident_commander.core.diagnosis.findings import Defect
 from incident_commander.core.fixes.runbooks import MAX_VALUES, RunbookDescription
 from incident_commander.core.utilities.grouping import group_by
-from incident_commander.fixes.actions.runbooks import Values, explain_invalid_values
+from incident_commander.fixes.actions.runbooks import RunbookFix, explain_invalid_values
 
+from .base import HostFix
 from .units import HostUnit
 
 _DATABASE_PROGRAMS = frozenset(("postgres", "postmaster", "mariadbd", "mysqld"))
 
 
-@dataclass(frozen=True, slots=True)
-class RunbookOffer:
+@dataclass(frozen=True, kw_only=True)
+class RunbookOffer(HostFix, RunbookFix):
     """A runbook with the instances that describe it alike. Its parameters have the values that any of them lists."""
 
-    runbook: RunbookDescription
-    units: tuple[HostUnit, ...]
-
-    @property
-    def service(self) -> ServiceName:
-        return self.units[0].service
-
-    def select_units(self, values: Values) -> tuple[HostUnit, ...]:
-        """Return the instances that allow some values themselves."""
+    def select_units(self) -> list[HostUnit]:
+        """Return the instances that allow its values themselves."""
         name = self.runbook.name
-        return tuple(unit for unit in self.units if not explain_invalid_values(_find_runbook(unit, name), values))
+        return [unit for unit in self.units if not explain_invalid_values(_find_runbook(unit, name), self.values)]
 
     def may_end(self, defect: Defect) -> bool:
         """Return whether a defect of the service or of its host is of a kind that the runbook fixes."""
@@ -42,20 +35,31 @@ def list_runbook_offers(units: Iterable[HostUnit]) -> list[RunbookOffer]:
     pairs = [(unit, _find_runbook(unit, name)) for unit in units for name in unit.reported.runbooks]
     groups = group_by(pairs, lambda pair: (pair[0].service, pair[1].name, pair[1].version))
     return [
-        RunbookOffer(_join_values([runbook for _, runbook in alike]), tuple(unit for unit, _ in alike))
+        _build_offer(_join_values([runbook for _, runbook in alike]), tuple(unit for unit, _ in alike))
         for alike in groups.values()
     ]
 
 
-def find_missing_runbook(unit: HostUnit, fault: FaultKind | None) -> str:
-    """Return the name of a shipped runbook that could end a fault of an instance, unless it is enabled."""
-    name = ""
-    certificates = (known for known in unit.report.certificates if unit.reported.name in known.services)
-    if fault == "certificate_expiry" and any(certificate.has_certbot for certificate in certificates):
-        name = "renew-certificate"
-    elif fault == "lock_contention" and not _DATABASE_PROGRAMS.isdisjoint(unit.reported.programs):
-        name = "end-blocking-session"
-    return "" if name in unit.reported.runbooks else name
+def list_missing_runbooks(unit: HostUnit) -> list[RunbookOffer]:
+    """Return the shipped runbooks that could end a fault of an instance, but are not enabled."""
+    fitting = []
+    if any(known.has_certbot and unit.reported.name in known.services for known in unit.report.certificates):
+        fitting.append(RunbookDescription(name="renew-certificate", fixes=("certificate_expiry",)))
+    if not _DATABASE_PROGRAMS.isdisjoint(unit.reported.programs):
+        fitting.append(RunbookDescription(name="end-blocking-session", fixes=("lock_contention",)))
+    return [_build_offer(runbook, (unit,)) for runbook in fitting if runbook.name not in unit.reported.runbooks]
+
+
+def _build_offer(runbook: RunbookDescription, units: tuple[HostUnit, ...]) -> RunbookOffer:
+    return RunbookOffer(
+        service=units[0].service,
+        arguments={"name": runbook.name},
+        addresses=runbook.fixes,
+        concerns=(units[0].service, *(unit.host.component for unit in units)),
+        units=units,
+        runbook=runbook,
+        others=units[0].reported.described_runbooks,
+    )
 
 
 def _find_runbook(unit: HostUnit, name: str) -> RunbookDescription:

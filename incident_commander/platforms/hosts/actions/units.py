@@ -104,6 +104,15 @@ class HostFileEdit:
         return self.unit.step.updated({"file": file})
 
 
+def list_reports(telemetry: Observations) -> list[tuple[HostState, HostReport]]:
+    return [(host, host.report) for host in telemetry.hosts if host.report is not None]
+
+
+def list_host_components(host: HostState) -> frozenset[ServiceName]:
+    """Return a machine and the services on it."""
+    return frozenset((host.component, *dict(host.services).values()))
+
+
 def list_host_units(telemetry: Observations) -> Iterator[HostUnit]:
     """Yield the services of all hosts that have reported."""
     for host in telemetry.hosts:

@@ -4,7 +4,6 @@ from abc import abstractmethod
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 
-from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Defect, DefectFix
 from incident_commander.core.fixes.plan import Action, Check, Plan
 from incident_commander.core.kubernetes import (
@@ -14,7 +13,11 @@ from incident_commander.core.telemetry import Observations
 from incident_commander.core.texts.wording import format_count, join_with_and
 from incident_commander.diagnosis.anomalies.deviations import find_significant_deviations
 from incident_commander.diagnosis.call_graph import build_call_graph
-from incident_commander.fixes.actions.platform_action import CandidatePlan, FixContext, PlanOrReason, PlatformAction
+from incident_commander.fixes.actions.platform_action import (
+    FixCandidate,
+    FixContext,
+    PlatformAction,
+)
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.defect_fixes import MAX_DEFECT_AGE
 from incident_commander.fixes.agents.plan_warnings import list_plan_warnings
@@ -28,20 +31,20 @@ from .operation import KubernetesOperation, KubernetesTarget
 
 
 class WorkloadFix(NamedTuple):
-    """A candidate on Kubernetes: a defect, and the workload that its fix changes."""
+    """What the voters rate on Kubernetes: a defect, and the workload that its fix changes."""
 
     defect: Defect
     target: RunningWorkload
 
 
-class KubernetesAction(PlatformAction[WorkloadFix, KubernetesTarget]):
+class KubernetesAction(PlatformAction[FixCandidate, WorkloadFix, KubernetesTarget]):
     """An action that patches one object in a cluster."""
 
     signal = "cluster"
 
-    @abstractmethod
     def cures(self, defect: Defect) -> bool:
-        """Return whether the action removes a defect."""
+        """Return whether the action removes a defect that does not list it as a cure."""
+        return False
 
     @abstractmethod
     def create_operation(self, action: Action, target: KubernetesTarget) -> KubernetesOperation[Any]:
@@ -51,14 +54,6 @@ class KubernetesAction(PlatformAction[WorkloadFix, KubernetesTarget]):
         """Return the API resources among which the action's target service is looked up."""
         return tuple(WORKLOADS)
 
-    def plan_for_model(self, service: ServiceName, context: FixContext) -> Iterable[CandidatePlan]:
-        """Return the action's own plans for a service, besides those that any platform has."""
-        return ()
-
-    def plan_order(self, action: Action, context: FixContext) -> Plan | None:
-        """Return the action's own plan for a person's order, or None if it has none. Raises OutOfBounds."""
-        return None
-
     async def find_target(self, action: Action, workload: KubernetesTarget) -> KubernetesTarget:
         """Return the object to patch for a service's workload. Raises Impossible, KubeError."""
         return workload
@@ -67,27 +62,24 @@ class KubernetesAction(PlatformAction[WorkloadFix, KubernetesTarget]):
         target = find_running_workload(telemetry.clusters, defect.service)
         return WorkloadFix(defect, target) if target else None
 
-    def plan_defect_fix(self, defect: Defect, cure: DefectFix, context: FixContext) -> PlanOrReason:
+    def plan_fix(self, fix: FixCandidate, context: FixContext) -> Plan:
         telemetry, spec = context.telemetry, context.catalogue[self.name]
-        fix = self.find_candidate(defect, cure, telemetry)
-        if fix is None:
-            return f"{spec.noun} was ruled out. The name {defect.service} matches no workload, or more than one."
-        try:
-            action = self.build_workload_action(fix, context.catalogue)
-            context.catalogue.check(action, None if spec.any_workload else telemetry.topology.kind_of(defect.service))
-        except OutOfBounds as error:
-            return str(error)
-        rationale = f"{spec.verb} {defect.service} ({spec.summary}). {defect.what}"
-        return self.build_plan(action, fix, context, rationale, cure=None)
+        target = find_running_workload(telemetry.clusters, fix.service)
+        if target is None or fix.defect is None:
+            reason = f"The name {fix.service} matches no workload, or more than one."
+            raise OutOfBounds(self.describe_ruled_out(fix.service, reason))
+        action = self.build_workload_action(WorkloadFix(fix.defect, target), context.catalogue)
+        context.catalogue.check(action, None if spec.any_workload else telemetry.topology.kind_of(fix.service))
+        return self.build_plan(action, fix, context)
 
     def build_workload_action(self, fix: WorkloadFix, catalogue: Catalogue) -> Action:
         """Create the action for a fix. Raises OutOfBounds with the reason if it is ruled out."""
         return self.build_action(fix.defect.service, fix.defect, None, catalogue)
 
-    def list_harms(self, action: Action, fix: WorkloadFix, telemetry: Observations) -> tuple[str, ...]:
+    def list_harms(self, action: Action, fix: FixCandidate, telemetry: Observations) -> Iterable[str]:
         return list_plan_warnings(action, None, telemetry, fix.defect)
 
-    def build_checks(self, action: Action, fix: WorkloadFix, context: FixContext) -> tuple[Check, ...]:
+    def build_checks(self, action: Action, fix: FixCandidate, context: FixContext) -> tuple[Check, ...]:
         telemetry, spec = context.telemetry, context.catalogue[self.name]
         deviations = find_significant_deviations(telemetry)
         return build_action_checks(action.target, spec, deviations, telemetry, defect=fix.defect)

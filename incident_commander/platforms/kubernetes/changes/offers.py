@@ -1,36 +1,48 @@
-"""Selects the few changes that a model is offered for the component that it blames."""
+"""Lists the fields that can be changed for a component, and selects the few that a model is offered."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from typing import Self
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Defect
+from incident_commander.core.fixes.plan import Argument
 from incident_commander.core.kubernetes import ManagedObject, PodTemplate, Workload
 from incident_commander.core.kubernetes.revisions import list_workload_revisions
 from incident_commander.core.telemetry import Change
+from incident_commander.fixes.actions.platform_action import FixCandidate
+from incident_commander.fixes.catalogue import OutOfBounds
 
 from ..defects.view import InspectedCluster
 from .fields import FIELD_MANAGER, TEMPLATE, read_template_fields
 from .options import ChangeOption, list_field_options
 from .sources import find_stranded_pods
-from .values import parse_field_number
+from .values import format_field_number, parse_field_number
 
 MAX_OFFERED_FIELDS = 16
 """How many fields of one cluster are offered for a component. Each costs the model about 100 tokens."""
 
 
-@dataclass(frozen=True, slots=True)
-class FieldOffer:
-    """A field that a model may change.
+@dataclass(frozen=True, kw_only=True)
+class FieldOffer(FixCandidate):
+    """The change of one field. The value in its arguments is an example until one is set.
 
     Attributes:
-        patient: The service that must recover. It differs from the field's service if that is a node's agent.
-        defect: The patient's defect, if it has one.
+        offered: The option with only the values that a model may choose, or None if a model is not offered the field.
+        patient: The service that must recover, and has the `measured` defect. If the field is that of a node's agent,
+            this is another service.
     """
 
     option: ChangeOption
+    offered: ChangeOption | None
     patient: ServiceName
-    defect: Defect | None
+
+    def set_values(self, values: Mapping[str, Argument]) -> Self:
+        value = values["value"]
+        text = value if isinstance(value, str) else format_field_number(self.option.rule.type, round(value))
+        if refusal := self.option.explain_refusal(text):
+            raise OutOfBounds(refusal)
+        return super().set_values({"value": text})
 
 
 def list_field_offers(
@@ -43,14 +55,18 @@ def list_field_offers(
     for service in services:
         for option in list_field_options(cluster, service):
             pairs.setdefault((option.resource, option.path), (option, service))
-    offers = []
-    for option, patient in pairs.values():
-        if option.suits_pods and (spared := _spare_response(_keep_capacity(option), changes)):
-            own = [defect for defect in defects if defect.service == patient]
-            about_object = (defect for defect in own if defect.object == option.resource)
-            offers.append(FieldOffer(spared, patient, next(about_object, own[0] if own else None)))
+    offers, room = [], MAX_OFFERED_FIELDS
     # A listed value exists only where something differs, while nearly every number can be raised.
-    return sorted(offers, key=lambda offer: offer.option.rule.is_number)[:MAX_OFFERED_FIELDS]
+    for option, patient in sorted(pairs.values(), key=lambda pair: pair[0].rule.is_number):
+        offered = _spare_response(_keep_capacity(option), changes) if room and option.suits_pods else None
+        room -= 1 if offered else 0
+        own = [defect for defect in defects if defect.service == patient]
+        about_object = (defect for defect in own if defect.object == option.resource)
+        measured = next(about_object, own[0] if own else None)
+        offers.append(
+            FieldOffer(service=option.service, option=option, offered=offered, patient=patient, measured=measured)
+        )
+    return offers
 
 
 def _list_agents(blamed: ServiceName, cluster: InspectedCluster) -> Iterator[tuple[ChangeOption, ServiceName]]:

@@ -15,13 +15,14 @@ from incident_commander.core.fixes.plan import Action
 from incident_commander.core.telemetry import Change
 from incident_commander.core.texts.wording import describe_action
 from incident_commander.fixes.actions.platform_action import FixContext
+from incident_commander.fixes.actions.platform_fixes import plan_order_on_platform
 from incident_commander.fixes.catalogue import OutOfBounds, load_catalogue
+from incident_commander.fixes.from_model.plans import plan_platform_uses
 from incident_commander.fixes.settings import AwsSetting, find_restorable_setting, load_setting_groups
 from incident_commander.platforms.aws.actions import ResourcesFile, build_action_statements
 from incident_commander.platforms.aws.actions.bounds import compute_allowed_values
 from incident_commander.platforms.aws.actions.permissions import build_session_policy
 from incident_commander.platforms.aws.actions.webhook import RunbookWebhook
-from incident_commander.platforms.aws.fixes import AwsFixes
 
 from .test_cures import BEGAN, CART, FUNCTION, MAPPING, errors, observations
 from .test_resources import example, types
@@ -58,7 +59,7 @@ def context_of(listed=ALLOWING, changes=(), earlier=()):
 
 
 def offers(context):
-    return {offer.action.arguments["setting"]: offer for offer in AwsFixes().plan_for_model("cart", context)}
+    return {offer.action.arguments["setting"]: offer for offer in plan_platform_uses("cart", context)}
 
 
 def timeout_change(at, before, source="CloudTrail"):
@@ -125,7 +126,7 @@ def test_wrong_bounds_are_explained(keys, says):
 def test_a_model_chooses_a_value_within_the_bounds_and_the_approver_reads_the_difference_and_the_cost():
     offered = offers(context_of(ALLOWING | {"bounds": {"MemorySize": []}}))
     assert list(offered) == ["Timeout", "ReservedConcurrentExecutions", "MaximumConcurrency"]
-    limit = offered["ReservedConcurrentExecutions"].parameters["value"]
+    limit = offered["ReservedConcurrentExecutions"].use.parameters["value"]
     assert (limit.minimum, limit.maximum) == (FUNCTION["usual_concurrency"], FUNCTION["max_concurrency"])
     plan = offered["Timeout"].plan_with({"value": 20.0})
     assert describe_action(plan.action) == "Change Timeout of cart from 3 to 20"
@@ -143,21 +144,21 @@ def test_an_earlier_value_and_its_change_count_only_if_they_were_read_from_aws(s
     earlier = (Edit(setting="Timeout", before="25", after="3"),) if source else ()
     change = timeout_change(BEGAN - timedelta(minutes=1), "25", source)
     offer = offers(context_of(changes=(change,), earlier=earlier))["Timeout"]
-    assert (offer.change, "was 25 before" in offer.parameters["value"].describe) == (
+    assert (offer.use.change, "was 25 before" in offer.use.parameters["value"].describe) == (
         (change, True) if source else (None, False)
     )
 
 
 def test_the_incident_can_say_what_would_allow_a_change_that_something_points_to():
     (offer,) = offers(context_of(FUNCTION, (timeout_change(BEGAN - timedelta(minutes=1), "25"),))).values()
-    assert 'Lambda function cart, list it in the resources file, and add "change_resource"' in offer.blocked_by
+    assert 'Lambda function cart, list it in the resources file, and add "change_resource"' in offer.use.blocked_by
 
 
 def test_a_person_gives_only_the_setting_and_the_value():
     def order(setting, value):
         action = CATALOGUE.action("change_resource", "cart", {"setting": setting, "value": value})
         assert listing(ALLOWING).lists(action)
-        return AwsFixes().plan_order(action, context_of())
+        return plan_order_on_platform(action, context_of())
 
     arguments = order("MemorySize", "1024").action.arguments
     assert (arguments["resource"], arguments["current"]) == (CART, "512")

@@ -8,6 +8,7 @@ import pytest
 
 from incident_commander.core.diagnosis.findings import Defect, Diagnosis, Evidence, Hypothesis
 from incident_commander.core.fixes.plan import Action, Plan
+from incident_commander.core.fixes.possible_fixes import FixRefused
 from incident_commander.core.hosts import (
     Disk,
     FileChange,
@@ -317,7 +318,8 @@ def test_an_order_names_its_runbook_if_the_host_has_several():
         plan_order_on_platform(Action(name="runbook", target="app"), context)
     plan = plan_order_on_platform(CATALOGUE.action("runbook", "app", {"name": "flush"}), context)
     assert describe_action(plan.action) == "Run the runbook flush of app on app-1"
-    assert plan_order_on_platform(Action(name="restore_file", target="app"), context) is None
+    with pytest.raises(FixRefused, match="No file of app that its host can restore was changed"):
+        plan_order_on_platform(Action(name="restore_file", target="app"), context)
 
 
 def test_advice_without_a_cure_leaves_the_usual_actions_for_the_fault():

@@ -17,8 +17,8 @@ from incident_commander.fixes.agents import diagnosis, panel
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.catalogue import OutOfBounds, load_catalogue
 from incident_commander.fixes.from_model import list_possible_fixes
+from incident_commander.fixes.from_model.plans import plan_platform_uses
 from incident_commander.platforms.kubernetes.client.redaction import redact_cluster_state
-from incident_commander.platforms.kubernetes.fixes import KubernetesFixes
 
 from ..actions.test_cures import case, oom_kills, proposal, stepped, wrong_selector
 from ..defects.shop import NOW, Shop, ago
@@ -36,12 +36,12 @@ def allowed(shop: Shop, *metrics, changes: tuple[Change, ...] = (), **limits: ob
 
 
 def offers(seen: Case, service: str = "cart") -> dict[str, CandidatePlan]:
-    candidates = KubernetesFixes().plan_for_model(service, FixContext(seen.observations, CATALOGUE, ()))
+    candidates = plan_platform_uses(service, FixContext(seen.observations, CATALOGUE, ()))
     return {str(candidate.action.arguments["path"]): candidate for candidate in candidates}
 
 
 def bounds(candidate: CandidatePlan) -> tuple[float, float]:
-    return candidate.parameters["value"].minimum, candidate.parameters["value"].maximum
+    return candidate.use.parameters["value"].minimum, candidate.use.parameters["value"].maximum
 
 
 def wrong_target_port(shop: Shop) -> Shop:
@@ -96,7 +96,7 @@ def test_the_agents_vote_for_a_proven_change_only_where_the_cluster_allows_it(br
     assert plan.warnings
     elsewhere = allowed(broken(Shop()), namespaces=("other",))
     assert diagnosis.examine(elsewhere).diagnosis.cause.defect.cures == ()
-    assert all("IC_KUBERNETES_FILE" in candidate.blocked_by for candidate in offers(elsewhere).values())
+    assert all("IC_KUBERNETES_FILE" in candidate.use.blocked_by for candidate in offers(elsewhere).values())
 
 
 def test_a_selector_never_sends_requests_to_the_pods_of_another_service() -> None:
@@ -113,7 +113,7 @@ def test_a_model_gets_only_the_fields_that_exist_and_fit_the_state_of_the_pods()
     slow = allowed(Shop(), stepped("cart", "error_ratio", "ratio", 0.0, 0.5))
     assert set(offers(slow)) == {MEMORY, f"{APP}.resources.requests.cpu", "spec.replicas"}
     port = offers(allowed(wrong_probe_port(Shop())))[f"{APP}.readinessProbe.httpGet.port"]
-    assert port.parameters["value"].choices == ("8080",)
+    assert port.use.parameters["value"].choices == ("8080",)
     with pytest.raises(OutOfBounds, match="choose 8080"):
         port.plan_with({"value": "22"})
 
@@ -152,7 +152,7 @@ def test_an_earlier_value_is_offered_unless_a_responder_replaced_it() -> None:
     shop.configure("cart", {"readinessProbe": {"httpGet": {"path": "/ready", "port": 8080}}})
     shop.roll_out("cart", {"readinessProbe": {"httpGet": {"path": "/typo", "port": 8080}}})
     shop.unready("cart")
-    assert offers(allowed(shop))[path].parameters["value"].choices == ("/ready",)
+    assert offers(allowed(shop))[path].use.parameters["value"].choices == ("/ready",)
     reference = f"rev2-{shop.get('Deployment', 'cart')['metadata']['uid'][:7]}"
     response = Change(at=NOW.replace(minute=30), service="cart", kind="deploy", reference=reference, summary="")
     assert path not in offers(allowed(shop, changes=(response,)))
@@ -244,5 +244,5 @@ def test_a_change_of_a_service_touches_the_other_workloads_behind_it() -> None:
         for labelled in (shop.get("Deployment", name)["spec"]["template"], shop.get("Pod", name)):
             labelled["metadata"]["labels"] = labelled["metadata"]["labels"] | {"tier": "web"}
     ordered = alone.action.updated({"arguments": alone.action.arguments | {"current": "tier=web"}})
-    shared = KubernetesFixes().plan_order(ordered, FixContext(allowed(shop).observations, CATALOGUE, ()))
+    shared = plan_order_on_platform(ordered, FixContext(allowed(shop).observations, CATALOGUE, ()))
     assert (alone.listed_targets, shared.listed_targets) == (("cart",), ("cart", "store"))

@@ -1,27 +1,26 @@
 """Gives one setting of a listed resource another value, within its bounds."""
 
-from collections.abc import Iterator, Mapping
-from functools import partial
+from collections.abc import Iterator
+from dataclasses import replace
 
 from incident_commander.core.aws.account import AllowedValues, Resource
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import DefectFix
 from incident_commander.core.fixes.arguments import ArgumentSpec, ChoiceArgument, NumberArgument
-from incident_commander.core.fixes.plan import Action, Argument, Plan
+from incident_commander.core.fixes.plan import Action
 from incident_commander.core.telemetry import Observations
 from incident_commander.core.texts.wording import format_aws_setting_value, join_with_and
 from incident_commander.fixes.actions.kinds import ChangeResourceKind, ScaleOutKind
-from incident_commander.fixes.actions.platform_action import CandidatePlan, FixContext
+from incident_commander.fixes.actions.platform_action import FixCandidate
 from incident_commander.fixes.agents.case import Case
-from incident_commander.fixes.agents.plan_warnings import list_plan_warnings
+from incident_commander.fixes.agents.defect_fixes import find_fix_resource
 from incident_commander.fixes.agents.preference import SHOWN, Rating
 from incident_commander.fixes.catalogue import OutOfBounds
 from incident_commander.fixes.settings import ChangeRules, list_changeable_settings
-from incident_commander.fixes.verification import build_aws_fix_checks
 
 from ..base import AccountFix, AwsAction, AwsTarget
 from ..bounds import normalise_setting_value
-from ..choices import SettingChoice, list_choices_for_model, list_choices_for_person
+from ..choices import MAX_SETTINGS, SettingChoice, list_setting_choices
 from ..operations.settings import ChangeSetting
 
 _COSTS_MONEY = "This can raise your AWS bill for as long as the new value is in effect."
@@ -30,32 +29,30 @@ _INSTANCE_COUNTS = ("desiredCount", "DesiredCapacity")
 
 
 class AwsChangeResource(AwsAction, ChangeResourceKind):
-    def plan_for_model(self, service: ServiceName, context: FixContext) -> Iterator[CandidatePlan]:
-        """Yield a candidate for each setting that could help a component. The model chooses the value."""
-        blocked: set[str] = set()
-        for choice in list_choices_for_model(service, context.telemetry):
-            if choice.allowed is not None:
-                yield self._build_candidate(choice, choice.allowed, context)
-            elif choice.resource.id not in blocked:
-                blocked.add(choice.resource.id)
-                yield self._build_blocked_candidate(choice, context)
+    def list_candidates(self, component: ServiceName, telemetry: Observations) -> list[SettingChoice]:
+        """Return a use for each setting. A model is offered those that can help, and one of each blocked resource."""
+        choices = list_setting_choices(component, telemetry)
+        helpful = [choice for choice in choices if choice.can_help][:MAX_SETTINGS]
+        blocked = {choice.resource.id: choice for choice in reversed(helpful) if choice.offered is None}
+        offered = [choice for choice in helpful if choice.offered is not None or choice is blocked[choice.resource.id]]
+        return [self._complete_choice(choice, (component,) if choice in offered else ()) for choice in choices]
 
-    def plan_order(self, action: Action, context: FixContext) -> Plan:
-        """Return the plan for a person's order. Raises OutOfBounds if the setting or the value is not allowed."""
-        given, known = action.arguments, list_choices_for_person(action.target, context.telemetry)
-        named = [choice for choice in known if choice.setting.written == given["setting"]]
-        matching = [choice for choice in named if given.get("resource", choice.resource.id) == choice.resource.id]
+    def select_for_order(self, action: Action, telemetry: Observations) -> SettingChoice:
+        given, uses = action.arguments, self.list_candidates(action.target, telemetry)
+        known = [use for use in uses if use.service == action.target and use.allowed is not None]
+        named = [use for use in known if use.setting.written == given["setting"]]
+        matching = [use for use in named if given.get("resource") in (None, use.resource.id)]
         if not matching:
-            names = join_with_and(sorted({choice.setting.written for choice in known})) or "none"
+            names = join_with_and(sorted({use.setting.written for use in known})) or "none"
             raise OutOfBounds(f"{given['setting']} of {action.target} cannot be changed; its settings are {names}")
         if len(matching) > 1:
-            resources = join_with_and([choice.resource.id for choice in matching])
+            resources = join_with_and([use.resource.id for use in matching])
             raise OutOfBounds(f"{given['setting']} is a setting of {resources}; set `resource` to one of them")
-        (choice,) = matching
-        if given["mode"] != "change" or given.get("current", choice.current) != choice.current:
-            now = format_aws_setting_value(choice.current)
+        current = matching[0].current
+        if given["mode"] != "change" or given.get("current", current) != current:
+            now = format_aws_setting_value(current)
             raise OutOfBounds(f"{given['setting']} of {action.target} is now {now}; order a change from that value")
-        return self._plan_with(choice, context, given)
+        return matching[0].set_values(given)
 
     def explain_ruled_out(self, fix: AccountFix, telemetry: Observations) -> str:
         allowed = fix.resource.changeable.get(fix.cure.setting) if fix.resource else None
@@ -63,10 +60,11 @@ class AwsChangeResource(AwsAction, ChangeResourceKind):
             return ""
         return f"The resources file does not allow this value for {fix.cure.setting} of {fix.service}."
 
-    def list_harms(self, action: Action, fix: AccountFix, telemetry: Observations) -> tuple[str, ...]:
-        kind = fix.resource.kind if fix.resource else ""
-        settings = (setting for setting in list_changeable_settings(fix.cure.setting) if setting.group.kind == kind)
-        own = [harm for setting in settings for harm in _list_own_harms(setting.rules, fix.cure)]
+    def list_harms(self, action: Action, fix: FixCandidate, telemetry: Observations) -> tuple[str, ...]:
+        cure, resource = fix.cures[0], find_fix_resource(fix.cures[0], telemetry)
+        kind = resource.kind if resource else ""
+        settings = (setting for setting in list_changeable_settings(cure.setting) if setting.group.kind == kind)
+        own = [harm for setting in settings for harm in _list_own_harms(setting.rules, cure)]
         return *own, *super().list_harms(action, fix, telemetry)
 
     def rate_effect(self, fix: AccountFix) -> Rating:
@@ -82,52 +80,36 @@ class AwsChangeResource(AwsAction, ChangeResourceKind):
     def create_operation(self, action: Action, target: AwsTarget) -> ChangeSetting:
         return ChangeSetting(target.aws, target.resource, action)
 
-    def _build_candidate(self, choice: SettingChoice, allowed: AllowedValues, context: FixContext) -> CandidatePlan:
-        is_earlier_allowed = choice.earlier != choice.current and allowed.allows(choice.earlier)
-        example = choice.earlier if is_earlier_allowed else allowed.suggest_value(choice.current)
-        plan, parameter = self._build_change(choice, example, context), _build_parameter(choice, allowed)
-        if parameter is None:
-            return CandidatePlan(plan, choice.change, choice.defect)
-        plan_with = partial(self._plan_with, choice, context)
-        is_scaling = choice.setting.written in _INSTANCE_COUNTS and choice.current != "0"
-        same_as = ScaleOutKind.name if is_scaling and not (choice.change or choice.defect) else None
-        return CandidatePlan(plan, choice.change, choice.defect, {"value": parameter}, plan_with, same_as=same_as)
-
-    def _build_blocked_candidate(self, choice: SettingChoice, context: FixContext) -> CandidatePlan:
-        example = next(iter(choice.setting.rules.values), choice.earlier or "another value")
-        reason = (
-            f"To allow changing the settings of the {choice.resource.label}, list it in the resources file, and add "
+    def _complete_choice(self, choice: SettingChoice, concerns: tuple[ServiceName, ...]) -> SettingChoice:
+        resource, written, offered = choice.resource, choice.setting.written, choice.offered
+        cure = DefectFix(
+            action=self.name,
+            resource=resource.id,
+            setting=written,
+            previous=_choose_example(choice),
+            current=choice.current,
+        )
+        parameter = offered and _build_parameter(choice, offered)
+        is_scaling = written in _INSTANCE_COUNTS and choice.current != "0" and not (choice.change or choice.measured)
+        setting = (
+            f"To allow changing the settings of the {resource.label}, list it in the resources file, and add "
             f'"{self.name}" to its actions.'
         )
-        plan = self._build_change(choice, example, context)
-        return CandidatePlan(plan, choice.change, choice.defect, blocked_by=reason)
-
-    def _plan_with(self, choice: SettingChoice, context: FixContext, values: Mapping[str, Argument]) -> Plan:
-        value, allowed = normalise_setting_value(str(values["value"])), choice.allowed or AllowedValues()
-        what = f"{choice.setting.written} of {choice.service}"
-        if value == choice.current:
-            raise OutOfBounds(f"{what} is already {value}; choose another value")
-        if not allowed.allows(value):
-            raise OutOfBounds(f"{what} cannot be set to {value}, because its allowed values are {allowed.text}")
-        return self._build_change(choice, value, context)
-
-    def _build_change(self, choice: SettingChoice, value: str, context: FixContext) -> Plan:
-        telemetry, spec, written = context.telemetry, context.catalogue[self.name], choice.setting.written
-        cure = DefectFix(
-            action=self.name, resource=choice.resource.id, setting=written, previous=value, current=choice.current
+        return replace(
+            choice,
+            cures=(cure,),
+            concerns=concerns,
+            parameters={"value": parameter} if parameter else {},
+            same_as=ScaleOutKind.name if parameter and is_scaling else None,
+            blocked_by=setting if offered is None else "",
         )
-        action = self.build_action(choice.service, choice.defect, cure, context.catalogue)
-        affected = (choice.defect.service, *choice.defect.affected) if choice.defect else ()
-        return Plan(
-            action=action,
-            addresses=context.fault,
-            undo=context.catalogue.undo(action),
-            reversible=spec.reversible,
-            checks=build_aws_fix_checks(choice.service, spec, telemetry, (*affected, *context.relieved)),
-            rationale=f"{self.describe(action)}.",
-            cure=cure,
-            warnings=(*_list_own_harms(choice.setting.rules, cure), *list_plan_warnings(action, cure, telemetry, None)),
-        )
+
+
+def _choose_example(choice: SettingChoice) -> str:
+    if (offered := choice.offered) is None:
+        return next(iter(choice.setting.rules.values), choice.earlier or "another value")
+    is_earlier_allowed = choice.earlier != choice.current and offered.allows(choice.earlier)
+    return choice.earlier if is_earlier_allowed else offered.suggest_value(choice.current)
 
 
 def _build_parameter(choice: SettingChoice, allowed: AllowedValues) -> ArgumentSpec | None:

@@ -6,9 +6,9 @@ from incident_commander.core.hosts import Permit, RunawayFile
 from incident_commander.core.texts.wording import format_quantity
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.preference import SHOWN, Rating
-from incident_commander.fixes.catalogue import ActionSpec, Catalogue
+from incident_commander.fixes.catalogue import ActionSpec
 
-from ..permitted import ALL_SERVICE_KINDS, PermittedFix, undo_host_steps
+from ..permitted import ALL_SERVICE_KINDS, PermittedFix
 from ..runaway_files import FILE_ARGUMENTS, RunawayFileAction
 
 
@@ -59,6 +59,3 @@ class HostMoveFile(RunawayFileAction):
 
     def build_request(self, action: Action, step: HostStep) -> JsonObject:
         return {**super().build_request(action, step), "is_undo": bool(step.subject and step.subject.is_undo)}
-
-    def build_undo(self, action: Action, catalogue: Catalogue) -> Action:
-        return undo_host_steps(action)

@@ -2,26 +2,25 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import partial
+from typing import Self
 
-from incident_commander.core.base import JsonObject, ServiceName
+from incident_commander.core.base import JsonObject
 from incident_commander.core.diagnosis.findings import Defect, DefectFix, FaultKind
 from incident_commander.core.fixes.arguments import NumberArgument, TextArgument
-from incident_commander.core.fixes.plan import Action, Argument, HostStep, LimitEdit, Plan, TouchedService
+from incident_commander.core.fixes.plan import Action, Argument, HostStep, LimitEdit, TouchedService
 from incident_commander.core.hosts import MAX_NAME_CHARACTERS, ConfiguredLimit
 from incident_commander.core.telemetry import Observations, convert_epoch_to_utc
 from incident_commander.core.texts.wording import format_clause_as_sentence, join_with_and
 from incident_commander.core.utilities.grouping import group_by
-from incident_commander.fixes.actions.platform_action import CandidatePlan, FixContext
 from incident_commander.fixes.actions.statefulness import is_data_store
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.preference import DOUBTFUL, PLAUSIBLE, SHOWN, Rating
-from incident_commander.fixes.catalogue import ActionSpec, Catalogue, OutOfBounds
+from incident_commander.fixes.catalogue import ActionSpec, OutOfBounds
 
 from ...limits import LimitUse, list_limit_uses
 from ..base import HostAction, HostFix
 from ..permitted import ALL_SERVICE_KINDS
-from ..units import HostUnit, list_host_units, list_service_units
+from ..units import HostUnit
 
 MAX_OFFERED_LIMITS = 4
 """How many limits of one service a model is offered. Those that were reached, or are used most, are kept."""
@@ -57,9 +56,13 @@ class LimitFix(HostFix):
     def needs_restart(self) -> bool:
         return any(use.limit.needs_restart for use in self.uses)
 
-    def set_value(self, value: Argument) -> "LimitFix":
-        """Return the fix with a new value for the limit. Raises OutOfBounds."""
-        digits = str(value).removesuffix(".0")
+    def is_named_by(self, order: Action) -> bool:
+        """Let an order name a setting without its sections."""
+        names = (None, self.limit.name, self.limit.name.rpartition("/")[2])
+        return order.arguments.get("path") in (None, self.limit.path) and order.arguments.get("setting") in names
+
+    def set_values(self, values: Mapping[str, Argument]) -> Self:
+        digits = str(values.get("value", "")).removesuffix(".0")
         if not digits.isdecimal() or not self.limit.value < int(digits) <= self.maximum:
             bounds = f"from {self.limit.value + 1} to {self.maximum}"
             raise OutOfBounds(f"The value of {self.limit.name} must be a whole number {bounds}.")
@@ -69,6 +72,7 @@ class LimitFix(HostFix):
 class HostRaiseLimit(HostAction[LimitFix]):
     name = "raise_limit"
     can_restart_unit = True
+    no_use = "The host probe has found no limit in the configuration files of {component}."
     entry = ActionSpec(
         word="raise a limit",
         verb="Raise a limit of",
@@ -105,66 +109,33 @@ class HostRaiseLimit(HostAction[LimitFix]):
         risk=0.1,
     )
 
-    def list_candidates(self, units: Sequence[HostUnit], telemetry: Observations) -> Iterator[LimitFix]:
-        """Yield a fix for each limit, still without its new value."""
-        pairs = [(unit, use) for unit in units for use in list_limit_uses(unit.reported, unit.host.name, unit.report)]
-        for same in group_by(pairs, lambda pair: _identify_limit(*pair)).values():
-            # Two services on one host can share a file, which only the first step would find unchanged.
-            own_units, uses = zip(*{unit.host.name: (unit, use) for unit, use in same}.values(), strict=True)
-            yield LimitFix(
-                service=own_units[0].service,
-                sign=format_clause_as_sentence(uses[0].what),
-                since=telemetry.window.start,
-                arguments={"setting": uses[0].limit.name, "path": uses[0].limit.path},
-                units=own_units,
-                uses=uses,
-            )
+    def list_fixes(self, units: Sequence[HostUnit], telemetry: Observations) -> Iterator[LimitFix]:
+        """Yield a fix for each limit. One that was reached also concerns its machines and the service's callers."""
+        from incident_commander.diagnosis.root_cause.incident_reading import build_incident_reading
 
-    def list_service_fixes(self, service: ServiceName, telemetry: Observations) -> list[LimitFix]:
-        return list(self.list_candidates(self.select_allowing(list_service_units(service, telemetry)), telemetry))
+        pairs = [(unit, use) for unit in units for use in list_limit_uses(unit.reported, unit.host.name, unit.report)]
+        fixes = [_build_fix(same) for same in group_by(pairs, lambda pair: _identify_limit(*pair)).values()]
+        plausible = [fix for fix in fixes if any(use.is_plausible for use in fix.uses)]
+        likeliest = group_by(sorted(plausible, key=_rank_limit, reverse=True), lambda fix: fix.service)
+        for fix in fixes:  # The order of the files gives no hint.
+            concerns = {unit.host.component for unit in fix.units if fix.use_at_limit}
+            concerns.update(build_incident_reading(telemetry).graph.dependents(fix.service) if concerns else ())
+            is_likely = fix in likeliest.get(fix.service, [])[:MAX_OFFERED_LIMITS]
+            concerns = concerns | {fix.service} if is_likely else concerns - {fix.service}
+            yield replace(fix, concerns=concerns, measured=_build_reached_defect(fix, telemetry))
 
     def find_candidate(self, defect: Defect, cure: DefectFix, telemetry: Observations) -> LimitFix | None:
         """Return the highest raise. A limit hides how much demand there is beyond it, and connections cost little."""
-        for fix in self.list_service_fixes(defect.service, telemetry):
-            if any(use.cure == cure for use in fix.uses):
-                return replace(fix.set_value(fix.maximum), sign=defect.what, since=defect.since, defect=defect)
-        return None
+        fix = super().find_candidate(defect, cure, telemetry)
+        return fix and fix.set_values({"value": fix.maximum})
 
-    def plan_defect_fix(self, defect: Defect, cure: DefectFix, context: FixContext) -> Plan | str:
-        """Return the plan for a cure. The cures of several hosts can share one plan, which must not split the vote."""
-        fix = self.find_candidate(defect, cure, context.telemetry)
-        shared = [use.cure for use in fix.uses] if fix else []
-        return super().plan_defect_fix(
-            defect, next((other for other in defect.cures if other in shared), cure), context
-        )
+    def select_for_order(self, action: Action, telemetry: Observations) -> LimitFix | None:
+        fix = super().select_for_order(action, telemetry)
+        return fix.set_values(action.arguments) if fix and not fix.refusal else fix
 
-    def plan_for_model(self, service: ServiceName, context: FixContext) -> Iterator[CandidatePlan]:
-        """Yield a service's plausible limits, and the reached ones of its dependencies or of a machine's services."""
-        from incident_commander.diagnosis.call_graph import build_call_graph
-
-        telemetry = context.telemetry
-        units = self.select_allowing(unit for unit in list_host_units(telemetry) if unit.reported.limits)
-        related = {unit.service for unit in units if unit.host.component == service}
-        related.update(build_call_graph(telemetry).dependencies(service) if units else ())
-        fixes = list(self.list_candidates(units, telemetry))
-        own = [fix for fix in fixes if fix.service == service and any(use.is_plausible for use in fix.uses)]
-        likeliest = sorted(own, key=_rank_limit, reverse=True)[:MAX_OFFERED_LIMITS]
-        for fix in fixes:  # The order of the files gives no hint.
-            if fix in likeliest or (fix.service in related - {service} and fix.use_at_limit):
-                yield self._offer_limit(fix, context)
-
-    def plan_order(self, action: Action, context: FixContext) -> Plan | None:
-        """Return the plan for a person's order, which may name a setting without its sections. Raises OutOfBounds."""
-        fixes = self.list_service_fixes(action.target, context.telemetry)
-        if not fixes:
-            return None
-        setting, path = action.arguments.get("setting"), action.arguments.get("path")
-        in_file = [fix for fix in fixes if path in (None, fix.limit.path)]
-        meant = [fix for fix in in_file if setting in (None, fix.limit.name, fix.limit.name.rpartition("/")[2])]
-        if len(meant) != 1:
-            known = join_with_and([f"{fix.limit.name} in {fix.limit.path} ({fix.limit.value})" for fix in fixes])
-            raise OutOfBounds(f"`setting` and `path` must identify one limit of {action.target}. It has {known}.")
-        return self._plan_with_value(meant[0], context, action.arguments)
+    def explain_choice(self, action: Action, fixes: Sequence[LimitFix]) -> str:
+        known = join_with_and([f"{fix.limit.name} in {fix.limit.path} ({fix.limit.value})" for fix in fixes])
+        return f"`setting` and `path` must identify one limit of {action.target}. It has {known}."
 
     def build_steps(self, fix: LimitFix, telemetry: Observations) -> tuple[HostStep, ...]:
         edit = LimitEdit(
@@ -183,9 +154,6 @@ class HostRaiseLimit(HostAction[LimitFix]):
             for limit in service.limits:
                 if step.limit and limit.path == step.limit.path:
                     yield from (unit.build_touched(name, limit.path) for name in (service.name, *limit.shared_with))
-
-    def build_defect_fix(self, fix: LimitFix) -> DefectFix:
-        return fix.uses[0].cure
 
     def list_faults_worth_restart(self, action: Action) -> tuple[FaultKind, ...] | None:
         edit = action.hosts[0].limit if action.hosts else None
@@ -230,22 +198,24 @@ class HostRaiseLimit(HostAction[LimitFix]):
     def build_request(self, action: Action, step: HostStep) -> JsonObject:
         return step.limit.model_dump(include={"path", "setting", "present", "wanted", "is_undo"}) if step.limit else {}
 
-    def build_undo(self, action: Action, catalogue: Catalogue) -> Action:
-        steps = (step.updated({"limit": step.limit and step.limit.reverse()}) for step in reversed(action.hosts))
-        return action.updated({"hosts": tuple(steps)})
 
-    def _offer_limit(self, fix: LimitFix, context: FixContext) -> CandidatePlan:
-        limit, plan_with = fix.limit, partial(self._plan_with_value, fix, context)
-        example = plan_with({"value": min(2 * limit.value, fix.maximum)})
-        candidate = CandidatePlan(example, defect=_build_reached_defect(fix, context.telemetry))
-        if fix.maximum == limit.value + 1:
-            return candidate
-        describe = f"the new number for {limit.name}. Leave room, because a limit hides any demand beyond it"
-        value = NumberArgument(type="number", minimum=limit.value + 1, maximum=fix.maximum, describe=describe)
-        return replace(candidate, parameters={"value": value}, plan_with=plan_with)
-
-    def _plan_with_value(self, fix: LimitFix, context: FixContext, values: Mapping[str, Argument]) -> Plan:
-        return self.plan_fix(fix.set_value(values.get("value", "")), context)
+def _build_fix(same: Sequence[tuple[HostUnit, LimitUse]]) -> LimitFix:
+    """Return the fix for a limit that some instances have alike. Until a value is chosen, it doubles the limit."""
+    # Two services on one host can share a file, which only the first step would find unchanged.
+    units, uses = zip(*{unit.host.name: (unit, use) for unit, use in same}.values(), strict=True)
+    limit, maximum = uses[0].limit, min(use.limit.maximum for use in uses)
+    describe = f"the new number for {limit.name}. Leave room, because a limit hides any demand beyond it"
+    bounds = {"minimum": limit.value + 1, "maximum": maximum}
+    return LimitFix(
+        service=units[0].service,
+        arguments={"setting": limit.name, "path": limit.path, "value": str(min(2 * limit.value, maximum))},
+        parameters={"value": NumberArgument(type="number", describe=describe, **bounds)}
+        if maximum > limit.value + 1
+        else {},
+        cures=tuple(use.cure for use in uses),
+        units=units,
+        uses=uses,
+    )
 
 
 def _identify_limit(unit: HostUnit, use: LimitUse) -> tuple[object, ...]:

@@ -1,20 +1,20 @@
 """Restarts a service on its hosts."""
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
 from incident_commander.core.base import JsonObject, ServiceName
 from incident_commander.core.diagnosis.findings import Defect, DefectFix, Hypothesis
 from incident_commander.core.fixes.plan import Action, HostStep
 from incident_commander.core.telemetry import Observations, ServiceKind, convert_epoch_to_utc
 from incident_commander.core.texts.wording import format_clause_as_sentence, join_with_and
+from incident_commander.core.utilities.grouping import group_by
 from incident_commander.fixes.actions.kinds import RestartKind
-from incident_commander.fixes.actions.platform_action import CandidatePlan, FixContext, PlanOrReason
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.preference import DOUBTFUL, PLAUSIBLE, SHOWN, Rating
 from incident_commander.fixes.agents.workloads import find_running_workload
-from incident_commander.fixes.catalogue import Catalogue
 
-from ..base import HostAction, HostFix
+from ..base import HostAction, HostFix, apply_to_defect
 from ..units import HostUnit, find_failed_units, list_service_units
 
 DATA_STORES: tuple[ServiceKind, ...] = ("database", "queue", "storage")
@@ -24,55 +24,48 @@ DATA_STORES: tuple[ServiceKind, ...] = ("database", "queue", "storage")
 class HostRestart(HostAction[HostFix], RestartKind):
     can_restart_unit = True
 
-    def list_candidates(self, units: Sequence[HostUnit], telemetry: Observations) -> Iterator[HostFix]:
-        """Yield a restart of each service that is down, or that shows a fault which a restart addresses."""
-        from ..evidence import find_own_fault
+    def list_fixes(self, units: Sequence[HostUnit], telemetry: Observations) -> Iterator[HostFix]:
+        """Yield for each service the restart of the instances that are down or, if there are none, the running ones."""
+        from ..evidence import describe_blamed_configuration, find_own_fault
 
-        for service in dict.fromkeys(unit.service for unit in units):
-            if failed := find_failed_units(service, telemetry):
-                since = failed[0].down_since or telemetry.window.start
-                yield HostFix(service=service, sign=failed[0].state_text, since=since)
+        for service, own in group_by(units, lambda unit: unit.service).items():
+            failed = find_failed_units(service, telemetry)
+            down = [unit.step for unit in failed]
+            restarted = tuple(unit for unit in own if (unit.step in down if failed else unit.is_running))
+            if not restarted or find_running_workload(telemetry.clusters, service):
+                continue
+            is_live_store = not failed and _stores_data(service, telemetry)
+            fix = HostFix(
+                service=service,
+                units=restarted,
+                cures=(DefectFix(action=self.name, resource=restarted[0].host.name),),
+                concerns=(service,),
+                ruled_out=describe_blamed_configuration(service, telemetry)
+                or ("It stores data, and it is still running." if is_live_store else ""),
+            )
+            if failed:
+                fix = replace(fix, sign=failed[0].state_text, since=failed[0].down_since)
             elif fault := find_own_fault(service, self.spec.addresses, telemetry):
-                yield HostFix(service=service, sign=fault.sentence, since=convert_epoch_to_utc(fault.since))
+                fix = replace(fix, sign=fault.sentence, since=convert_epoch_to_utc(fault.since))
+            yield fix
 
-    def list_service_fixes(self, service: ServiceName, telemetry: Observations) -> list[HostFix]:
-        """Return the restart of the instances that are down or, if there are none, of the running ones."""
-        running = (unit for unit in list_service_units(service, telemetry) if unit.is_running)
-        units = self.select_allowing(find_failed_units(service, telemetry) or running)
-        if not units or find_running_workload(telemetry.clusters, service):
-            return []
-        return [HostFix(service=service, sign=units[0].state_text, since=telemetry.window.start, units=tuple(units))]
-
-    def find_candidate(self, defect: Defect, cure: DefectFix, telemetry: Observations) -> HostFix:
+    def find_candidate(self, defect: Defect, cure: DefectFix, telemetry: Observations) -> HostFix | None:
         """Return the restart of the instances on the defect's host, and of any others that are down."""
+        from ..evidence import describe_blamed_configuration
+
         instances = list_service_units(defect.service, telemetry)
         on_host = [unit for unit in instances if unit.host.name == defect.host == cure.resource]
         elsewhere = [unit for unit in find_failed_units(defect.service, telemetry) if unit.host.name != defect.host]
         units = self.select_allowing((*([unit for unit in on_host if not unit.is_running] or on_host), *elsewhere))
-        return HostFix(service=defect.service, sign=defect.what, since=defect.since, defect=defect, units=tuple(units))
+        broken = describe_blamed_configuration(defect.service, telemetry)
+        fix = HostFix(service=defect.service, units=tuple(units), cures=(cure,), ruled_out=broken)
+        return apply_to_defect(fix, defect) if units else None
 
-    def plan_defect_fix(self, defect: Defect, cure: DefectFix, context: FixContext) -> PlanOrReason:
-        from ..evidence import describe_blamed_configuration
-
-        if broken := describe_blamed_configuration(defect.service, context.telemetry):
-            return f"A restart of {defect.service} was ruled out. {broken}"
-        if not self.find_candidate(defect, cure, context.telemetry).units:
-            return self.explain_refusal(defect, cure)
-        return super().plan_defect_fix(defect, cure, context)
-
-    def plan_for_cause(self, cause: Hypothesis, context: FixContext) -> Iterator[PlanOrReason]:
-        if cause.change is None and cause.fault in context.catalogue[self.name].addresses:
-            is_measured = any(evidence.signal == "metrics" for evidence in cause.evidence)
-            for fix in self.list_service_fixes(cause.service, context.telemetry):
-                reason = _explain_ruled_out(fix, context.telemetry, is_measured=is_measured)
-                reason = reason or _explain_failed_starts(fix, context.telemetry)
-                yield f"A restart of {fix.service} was ruled out. {reason}" if reason else self.plan_fix(fix, context)
-
-    def plan_for_model(self, service: ServiceName, context: FixContext) -> Iterator[CandidatePlan]:
-        for fix in self.list_service_fixes(service, context.telemetry):
-            # `fixes/from_model/evidence.py` decides whether there is enough evidence.
-            if not _explain_ruled_out(fix, context.telemetry, is_measured=True):
-                yield CandidatePlan(self.plan_fix(fix, context))
+    def select_for_cause(self, cause: Hypothesis, telemetry: Observations) -> Iterator[HostFix]:
+        if cause.change is None and cause.fault in self.spec.addresses:
+            for fix in self.list_candidates(cause.service, telemetry):
+                if not fix.refusal:
+                    yield replace(fix, ruled_out=fix.ruled_out or _explain_doubt(fix, cause, telemetry))
 
     def describe_step(self, action: Action, step: HostStep) -> str:
         units = list(dict.fromkeys(other.unit for other in action.hosts))
@@ -125,31 +118,16 @@ class HostRestart(HostAction[HostFix], RestartKind):
     def build_request(self, action: Action, step: HostStep) -> JsonObject:
         return {}
 
-    def build_undo(self, action: Action, catalogue: Catalogue) -> None:
-        return None
 
-
-def _explain_ruled_out(fix: HostFix, telemetry: Observations, *, is_measured: bool) -> str:
-    """Explain why a restart that no defect calls for is ruled out, or return an empty string if it is not.
-
-    Args:
-        is_measured: Whether metrics show the fault. Otherwise, the evidence may be one host's word about another.
-    """
-    from ..evidence import describe_blamed_configuration
-
-    reason = describe_blamed_configuration(fix.service, telemetry)
-    if reason or not fix.units[0].is_running:
-        return reason
-    if _stores_data(fix.service, telemetry):
-        return "It stores data, and it is still running."
-    hosts = {unit.host.name for unit in list_service_units(fix.service, telemetry)}
-    return "It is unknown which of its hosts has the fault." if len(hosts) > 1 and not is_measured else ""
-
-
-def _explain_failed_starts(fix: HostFix, telemetry: Observations) -> str:
-    """Explain why no instance would start, or return an empty string if one may. A model can still judge otherwise."""
+def _explain_doubt(fix: HostFix, cause: Hypothesis, telemetry: Observations) -> str:
+    """Explain why the agents do not propose a restart that no defect calls for. A model can still judge otherwise."""
     from ...defects.failed_starts import describe_failed_start
 
+    hosts = {unit.host.name for unit in list_service_units(fix.service, telemetry)}
+    # Without metrics, the evidence may be one host's word about another.
+    is_measured = any(evidence.signal == "metrics" for evidence in cause.evidence)
+    if fix.units[0].is_running and len(hosts) > 1 and not is_measured:
+        return "It is unknown which of its hosts has the fault."
     failures = [describe_failed_start(unit.reported, unit.host, telemetry) for unit in fix.units]
     return format_clause_as_sentence(failures[0]) if all(failures) else ""
 

@@ -3,8 +3,8 @@
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
-from incident_commander.core.base import JsonObject, ServiceName
-from incident_commander.core.diagnosis.findings import Defect, DefectFix, Hypothesis
+from incident_commander.core.base import JsonObject
+from incident_commander.core.diagnosis.findings import DefectFix, Hypothesis
 from incident_commander.core.fixes.plan import Action, HostStep, Plan, TouchedService
 from incident_commander.core.fixes.restore_diffs import find_omissions
 from incident_commander.core.fixes.steps import format_partial_rollout_warning
@@ -17,15 +17,15 @@ from incident_commander.core.texts.host_texts import (
 )
 from incident_commander.core.texts.unseen_changes import warn_of_unseen_file_change
 from incident_commander.core.texts.wording import describe_utc_time_range, format_utc_date_time
-from incident_commander.core.utilities.grouping import group_pairs
+from incident_commander.core.utilities.grouping import group_by, group_pairs
 from incident_commander.fixes.actions.kinds import RestoreFileKind
-from incident_commander.fixes.actions.platform_action import MAX_ROLLBACKS, CandidatePlan, FixContext
+from incident_commander.fixes.actions.platform_action import MAX_ROLLBACKS
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.preference import DOUBTFUL, PLAUSIBLE, SHOWN, Rating
 from incident_commander.fixes.catalogue import Catalogue
 
-from ..base import HostAction, HostFix
-from ..units import MAX_CHANGE_DELAY, HostFileEdit, HostUnit, list_host_units, list_service_units, list_undoable_edits
+from ..base import HostAction, HostFix, block_fix, describe_allow_setting
+from ..units import MAX_CHANGE_DELAY, HostFileEdit, HostUnit, list_host_units, list_undoable_edits
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -37,86 +37,38 @@ class FileFix(HostFix):
 
 class HostRestoreFile(HostAction[FileFix], RestoreFileKind):
     can_restart_unit = True
+    no_use = "No file of {component} that its host can restore was changed before the problem began."
 
-    def list_candidates(self, units: Sequence[HostUnit], telemetry: Observations) -> Iterator[FileFix]:
-        return map(_build_fix, list_undoable_edits(units))
+    def list_fixes(self, units: Sequence[HostUnit], telemetry: Observations) -> Iterator[FileFix]:
+        """Yield a restore for each change. Only the last one of a file before the problem is offered or ordered."""
+        from ..evidence import list_blocked_edits, list_edits_before_problem
 
-    def list_service_fixes(self, service: ServiceName, telemetry: Observations) -> list[FileFix]:
-        from ..evidence import list_edits_before_problem
+        for own in group_by(units, lambda unit: unit.service).values():
+            suspects = list_edits_before_problem(own, telemetry)
+            for rank, edit in enumerate(suspects):
+                partners = (_build_fix(other, telemetry) for other in self._list_rollout_edits(edit, telemetry))
+                fix = _build_fix(edit, telemetry, is_offered=rank < MAX_ROLLBACKS)
+                yield replace(fix, together_with=tuple(other for other in partners if other.change))
+            for edit in list_undoable_edits(own):
+                if not any(edit.unit is suspect.unit and edit.change is suspect.change for suspect in suspects):
+                    yield replace(_build_fix(edit, telemetry), can_be_ordered=False)
+            for edit in list_blocked_edits(own, telemetry):
+                yield block_fix(_build_fix(edit, telemetry, is_offered=True), _explain_blocked_edit(edit))
 
-        units = self.select_allowing(list_service_units(service, telemetry))
-        return [_build_fix(edit) for edit in list_edits_before_problem(units, telemetry)]
-
-    def find_candidate(self, defect: Defect, cure: DefectFix, telemetry: Observations) -> FileFix | None:
-        on_host = (edit for edit in self._list_edits(telemetry) if edit.unit.host.name == defect.host == cure.resource)
-        of_file = (edit for edit in on_host if edit.change.subject == cure.setting)
-        undone = _prefer_own_edit(
-            defect.service, [edit for edit in of_file if edit.change.previous_version == cure.previous]
-        )
-        return replace(_build_fix(undone), sign=defect.what, since=defect.since, defect=defect) if undone else None
-
-    def explain_refusal(self, defect: Defect, cure: DefectFix) -> str:
-        return f"Restoring {cure.setting} was ruled out. The probe on {defect.host} cannot restore it."
-
-    def plan_for_cause(self, cause: Hypothesis, context: FixContext) -> Iterator[Plan]:
-        blamed = [edit for edit in self._list_edits(context.telemetry) if edit.reference == cause.change]
-        undone = _prefer_own_edit(cause.service, blamed)
-        if undone and not _list_partners(undone, context.telemetry):
-            yield self.plan_fix(_build_fix(undone), context)
-
-    def plan_for_model(self, service: ServiceName, context: FixContext) -> Iterator[CandidatePlan]:
-        changes = {change.reference: change for change in context.telemetry.changes}
-        for fix in self.list_service_fixes(service, context.telemetry)[:MAX_ROLLBACKS]:
-            if change := changes.get(fix.edit.reference):
-                others = [
-                    CandidatePlan(self.plan_fix(_build_fix(edit), context), changes[edit.reference])
-                    for edit in self._list_rollout_edits(fix.edit, context.telemetry)
-                    if edit.reference in changes
-                ]
-                yield CandidatePlan(self.plan_fix(fix, context), change, together_with=tuple(others))
-
-    def plan_with_blocked(self, service: ServiceName, context: FixContext) -> Iterator[CandidatePlan]:
-        """Also yield a restore of each changed file that the host's policy file keeps the probe from restoring."""
-        from ..checks import build_host_action_checks
-        from ..evidence import list_blocked_edits
-
-        yield from super().plan_with_blocked(service, context)
-        telemetry = context.telemetry
-        changes = {change.reference: change for change in telemetry.changes}
-        for edit in list_blocked_edits(list_service_units(service, telemetry), telemetry):
-            if edit.reference not in changes:
-                continue
-            action = context.catalogue.action(self.name, service, {"path": edit.change.subject})
-            action = action.updated({"hosts": (edit.unit.step,)})
-            spec, is_down = context.catalogue[self.name], not edit.unit.is_running
-            checks = build_host_action_checks(action, spec, telemetry, context.relieved, is_down=is_down)
-            plan = Plan(
-                action=action,
-                addresses=context.fault,
-                undo=None,
-                reversible=True,
-                checks=checks,
-                rationale=spec.summary,
-            )
-            setting = self.explain_not_allowed(action) if edit.change.version else _explain_unlisted_file(edit)
-            yield CandidatePlan(plan, changes[edit.reference], blocked_by=setting)
+    def select_for_cause(self, cause: Hypothesis, telemetry: Observations) -> list[FileFix]:
+        """Return the restore of the blamed change, for the blamed service if several share the file."""
+        blamed = (fix for fix in self.list_runnable_fixes(telemetry) if fix.edit.reference == cause.change)
+        fix = max(blamed, key=lambda fix: fix.service == cause.service, default=None)
+        return [fix] if fix and not _list_partners(fix.edit, telemetry) else []
 
     def build_steps(self, fix: FileFix, telemetry: Observations) -> tuple[HostStep, ...]:
+        if not fix.edit.change.is_restorable:
+            return (fix.edit.unit.step,)
         return tuple(edit.step for edit in self._find_same_edits(fix.edit, telemetry))
 
     def list_sharers(self, step: HostStep, unit: HostUnit) -> list[TouchedService]:
         changes = (change for change in unit.file_changes if step.file and change.subject == step.file.path)
         return [unit.build_touched(name, change.subject) for change in changes for name in change.services]
-
-    def build_defect_fix(self, fix: FileFix) -> DefectFix:
-        edit = fix.edit
-        return DefectFix(
-            action=self.name,
-            resource=edit.unit.host.name,
-            setting=edit.change.subject,
-            previous=edit.change.previous_version,
-            current=edit.undone[-1].version,
-        )
 
     def describe_step(self, action: Action, step: HostStep) -> str:
         if step.file is None:
@@ -148,6 +100,8 @@ class HostRestoreFile(HostAction[FileFix], RestoreFileKind):
         return FILE_CHANGED_AGAIN if is_newer else ""
 
     def list_harms(self, action: Action, fix: FileFix, telemetry: Observations) -> Iterator[str]:
+        if not fix.edit.change.is_restorable:
+            return
         edits = self._find_same_edits(fix.edit, telemetry)
         yield from _unseen_warnings(edits)
         for host, other in _list_partners(fix.edit, telemetry):
@@ -183,9 +137,8 @@ class HostRestoreFile(HostAction[FileFix], RestoreFileKind):
     def build_request(self, action: Action, step: HostStep) -> JsonObject:
         return step.file.model_dump(include={"path", "version", "current"}) if step.file else {}
 
-    def build_undo(self, action: Action, catalogue: Catalogue) -> Action:
-        steps = (step.updated({"file": step.file and step.file.swap_versions()}) for step in reversed(action.hosts))
-        return catalogue.reverse_arguments(action).updated({"hosts": tuple(steps)})
+    def build_undo(self, action: Action, catalogue: Catalogue) -> Action | None:
+        return super().build_undo(catalogue.reverse_arguments(action).updated({"hosts": action.hosts}), catalogue)
 
     def _list_edits(self, telemetry: Observations) -> Iterator[HostFileEdit]:
         return list_undoable_edits(self.select_allowing(list_host_units(telemetry)))
@@ -194,7 +147,7 @@ class HostRestoreFile(HostAction[FileFix], RestoreFileKind):
         """Return the other changes of an edit's rollout that can be undone, each once for all its hosts."""
         references = {other.reference_on(host) for host, other in _list_partners(edit, telemetry)}
         distinct: list[HostFileEdit] = []
-        for other in self._list_edits(telemetry):
+        for other in self._list_edits(telemetry) if references else ():
             is_covered = any(known.reference == other.reference or _is_same_change(other, known) for known in distinct)
             if other.reference in references and not is_covered:
                 distinct.append(other)
@@ -206,13 +159,19 @@ class HostRestoreFile(HostAction[FileFix], RestoreFileKind):
         return [edit, *(other for host, other in by_host.items() if host != edit.unit.host.name)]
 
 
-def _build_fix(edit: HostFileEdit) -> FileFix:
-    host, change = edit.unit.host.name, edit.change
+def _build_fix(edit: HostFileEdit, telemetry: Observations, *, is_offered: bool = False) -> FileFix:
+    host, change, service = edit.unit.host.name, edit.change, edit.unit.service
+    recorded = {known.reference: known for known in telemetry.changes}.get(edit.reference)
+    versions = {"previous": change.previous_version, "current": edit.undone[-1].version}
     return FileFix(
-        service=edit.unit.service,
+        service=service,
         sign=f"{change.subject} was changed on {host} {describe_utc_time_range(change.earliest, change.at)}.",
         since=change.earliest,
         arguments={"path": change.subject},
+        units=(edit.unit,),
+        cures=(DefectFix(action=HostRestoreFile.name, resource=host, setting=change.subject, **versions),),
+        concerns=(service,) if is_offered and recorded else (),
+        change=recorded,
         restores=(host, change.subject, change.previous_version),
         edit=edit,
     )
@@ -224,18 +183,15 @@ def _list_partners(edit: HostFileEdit, telemetry: Observations) -> list[tuple[st
     return list_rollout_partners(edit.unit.host.name, edit.change, telemetry)
 
 
-def _explain_unlisted_file(edit: HostFileEdit) -> str:
+def _explain_blocked_edit(edit: HostFileEdit) -> str:
     unit = edit.unit
+    if edit.change.version:
+        return describe_allow_setting(HostRestoreFile.name, [unit.step])
     permission = "" if unit.reported.is_allowed("restore_file") else ", and restore_file to `allow`,"
     return (
         f"Add {edit.change.subject} to `files`{permission} under [service {unit.reported.name}] in {PROBE_POLICY_FILE} "
         f"on {unit.host.name}. That helps only the next time, because the probe has no earlier version of this file."
     )
-
-
-def _prefer_own_edit(service: ServiceName, edits: Sequence[HostFileEdit]) -> HostFileEdit | None:
-    """Choose among the services that share a changed file."""
-    return max(edits, key=lambda edit: edit.unit.service == service, default=None)
 
 
 def _is_same_change(one: HostFileEdit, other: HostFileEdit) -> bool:

@@ -6,20 +6,22 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from incident_commander.core.base import JsonObject, ServiceName
-from incident_commander.core.diagnosis.findings import Defect, DefectFix
+from incident_commander.core.diagnosis.findings import Defect
 from incident_commander.core.fixes.plan import Action, Check, HostStep
 from incident_commander.core.telemetry import Observations
 from incident_commander.core.texts.wording import join_with_and
 from incident_commander.core.utilities.shortening import shorten_text
-from incident_commander.fixes.actions.platform_action import CandidatePlan, FixContext
+from incident_commander.fixes.actions.platform_action import FixContext
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.preference import SHOWN, Rating
 from incident_commander.fixes.catalogue import ActionSpec, Catalogue, TextArgument
 
 from ..base import HostAction, HostFix
-from ..units import HostUnit, list_host_units
+from ..units import HostUnit
 
 if TYPE_CHECKING:
+    from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
+
     from ...defects.firewall_remedies import FirewallRemedy
 
 MAX_ARGUMENT_CHARACTERS = 700
@@ -38,6 +40,7 @@ class HostRestoreFirewall(HostAction[FirewallFix]):
     removes_cause = True
     undoes_change = True
     frees_shared_resource = True  # A change that blocks all of a host's services is attributed to the host.
+    no_use = "No recorded change of a firewall blocks the traffic of {component}."
     entry = ActionSpec(
         word="restore the firewall",
         verb="Undo a firewall change for",
@@ -67,60 +70,24 @@ class HostRestoreFirewall(HostAction[FirewallFix]):
         risk=0.1,
     )
 
-    def list_candidates(self, units: Sequence[HostUnit], telemetry: Observations) -> Iterator[FirewallFix]:
-        from incident_commander.diagnosis.root_cause.incident_reading import build_incident_reading
-
-        from ...defects.readers import list_blocking_changes
-
-        alike: defaultdict[tuple[ServiceName, str], dict[str, tuple[HostUnit, FirewallRemedy]]] = defaultdict(dict)
-        for remedy in list_blocking_changes(telemetry, build_incident_reading(telemetry).period) if units else ():
-            for unit in units:
-                is_blocked = unit.host.name == remedy.host and unit.service in remedy.services
-                if is_blocked and remedy.covers_unit(unit.reported):
-                    alike[unit.service, _name_change(remedy)][remedy.host] = unit, remedy
-        for (service, change), by_host in alike.items():
-            own_units, remedies = zip(*by_host.values(), strict=True)
-            yield FirewallFix(
-                service=service,
-                sign=f"A change of the firewall of {remedies[0].host} blocks the traffic of {service}.",
-                since=remedies[0].change.earliest,
-                arguments={"change": change},
-                units=own_units,
-                remedies=remedies,
-            )
-
-    def find_candidate(self, defect: Defect, cure: DefectFix, telemetry: Observations) -> FirewallFix | None:
-        fixes = [fix for fix in self._list_fixes(telemetry) if any(remedy.cure == cure for remedy in fix.remedies)]
-        fix = max(fixes, key=lambda fix: (fix.service == defect.service, len(fix.units)), default=None)
-        return replace(fix, sign=defect.what, since=defect.since, defect=defect) if fix else None
-
-    def plan_for_model(self, service: ServiceName, context: FixContext) -> Iterator[CandidatePlan]:
-        """Yield the fixes for the traffic of a service or a machine, whichever end of it that is, or its victim."""
+    def list_fixes(self, units: Sequence[HostUnit], telemetry: Observations) -> Iterator[FirewallFix]:
+        """Yield the fixes. Each concerns both ends of the blocked traffic, their machines and their victims."""
         from incident_commander.diagnosis.root_cause.incident_reading import build_incident_reading
 
         from ..evidence import list_host_defects
 
-        reading = build_incident_reading(context.telemetry)
-        blamed = {service, *reading.graph.dependencies(service)}
-        defects = [defect for defect in list_host_defects(reading) if defect.check == "firewalled"]
-        changes = {change.reference: change for change in context.telemetry.changes}
-        offered = set()  # A change that blocks several services has a fix for each, and they all do the same.
-        for fix in sorted(self._list_fixes(context.telemetry), key=lambda fix: fix.service != service):
-            first, machines = fix.remedies[0], {unit.host.component for unit in fix.units}
-            own = (defect for defect in defects if defect.service in (fix.service, *machines))
-            defect = next((defect for defect in own if not defect.cures or first.cure in defect.cures), None)
-            is_concerned = fix.service in blamed or service in (*machines, *first.peers)
-            if defect and is_concerned and first.cure not in offered:
-                offered.add(first.cure)
-                change = changes.get(first.change.reference_on(first.host))
-                yield CandidatePlan(self.plan_fix(fix, context), change, defect)
-
-    def build_steps(self, fix: FirewallFix, telemetry: Observations) -> tuple[HostStep, ...]:
-        pairs = zip(fix.units, fix.remedies, strict=True)
-        return tuple(unit.step.updated({"firewall": remedy.edit}) for unit, remedy in pairs)
-
-    def build_defect_fix(self, fix: FirewallFix) -> DefectFix:
-        return fix.remedies[0].cure
+        reading = build_incident_reading(telemetry)
+        fixes = list(_list_undos(units, reading))
+        defects = [defect for defect in list_host_defects(reading) if defect.check == "firewalled"] if fixes else []
+        fixes = [replace(fix, measured=_find_defect(fix, defects)) for fix in fixes]
+        # A change that blocks several services has a fix for each. They all do the same, so a component gets only one.
+        taken = {(fix.cures[0], fix.service) for fix in fixes if fix.measured}
+        for fix in fixes:
+            machines = (unit.host.component for unit in fix.units)
+            around = (*reading.graph.dependents(fix.service), *machines, *fix.remedies[0].peers) if fix.measured else ()
+            others = [name for name in around if (fix.cures[0], name) not in taken]
+            taken.update((fix.cures[0], name) for name in others)
+            yield replace(fix, concerns=(fix.service, *others) if fix.measured else ())
 
     def build_checks(self, action: Action, fix: FirewallFix, context: FixContext) -> tuple[Check, ...]:
         """Dropped packets leave no trace in their target, so the checks may have to read other services' symptoms."""
@@ -160,19 +127,44 @@ class HostRestoreFirewall(HostAction[FirewallFix]):
         edit = step.firewall
         return edit.model_dump(mode="json", include={"change", "elements", "is_undo"}) if edit else {}
 
-    def build_undo(self, action: Action, catalogue: Catalogue) -> Action:
-        return catalogue.reverse_arguments(action).updated({"hosts": tuple(map(_reverse_step, action.hosts[::-1]))})
+    def build_undo(self, action: Action, catalogue: Catalogue) -> Action | None:
+        return super().build_undo(catalogue.reverse_arguments(action).updated({"hosts": action.hosts}), catalogue)
 
-    def _list_fixes(self, telemetry: Observations) -> Iterator[FirewallFix]:
-        return self.list_candidates(self.select_allowing(list_host_units(telemetry)), telemetry)
+
+def _list_undos(units: Sequence[HostUnit], reading: "IncidentReading") -> Iterator[FirewallFix]:
+    from ...defects.readers import list_blocking_changes
+
+    changes = {change.reference: change for change in reading.telemetry.changes}
+    alike: defaultdict[tuple[ServiceName, str], dict[str, tuple[HostUnit, FirewallRemedy]]] = defaultdict(dict)
+    for remedy in list_blocking_changes(reading.telemetry, reading.period) if units else ():
+        for unit in units:
+            is_blocked = unit.host.name == remedy.host and unit.service in remedy.services
+            if is_blocked and remedy.covers_unit(unit.reported):
+                alike[unit.service, _name_change(remedy)][remedy.host] = unit, remedy
+    for (service, change), by_host in alike.items():
+        own_units, remedies = zip(*by_host.values(), strict=True)
+        yield FirewallFix(
+            service=service,
+            sign=f"A change of the firewall of {remedies[0].host} blocks the traffic of {service}.",
+            since=remedies[0].change.earliest,
+            arguments={"change": change},
+            cures=tuple(remedy.cure for remedy in remedies),
+            change=changes.get(remedies[0].change.reference_on(remedies[0].host)),
+            units=own_units,
+            steps=tuple(unit.step.updated({"firewall": remedy.edit}) for unit, remedy in by_host.values()),
+            remedies=remedies,
+        )
+
+
+def _find_defect(fix: FirewallFix, defects: Sequence[Defect]) -> Defect | None:
+    """Return the blocked traffic of a fix's service or machine, unless it has another cure."""
+    own = (
+        defect for defect in defects if defect.service in (fix.service, *(unit.host.component for unit in fix.units))
+    )
+    return next((defect for defect in own if not defect.cures or fix.cures[0] in defect.cures), None)
 
 
 def _name_change(remedy: "FirewallRemedy") -> str:
     edit = remedy.edit
     name = f"{edit.set_name or remedy.change.chain} {edit.rule or edit.chain_part or ', '.join(edit.elements)}"
     return shorten_text(name, MAX_ARGUMENT_CHARACTERS)
-
-
-def _reverse_step(step: HostStep) -> HostStep:
-    edit = step.firewall
-    return step.updated({"firewall": edit and edit.updated({"is_undo": not edit.is_undo})})

@@ -12,11 +12,11 @@ from incident_commander.core.texts.host_texts import describe_release
 from incident_commander.core.texts.wording import capitalise_first_letter, describe_utc_time_range, join_with_and
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.preference import DOUBTFUL, SHOWN, Rating
-from incident_commander.fixes.catalogue import ActionSpec, Catalogue
+from incident_commander.fixes.catalogue import ActionSpec
 
 from ...runaways import build_release_cure
-from ..permitted import ALL_SERVICE_KINDS, OLD_PROBE, PermittedAction, PermittedFix, list_reports, undo_host_steps
-from ..units import HostUnit
+from ..permitted import ALL_SERVICE_KINDS, OLD_PROBE, PermittedAction, PermittedFix
+from ..units import HostUnit, list_reports
 
 
 class HostRestoreRelease(PermittedAction):
@@ -24,6 +24,7 @@ class HostRestoreRelease(PermittedAction):
     removes_cause = True
     undoes_change = True
     can_restart_unit = True
+    no_use = "The host probe has recorded no release of {component}."
     entry = ActionSpec(
         word="restore a release",
         verb="Restore the previous release of",
@@ -53,7 +54,7 @@ class HostRestoreRelease(PermittedAction):
         risk=0.1,
     )
 
-    def list_fixes(self, telemetry: Observations) -> list[PermittedFix]:
+    def list_permits(self, telemetry: Observations) -> list[PermittedFix]:
         """Return the fixes, the newest release first. One that several hosts have had is one fix."""
         merged: dict[tuple[object, ...], PermittedFix] = {}
         for host, report in list_reports(telemetry):
@@ -62,7 +63,7 @@ class HostRestoreRelease(PermittedAction):
                     fix = _build_fix(release, host, telemetry)
                     key = (fix.service, release.path, release.before, release.now, fix.permit)
                     merged[key] = _join_fixes(merged[key], fix) if key in merged else fix
-        return sorted(merged.values(), key=lambda fix: fix.since, reverse=True)
+        return sorted(merged.values(), key=lambda fix: fix.since or telemetry.window.start, reverse=True)
 
     def list_sharers(self, step: HostStep, unit: HostUnit) -> Iterator[TouchedService]:
         """Yield the users of a release. A package's own scripts can restart even those that the probe may not."""
@@ -94,9 +95,6 @@ class HostRestoreRelease(PermittedAction):
 
     def build_request(self, action: Action, step: HostStep) -> JsonObject:
         return {"release": step.subject.id, "is_undo": step.subject.is_undo} if step.subject else {}
-
-    def build_undo(self, action: Action, catalogue: Catalogue) -> Action:
-        return undo_host_steps(action)
 
 
 def _build_fix(release: HostRelease, host: HostState, telemetry: Observations) -> PermittedFix:
@@ -132,7 +130,7 @@ def _join_fixes(one: PermittedFix, other: PermittedFix) -> PermittedFix:
         steps=one.steps + other.steps,
         cures=one.cures + other.cures,
         harms=one.harms + other.harms,
-        concerns=one.concerns | other.concerns,
+        concerns={*one.concerns, *other.concerns},
         change=one.change or other.change,
     )
 

@@ -5,18 +5,19 @@ from collections.abc import Iterator
 from incident_commander.core.base import JsonObject, ServiceName
 from incident_commander.core.diagnosis.findings import Defect, FaultKind
 from incident_commander.core.fixes.arguments import TextArgument
-from incident_commander.core.fixes.plan import Action, Argument, Check, HostStep, Plan, StepSubject
+from incident_commander.core.fixes.plan import Action, Argument, Check, HostStep, StepSubject
 from incident_commander.core.hosts import HostReport, HostState
 from incident_commander.core.telemetry import Observations
 from incident_commander.core.texts.wording import capitalise_first_letter, format_utc_date_time, join_with_and
 from incident_commander.fixes.actions.platform_action import FixContext
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.preference import PLAUSIBLE, SHOWN, Rating
-from incident_commander.fixes.catalogue import ActionSpec, Catalogue
+from incident_commander.fixes.catalogue import ActionSpec
 
 from ...runaways import Runaway, list_runaways
-from ..permitted import ALL_SERVICE_KINDS, PermittedAction, PermittedFix, list_host_components, list_reports
+from ..permitted import ALL_SERVICE_KINDS, PermittedAction, PermittedFix
 from ..runaway_files import is_filling
+from ..units import list_host_components, list_reports
 
 FAULTS: dict[str, FaultKind] = {
     "disk": "disk_full",
@@ -30,11 +31,18 @@ MIN_HOST_SHARE = 0.5
 """A process that has always taken much of a resource is suspected only if it takes this share of all there is."""
 
 
+class ProcessFix(PermittedFix):
+    """The stopping of a group of equal processes, which an order can name by any of their IDs."""
+
+    def is_named_by(self, order: Action) -> bool:
+        return "pid" not in order.arguments or _parse_pids(order) <= set(_list_pids(self.steps))
+
+
 class HostStopProcess(PermittedAction):
     name = "stop_process"
     removes_cause = True
     frees_shared_resource = True
-    precedes_other_cure = True
+    no_use = "The host probe has found no runaway process that belongs to {component}."
     entry = ActionSpec(
         word="stop a process",
         verb="Stop a process on",
@@ -63,18 +71,13 @@ class HostStopProcess(PermittedAction):
         risk=0.1,
     )
 
-    def list_fixes(self, telemetry: Observations) -> Iterator[PermittedFix]:
+    def list_permits(self, telemetry: Observations) -> Iterator[PermittedFix]:
         for host, report in list_reports(telemetry):
             runaways = (runaway for runaway in list_runaways(host.name, report) if runaway.first.resource in FAULTS)
             yield from (_build_fix(runaway, host, report, telemetry) for runaway in runaways)
 
-    def plan_order(self, action: Action, context: FixContext) -> Plan | None:
-        """Return the plan for the group of processes that includes all those which an order names."""
-        named = _parse_pids(action)
-        for fix in self.list_service_fixes(action.target, context.telemetry):
-            if named <= set(_list_pids(fix.steps)):
-                return self.plan_fix(fix, context)
-        return super().plan_order(action, context)
+    def is_completed_by(self, action: Action, other: Action) -> bool:
+        return other.name != action.name and other.host_names == action.host_names
 
     def find_unnamed_loss(self, ordered: Action, resolved: Action) -> dict[str, Argument]:
         stopped = _list_pids(resolved.hosts)
@@ -84,9 +87,6 @@ class HostStopProcess(PermittedAction):
         names = [other.subject.name for other in action.hosts if other.subject]
         return f"Stop the {'process' if len(names) <= 1 else 'processes'} {join_with_and(names)}"
 
-    def describe_disruption(self, target: str, host_names: tuple[str, ...] = ()) -> str:
-        return ""  # The warnings say what is interrupted.
-
     def rate_recovery(self, fix: PermittedFix, case: Case) -> Rating:
         return Rating(SHOWN if fix.defect else PLAUSIBLE, "Stopping the process would free what the services need.")
 
@@ -95,9 +95,6 @@ class HostStopProcess(PermittedAction):
 
     def build_request(self, action: Action, step: HostStep) -> JsonObject:
         return {"process": step.subject.id} if step.subject else {}
-
-    def build_undo(self, action: Action, catalogue: Catalogue) -> None:
-        return None
 
     def build_checks(self, action: Action, fix: PermittedFix, context: FixContext) -> tuple[Check, ...]:
         from ..checks import build_host_goal_checks
@@ -138,7 +135,7 @@ def _build_fix(runaway: Runaway, host: HostState, report: HostReport, telemetry:
         for process in runaway.processes
     )
     clients = {caller for caller, callee in telemetry.topology.calls if callee in servers}
-    return PermittedFix(
+    return ProcessFix(
         service=target,
         sign=defect.what,
         since=defect.since,

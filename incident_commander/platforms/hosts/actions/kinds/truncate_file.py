@@ -5,7 +5,7 @@ from incident_commander.core.hosts import Permit, RunawayFile
 from incident_commander.core.texts.wording import format_quantity
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.preference import PLAUSIBLE, Rating
-from incident_commander.fixes.catalogue import ActionSpec, Catalogue
+from incident_commander.fixes.catalogue import ActionSpec
 
 from ..permitted import ALL_SERVICE_KINDS, PermittedFix
 from ..runaway_files import FILE_ARGUMENTS, RunawayFileAction
@@ -49,6 +49,3 @@ class HostTruncateFile(RunawayFileAction):
 
     def rate_feasibility(self, fix: PermittedFix, case: Case) -> Rating:
         return Rating(PLAUSIBLE, f"The host allows truncating {fix.arguments['path']}, but that cannot be undone.")
-
-    def build_undo(self, action: Action, catalogue: Catalogue) -> None:
-        return None

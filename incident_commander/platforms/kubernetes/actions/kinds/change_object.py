@@ -1,12 +1,13 @@
 """Sets one listed field of a workload, or of an object that belongs to it. `changes/fields.toml` lists the fields."""
 
-from collections.abc import Iterator, Mapping
-from functools import partial
+from collections.abc import Iterator
+from dataclasses import replace
+from typing import cast
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Defect, DefectFix
 from incident_commander.core.fixes.arguments import ArgumentSpec, ChoiceArgument, NumberArgument
-from incident_commander.core.fixes.plan import Action, ActionName, Argument, Check, Plan, TouchedService
+from incident_commander.core.fixes.plan import Action, ActionName, Check, Plan, TouchedService
 from incident_commander.core.kubernetes import CronJob, Ingress, KubernetesService, ManagedObject, Workload
 from incident_commander.core.kubernetes.kinds import KNOWN_KINDS
 from incident_commander.core.telemetry import Observations
@@ -14,7 +15,7 @@ from incident_commander.diagnosis.anomalies.deviations import find_significant_d
 from incident_commander.diagnosis.changes.managers import find_workload_manager, format_drift_warning
 from incident_commander.diagnosis.root_cause.incident_reading import build_incident_reading
 from incident_commander.fixes.actions.kinds import ChangeObjectKind, RaiseMemoryKind, ScaleOutKind
-from incident_commander.fixes.actions.platform_action import CandidatePlan, FixContext, PlanOrReason
+from incident_commander.fixes.actions.platform_action import FixCandidate, FixContext
 from incident_commander.fixes.actions.touched_services import add_touched_services
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.preference import PLAUSIBLE, SHOWN, Rating
@@ -27,8 +28,7 @@ from incident_commander.fixes.verification.workload_checks import build_workload
 
 from ...changes.fields import TEMPLATE
 from ...changes.offers import FieldOffer, list_field_offers
-from ...changes.options import ChangeOption, find_field_option, list_field_options
-from ...changes.sources import find_stranded_pods
+from ...changes.options import ChangeOption, find_field_option
 from ...changes.values import format_field_number, parse_field_number
 from ...defects.view import InspectedCluster
 from ..base import KubernetesAction, WorkloadFix
@@ -41,44 +41,57 @@ _UNIT_NAMES = {"memory": " in MiB", "cpu": " in millicores"}
 
 
 class KubernetesChangeObject(KubernetesAction, ChangeObjectKind):
-    def cures(self, defect: Defect) -> bool:
-        return False  # The cure names a field and a value, so it is stored with the defect.
-
-    def plan_defect_fix(self, defect: Defect, cure: DefectFix, context: FixContext) -> PlanOrReason:
-        try:
-            option = _find_option(defect.service, cure.resource, cure.setting, context.telemetry)
-            offer = FieldOffer(option, defect.service, defect)
-            plan = self._plan_change(offer, cure.previous, self._build_checks(offer, context), context)
-        except OutOfBounds as error:
-            return f"{self.spec.noun} was ruled out, because {error}."
-        return plan.updated({"cure": cure, "rationale": f"{plan.rationale} {defect.what}"})
-
-    def plan_for_model(self, service: ServiceName, context: FixContext) -> Iterator[CandidatePlan]:
-        """Yield a candidate for each field that can be the problem. The model chooses its value."""
-        telemetry = context.telemetry
-        reading = build_incident_reading(telemetry)
+    def list_candidates(self, component: ServiceName, telemetry: Observations) -> list[FieldOffer]:
+        reading, uses = build_incident_reading(telemetry), []
+        defects = [defect.stored for defect in reading.defects if not defect.is_latent and not defect.account]
         for state in telemetry.clusters:
             cluster = InspectedCluster(state, first_symptoms=reading.first_symptoms)
-            defects = [defect.stored for defect in reading.defects if not defect.is_latent and not defect.account]
-            for offer in list_field_offers(service, cluster, defects, telemetry.changes):
+            for offer in list_field_offers(component, cluster, defects, telemetry.changes):
                 if _count_owners(offer.option.service, telemetry) == 1:
-                    yield self._build_candidate(offer, context)
+                    uses.append(_complete_offer(offer, component, telemetry))
+        return uses
 
-    def plan_order(self, action: Action, context: FixContext) -> Plan:
-        """Return the plan for a person's order, with the field's present value. Raises OutOfBounds."""
-        arguments, telemetry = action.arguments, context.telemetry
-        option = _find_option(action.target, str(arguments["resource"]), str(arguments["path"]), telemetry)
-        if blocked := _explain_block(option):
-            raise OutOfBounds(blocked)
+    def select_for_cure(self, defect: Defect, cure: DefectFix, telemetry: Observations) -> FieldOffer:
+        try:
+            use = self._find_use(defect.service, cure.resource, cure.setting, telemetry)
+            return replace(use, patient=defect.service, measured=defect, sign=defect.what, cures=(cure,)).set_values(
+                {"value": cure.previous}
+            )
+        except OutOfBounds as error:
+            raise OutOfBounds(f"{self.spec.noun} was ruled out, because {error}.") from error
+
+    def select_for_order(self, action: Action, telemetry: Observations) -> FieldOffer:
+        arguments = action.arguments
+        use = self._find_use(action.target, str(arguments["resource"]), str(arguments["path"]), telemetry)
+        option = use.option
+        if use.blocked_by:
+            raise OutOfBounds(use.blocked_by)
         if arguments.get("current", option.current) != option.current:
             raise OutOfBounds(f"{option.path} has changed from {arguments['current']} to {option.current}")
-        app, cluster = option.place.app, option.place.cluster
-        stranded = find_stranded_pods(app, cluster) if app and option.rule.type == "tolerations" else iter(())
-        patient = next((victim.service for victim, _ in stranded), action.target)
-        defects = (defect for defect in build_incident_reading(telemetry).defects if not defect.is_latent)
-        offer = FieldOffer(option, patient, next((own.stored for own in defects if own.service == patient), None))
-        value = option.normalise(str(arguments["value"]))
-        return self._plan_change(offer, value, self._build_checks(offer, context), context)
+        return use.set_values({"value": option.normalise(str(arguments["value"]))})
+
+    def plan_fix(self, fix: FixCandidate, context: FixContext) -> Plan:
+        plan = self.build_plan(context.catalogue.action(self.name, fix.service, fix.arguments), fix, context)
+        return add_touched_services(plan, _list_sharers(cast(FieldOffer, fix).option), context.telemetry)
+
+    def describe_rationale(self, action: Action, fix: FixCandidate) -> str:
+        return f"{self.describe(action)}. {fix.sign}"
+
+    def list_harms(self, action: Action, fix: FixCandidate, telemetry: Observations) -> Iterator[str]:
+        option = cast(FieldOffer, fix).option
+        item, app = option.place.item, option.place.app
+        yield option.rule.harm
+        if option.path.startswith(TEMPLATE):
+            yield f"All pods of {option.service} are replaced."
+        if app and isinstance(item, Workload) and option.path.startswith(TEMPLATE):
+            is_stuck = item.spec.pod_management_policy == "OrderedReady" and app.ready_pods < app.desired_pods
+            if is_stuck:
+                yield (
+                    "This StatefulSet does not replace a pod that is not ready, so you must delete that pod afterwards."
+                )
+        owners = (owner for owner in (item, app and app.owner) if isinstance(owner, ManagedObject))
+        if manager := next(filter(None, map(find_workload_manager, owners)), None):
+            yield format_drift_warning(manager, option.service)
 
     def rate_pods(self, fix: WorkloadFix) -> Rating:
         return Rating(SHOWN, f"The defect is still there: {fix.defect.what}")
@@ -105,52 +118,38 @@ class KubernetesChangeObject(KubernetesAction, ChangeObjectKind):
         operation = ChangeTemplateField if path.startswith(TEMPLATE) else ChangeField
         return operation(target, KNOWN_KINDS[kind].type, path)
 
-    def _build_candidate(self, offer: FieldOffer, context: FixContext) -> CandidatePlan:
-        option, checks = offer.option, self._build_checks(offer, context)
-        return CandidatePlan(
-            self._plan_change(offer, _choose_example(option), checks, context),
-            defect=offer.defect,
-            parameters={"value": _build_parameter(option)},
-            plan_with=partial(self._plan_choice, offer, checks, context),
-            blocked_by=_explain_block(option),
-            same_as=_find_general_action(option, context.telemetry),
-        )
-
-    def _plan_choice(
-        self, offer: FieldOffer, checks: tuple[Check, ...], context: FixContext, chosen: Mapping[str, Argument]
-    ) -> Plan:
-        value = chosen["value"]
-        text = value if isinstance(value, str) else format_field_number(offer.option.rule.type, round(value))
-        return self._plan_change(offer, text, checks, context)
-
-    def _plan_change(self, offer: FieldOffer, value: str, checks: tuple[Check, ...], context: FixContext) -> Plan:
-        option = offer.option
-        if refusal := option.explain_refusal(value):
-            raise OutOfBounds(refusal)
-        arguments: dict[str, Argument] = {"resource": option.resource, "path": option.path}
-        action = context.catalogue.action(
-            self.name, option.service, arguments | {"value": value, "current": option.current}
-        )
-        plan = Plan(
-            action=action,
-            addresses=context.fault,
-            undo=context.catalogue.undo(action),
-            reversible=True,
-            checks=checks,
-            rationale=f"{self.describe(action)}.",
-            warnings=tuple(_list_warnings(option)),
-        )
-        return add_touched_services(plan, _list_sharers(option), context.telemetry)
-
-    def _build_checks(self, offer: FieldOffer, context: FixContext) -> tuple[Check, ...]:
+    def build_checks(self, action: Action, fix: FixCandidate, context: FixContext) -> tuple[Check, ...]:
         """Return the checks that the patient recovers, and that the changed workload keeps its pods."""
-        telemetry, service = context.telemetry, offer.option.service
+        telemetry, service = context.telemetry, fix.service
+        offer = cast(FieldOffer, fix)
         changed = find_running_workload(telemetry.clusters, service)
         if changed is None:  # A CronJob has no lasting pods, so only its alert or a metric can show the result.
             return build_aws_fix_checks(service, self.spec, telemetry, context.relieved)
         deviations = find_significant_deviations(telemetry)
-        checks = build_action_checks(offer.patient, self.spec, deviations, telemetry, context.relieved, offer.defect)
+        checks = build_action_checks(offer.patient, self.spec, deviations, telemetry, context.relieved, offer.measured)
         return (*checks, build_workload_guard(service, changed)) if checks and service != offer.patient else checks
+
+    def _find_use(self, service: ServiceName, resource: str, path: str, telemetry: Observations) -> FieldOffer:
+        if _count_owners(service, telemetry) != 1:
+            raise OutOfBounds(f"the name {service} matches no workload, or more than one")
+        uses = [use for use in self.list_candidates(service, telemetry) if use.service == service]
+        option = find_field_option([use.option for use in uses], resource, path)
+        if isinstance(option, str):
+            raise OutOfBounds(option)
+        return next(use for use in uses if use.option is option)
+
+
+def _complete_offer(offer: FieldOffer, component: ServiceName, telemetry: Observations) -> FieldOffer:
+    option, offered = offer.option, offer.offered
+    example = _choose_example(offered) if offered else option.current
+    return replace(
+        offer,
+        arguments={"resource": option.resource, "path": option.path, "value": example, "current": option.current},
+        concerns=(component,) if offered else (),
+        parameters={"value": _build_parameter(offered)} if offered else {},
+        same_as=_find_general_action(offered, telemetry) if offered else None,
+        blocked_by=_explain_block(option),
+    )
 
 
 def _count_owners(service: ServiceName, telemetry: Observations) -> int:
@@ -159,18 +158,6 @@ def _count_owners(service: ServiceName, telemetry: Observations) -> int:
     for state in telemetry.clusters:
         count += sum(state.service(owner) == service for owner in (*state.of(Workload), *state.of(CronJob)))
     return count
-
-
-def _find_option(service: ServiceName, resource: str, path: str, telemetry: Observations) -> ChangeOption:
-    if _count_owners(service, telemetry) != 1:
-        raise OutOfBounds(f"the name {service} matches no workload, or more than one")
-    options = []
-    for state in telemetry.clusters:
-        options += list_field_options(InspectedCluster(state), service)
-    option = find_field_option(options, resource, path)
-    if isinstance(option, str):
-        raise OutOfBounds(option)
-    return option
 
 
 def _explain_block(option: ChangeOption) -> str:
@@ -226,17 +213,3 @@ def _list_sharers(option: ChangeOption) -> Iterator[TouchedService]:
         if service == item or service.name in routed:
             others = (app.service for app in cluster.behind(service) if app.service != option.service)
             yield from (TouchedService(service=name, shared=option.resource) for name in others)
-
-
-def _list_warnings(option: ChangeOption) -> Iterator[str]:
-    item, app = option.place.item, option.place.app
-    yield option.rule.harm
-    if option.path.startswith(TEMPLATE):
-        yield f"All pods of {option.service} are replaced."
-    if app and isinstance(item, Workload) and option.path.startswith(TEMPLATE):
-        is_stuck = item.spec.pod_management_policy == "OrderedReady" and app.ready_pods < app.desired_pods
-        if is_stuck:
-            yield "This StatefulSet does not replace a pod that is not ready, so you must delete that pod afterwards."
-    owners = (owner for owner in (item, app and app.owner) if isinstance(owner, ManagedObject))
-    if manager := next(filter(None, map(find_workload_manager, owners)), None):
-        yield format_drift_warning(manager, option.service)

@@ -1,6 +1,5 @@
 """Keeps new pods off a node that a workload runs on."""
 
-from incident_commander.core.diagnosis.findings import Defect
 from incident_commander.core.fixes.plan import Action
 from incident_commander.core.kubernetes import Pod, Workload
 from incident_commander.fixes.actions.kinds import CordonKind
@@ -12,9 +11,6 @@ from ..operation import KubernetesTarget
 
 
 class KubernetesCordon(KubernetesAction, CordonKind):
-    def cures(self, defect: Defect) -> bool:
-        return False  # The pods that are already on the node stay there.
-
     async def find_target(self, action: Action, workload: KubernetesTarget) -> KubernetesTarget:
         node = str(action.arguments["node"])
         pods = await workload.fetch_selected(Pod, "pods", await workload.get(Workload))

@@ -1,6 +1,5 @@
 """Replaces all pods of a workload."""
 
-from incident_commander.core.diagnosis.findings import Defect
 from incident_commander.core.fixes.plan import Action
 from incident_commander.fixes.actions.kinds import RestartKind
 
@@ -10,8 +9,5 @@ from ..templates import Restart
 
 
 class KubernetesRestart(KubernetesAction, RestartKind):
-    def cures(self, defect: Defect) -> bool:
-        return False  # New pods would have the same defect.
-
     def create_operation(self, action: Action, target: KubernetesTarget) -> Restart:
         return Restart(target)
