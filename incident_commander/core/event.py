@@ -5,10 +5,12 @@ Each event contains the hash of the previous one.
 
 from typing import Literal
 
-from pydantic import Field
+from pydantic import Field, Json, ValidationError, ValidatorFunctionWrapHandler, field_validator
+from pydantic.json_schema import SkipJsonSchema
 
 from .base import Digest, IncidentId, JsonObject, UtcDatetime, Value
 from .incident import ClockKind
+from .marks import TextMark
 
 EventKind = Literal[
     "incident.opened",
@@ -169,6 +171,20 @@ class Event(NewEvent):
     recorded_at: UtcDatetime
     previous_hash: Digest
     hash: Digest
+    # The marks of the payload's texts, or None if none were stored. They are not hashed or exported.
+    marks: SkipJsonSchema[Json[tuple[TextMark, ...]] | None] = Field(default=None, exclude=True, repr=False)
+
+    @field_validator("marks", mode="wrap")
+    @classmethod
+    def _drop_damaged_marks(cls, stored: object, parse: ValidatorFunctionWrapHandler) -> object:
+        """Keep the event readable, or an edit that no hash reveals could hide it. Without marks, more is concealed."""
+        try:
+            return parse(stored)
+        except ValidationError:
+            return ()
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, Event) and vars(self) | {"marks": None} == vars(other) | {"marks": None}
 
 
 class AgentRun(Value):

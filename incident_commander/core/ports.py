@@ -263,6 +263,16 @@ class Executor(Protocol):
 class ActionFailed(Exception):
     """Raised when an action was rejected and nothing was changed. The message gives the reason and the fix."""
 
+    reason = ""
+    """The message without the statement that nothing was changed, if it has one."""
+
+    @classmethod
+    def without_change(cls, reason: object) -> "ActionFailed":
+        """Return the error with a message that also says that nothing was changed."""
+        error = cls(f"nothing was changed: {reason}")
+        error.reason = str(reason)
+        return error
+
 
 class CallFailed(Exception):
     """Raised when a call to the target system of an action fails.

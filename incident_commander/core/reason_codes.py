@@ -3,10 +3,10 @@
 The `reason` of an event is for people to read, and often contains text that they typed.
 """
 
-import re
 from typing import Literal, NamedTuple, cast
 
 from .base import JsonObject
+from .earlier_wording.codes import parse_reason_fields
 from .event import EventKind
 
 ReasonCode = Literal[
@@ -44,46 +44,12 @@ class CodedReason(NamedTuple):
         return {"reason_code": self.code, **details}
 
 
-_OLD_SENTENCES: dict[EventKind, dict[ReasonCode, str]] = {
-    "incident.status_changed": {
-        "closed_by_person": "closed by ",
-        "reopened_by_person": "reopened by ",
-        "merged": r".*? merged it into (?P<successor>inc-\w+)?",
-        "last_alert_moved": r".*? moved its last alert to (?P<successor>inc-\w+)",
-        "practice_reset": r"The practice run was reset before the response finished\.$",
-        "no_telemetry": "No metrics are connected, so no cause can be found|no telemetry is connected",
-        "response_failed": "The automatic response stopped because of an internal error:|the response failed",
-        "silenced": "(The|its) alerts are silenced",
-    },
-    "alert.grouped": {
-        "outlasted_outage": r"It was split from \S+ It began long before the outage that it was merged with",
-        "merged_by_person": "(?!response ).* into this incident: ",
-    },
-    "alert.expired": {"never_resolved": "The alert was not sent again for"},
-    "round.opened": {"after_closing": r"(The incident was closed\.|it was closed)$"},
-}
-"""How reasons began in the versions that stored no code. These patterns must not change when a text is reworded."""
-_OLD_PAGERDUTY = tuple(f"{what} in PagerDuty" for what in ("acknowledged", "reassigned", "resolved", "reopened"))
-
-
 def read_coded_reason(kind: EventKind, payload: JsonObject, actor: str = "") -> CodedReason:
     """Return why an event happened. The text is read only if an earlier version stored the event without a code.
 
     Args:
         actor: The event's actor, which is needed only to find the `comment` of such an event.
     """
-    if "reason_code" in payload:
-        successor, comment = str(payload.get("successor", "")), str(payload.get("comment", ""))
-        return CodedReason(cast("ReasonCode", payload["reason_code"]), "via_pagerduty" in payload, successor, comment)
-    said = str(payload.get("reason", ""))
-    coded = CodedReason(via_pagerduty=said.endswith(_OLD_PAGERDUTY))
-    for code, pattern in _OLD_SENTENCES.get(kind, {}).items():
-        if found := re.match(pattern, said, re.DOTALL):
-            coded = coded._replace(code=code, successor=found.groupdict().get("successor") or "")
-            break
-    if coded.code != "closed_by_person":
-        return coded
-    comment = said.removeprefix(f"closed by {actor}: ")
-    if closure := str(payload.get("closure", "")):
-        comment = comment.removeprefix(closure.replace("_", " ")).removeprefix("; ")
-    return coded._replace(comment=comment)
+    fields = payload if "reason_code" in payload else parse_reason_fields(kind, payload, actor)
+    successor, comment = str(fields.get("successor", "")), str(fields.get("comment", ""))
+    return CodedReason(cast("ReasonCode", fields["reason_code"]), bool(fields.get("via_pagerduty")), successor, comment)

@@ -1,5 +1,6 @@
 """Formats amounts, deviations and log lines for use in evidence."""
 
+from incident_commander.core.marks import mark_text
 from incident_commander.core.privacy.redaction import redact_text
 from incident_commander.core.telemetry import convert_epoch_to_utc
 from incident_commander.core.texts.wording import format_quantity, format_service_metric
@@ -45,10 +46,15 @@ def format_growth_factor(factor: float) -> str:
     return f"over {_MAX_EXACT_FACTOR}" if factor > _MAX_EXACT_FACTOR else f"{factor:.2g}"
 
 
-def quote_log_message(line: str, max_length: int | None = None) -> str:
-    """Quote a log message on a single line, without secrets and personal data, and truncate it if it is too long."""
+def quote_log_message(line: str, max_length: int | None = None, *, source: str = "") -> str:
+    """Quote a log message on a single line, without secrets and personal data, and truncate it if it is too long.
+
+    Args:
+        source: The service that logged it, which decides who may read it. Leave it out only for a text that is not
+            from a log, such as an alert's name or a message of Kubernetes.
+    """
     text = flatten_text(redact_text(line)).removesuffix(".")
-    return f'"{text if max_length is None else shorten_text(text, max_length)}"'
+    return mark_text("quotation", f'"{text if max_length is None else shorten_text(text, max_length)}"', source)
 
 
 def describe_deviation(deviation: Deviation) -> str:

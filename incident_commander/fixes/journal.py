@@ -289,7 +289,7 @@ class JournalExecutor(ABC):
             self._catalogue.check(action)
             undone = await self._undone(action, key)
         except OutOfBounds as error:
-            raise ActionFailed(f"nothing was changed: {error}") from error
+            raise ActionFailed.without_change(error) from error
         resource, task, start, goal, dry_run = await self._prepare(action, derive_idempotency_token(key), undone)
         execution = Execution(
             key=key,
@@ -311,7 +311,7 @@ class JournalExecutor(ABC):
             # The gate checks this too, but reading the resource may have taken a while since.
             stopped = describe_kill_switch_block(await read_kill_switch(unit))
             if stopped:
-                raise ActionFailed(f"nothing was changed: {stopped}")
+                raise ActionFailed.without_change(stopped)
             return execution, await unit.executions.begin(execution)
 
     async def _undone(self, action: Action, key: str) -> Execution | None:
@@ -370,7 +370,7 @@ class JournalExecutor(ABC):
             if error.nothing_done and first:
                 async with self._database.write() as unit:
                     await unit.executions.forget(execution.key)
-                raise ActionFailed(f"nothing was changed: {error}") from error
+                raise ActionFailed.without_change(error) from error
             log.warning(
                 "key=<%s>, error=<%s> | the call's outcome is unclear, so the state is read", execution.key, error
             )

@@ -113,7 +113,7 @@ class PluginExecutor(JournalExecutor):
             start = await task.observed(token, None)
             goal = undone.start if undone is not None else await task.goal(start)
         except PluginFailed as error:
-            raise ActionFailed(f"nothing was changed: {error}") from error
+            raise ActionFailed.without_change(error) from error
         dry_run = (
             f"dry run: {resource} would be changed from {_shown(start)} to {_shown(goal)}. To run it for real, add "
             f"{action.name!r} to the entry of {self._plugin.name!r} in IC_PLUGIN_LIVE_ACTIONS, and restart the server"

@@ -30,6 +30,6 @@ async def rehearse_plan(plan: Plan, executor: Executor | None, incident_id: Inci
         except TimeoutError:
             return f'The dry run of "{text.describe_action(action)}" timed out.'
         except ActionFailed as error:
-            reason = text.format_as_one_line(str(error).removeprefix("nothing was changed: "), MAX_REFUSAL_LENGTH)
+            reason = text.format_as_one_line(error.reason or str(error), MAX_REFUSAL_LENGTH)
             return text.add_full_stop(f'The dry run of "{text.describe_action(action)}" was refused: {reason}')
     return _PARTLY_LIVE if len(are_live) > 1 else ""

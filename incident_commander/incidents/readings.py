@@ -7,6 +7,7 @@ from typing import Any, Literal, TypeVar
 
 from incident_commander.core.base import IncidentId
 from incident_commander.core.diagnosis.findings import Impact
+from incident_commander.core.marks import remember_marks
 from incident_commander.core.telemetry import Observations
 from incident_commander.fixes.agents.case import Case
 
@@ -48,4 +49,5 @@ async def obtain_agent_answer(
     inputs = (incident.services, incident.severity, case.alerts, case.recalled, case.hints, case.weights, case.earlier)
     if name not in reading.answers or reading.answers[name][0] != inputs:
         reading.answers[name] = inputs, await analysts.examine(agent, case)
+    remember_marks(reading.answers[name][1].marks)
     return reading.answers[name][1]

@@ -16,6 +16,8 @@ from functools import partial
 from importlib import import_module
 from typing import TYPE_CHECKING, Concatenate, Generic, ParamSpec, TypeVar
 
+from incident_commander.core.marks import TextMark, remember_marks, take_new_marks
+
 START_METHOD = "spawn"
 """The method by which worker processes are started.
 
@@ -38,11 +40,12 @@ T = TypeVar("T")
 
 @dataclass(frozen=True, slots=True)
 class Timed(Generic[T]):
-    """A result with the start (wall clock) and duration of its computation, measured in the worker."""
+    """A result with the start (wall clock) and duration of its computation, and the marks of its texts."""
 
     value: T
     started_at: datetime
     duration_ms: float
+    marks: tuple[TextMark, ...] = ()
 
 
 class Workers:
@@ -198,6 +201,7 @@ class Workers:
         for worker in tuple(self._pool._processes.values()):
             worker.terminate = worker.kill  # type: ignore[method-assign]
         result = await asyncio.wrap_future(running)
+        remember_marks(result.marks)
         self._is_ready = self._pool is not None
         return result
 
@@ -219,7 +223,7 @@ def _fits_thread(case: "Case") -> bool:
 def _time_call(function: Callable[[], T]) -> Timed[T]:
     started_at, start = datetime.now(UTC), time.perf_counter()
     value = function()
-    return Timed(value, started_at, (time.perf_counter() - start) * 1000)
+    return Timed(value, started_at, (time.perf_counter() - start) * 1000, take_new_marks())
 
 
 def _initialise(patient: bool) -> None:

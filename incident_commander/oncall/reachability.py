@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from incident_commander.core.alert import URGENT
+from incident_commander.core.marks import mark_text
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.texts.wording import format_count
 
@@ -16,7 +17,7 @@ from .decisions.fallback import (
 )
 from .routes.routing import Chain, Recipient, RouteCriteria, Routing
 
-REACHES_NOBODY = "Urgent alerts cannot reach the people on call"
+REACHES_NOBODY = mark_text("reaches_nobody", "Urgent alerts cannot reach the people on call")
 _MAX_NAMES = 3
 
 

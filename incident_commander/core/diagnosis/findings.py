@@ -8,6 +8,7 @@ from pydantic import Field
 from ..aws.late_records import LateRecords
 from ..base import Digest, ServiceName, UtcDatetime, Value
 from ..fixes.action_names import ActionName
+from ..marks import has_kind, mark_text
 from ..provenance import Provenance
 from ..telemetry import Change, Gap, Signal
 from .fault_kinds import FaultKind as FaultKind
@@ -287,8 +288,8 @@ class Diagnosis(Value):
         return self.location if known and self.cause is None else None
 
 
-NOT_RECOVERED = "It has not recovered."
-"""The sentence in the basis of a prediction that a symptom will continue. Stored predictions contain it too."""
+NOT_RECOVERED = mark_text("continuing", "It has not recovered.")
+"""The sentence in the basis of a prediction that a symptom will continue."""
 
 
 class Prediction(Value):
@@ -318,7 +319,7 @@ class Prediction(Value):
     @property
     def was_already_true(self) -> bool:
         """Whether the metric had already crossed the threshold when the prediction was made."""
-        return self.earliest is None and NOT_RECOVERED in self.basis
+        return self.earliest is None and has_kind(self.basis, "continuing")
 
     def reference(self) -> Digest:
         """Return a stable ID for this prediction. The prediction's outcome is recorded under this ID."""

@@ -13,6 +13,7 @@ from ..base import ServiceName, UtcDatetime, Value
 from ..diagnosis.findings import FaultKind
 from ..event import Event, EventKind
 from ..fixes.plan import Action, AgentOpinion, Plan
+from ..marks import has_kind, mark_text
 from .usage import Usage
 
 MODEL_EVENTS: tuple[EventKind, ...] = ("model.started", "model.step", "model.finished")
@@ -21,13 +22,14 @@ MODEL_EVENTS: tuple[EventKind, ...] = ("model.started", "model.step", "model.fin
 The payload of the first kind is a ModelInvestigation without steps. The payload of the second is `{number, step:
 Step}`. The payload of the third is the result of the investigation, also without steps.
 """
-NO_FIX_CHOSEN = "No fix was chosen."
+NO_FIX_CHOSEN = mark_text("no_fix_chosen", "No fix was chosen.")
 """Is part of `ModelInvestigation.ended`, before the reason, if the question about the fix could not be answered."""
 
 Role = Literal["cause", "victim", "unrelated"]
 """How a model judged a service. Only earlier versions stored victims and unrelated services."""
 Outcome = Literal["cause", "nothing_wrong", "faulty_alert", "cannot_tell"]
 Confidence = Literal["low", "medium", "high"]
+CALL_SEPARATOR = ", from "  # Between the section and the tool call in a citation's `source`. It is a stored format.
 
 
 class Citation(Value):
@@ -202,7 +204,7 @@ class ModelInvestigation(Value):
     @property
     def declined_fixes(self) -> tuple[Action, ...]:
         """The actions that were offered to the model, if it answered that it wants none of them."""
-        return self.possible_fixes if self.ended.endswith(ALL_FIXES_DECLINED) else ()
+        return self.possible_fixes if has_kind(self.ended, "fixes_declined") else ()
 
     @property
     def has_answer(self) -> bool:
@@ -248,7 +250,7 @@ class ModelInvestigation(Value):
 
 TOOL_UNAVAILABLE = "A runbook or tool is not available"
 """The title of a `tool` step that is not a call by the model."""
-ALL_FIXES_DECLINED = "The model chose none of the possible actions."
+ALL_FIXES_DECLINED = mark_text("fixes_declined", "The model chose none of the possible actions.")
 """Ends `ModelInvestigation.ended` if the model wanted no fix. Workers of version 0.5 would reject a field for that."""
 INTERRUPTED = "The investigation was interrupted by a restart."
 

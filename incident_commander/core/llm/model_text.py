@@ -5,9 +5,11 @@ from typing import TypeVar
 
 from ..base import JsonObject
 from ..event import Event
+from ..marks import read_from_mark
 from ..privacy.log_access import may_read_logs_of
 from ..texts.model_texts import remove_untrusted_name
 from .investigation import (
+    CALL_SEPARATOR,
     TOOL_UNAVAILABLE,
     Citation,
     Conclusion,
@@ -19,8 +21,6 @@ from .investigation import (
 Statement = TypeVar("Statement", ServiceJudgement, Conclusion)
 
 MODEL_TEXT_HIDDEN = "The model's output is hidden, because it can quote the logs and files of any service."
-DRAFTED_BY = "\n\nDrafted by "
-"""What follows a model's draft at the start of a message. The facts begin on the next line."""
 STEP_TITLES = {
     "question": "The model was asked a question.",
     "call": "A call was made.",
@@ -45,8 +45,8 @@ def conceal_model_text(event: Event) -> JsonObject:
             return _conceal_investigation(ModelInvestigation.model_validate(payload)).model_dump(mode="json")
         case "counsel.given":
             return {**payload, **dict.fromkeys(_AI_ANSWERS), "similar": [], "trace": []}
-        case "update.published" if DRAFTED_BY in str(payload.get("body")):
-            return {**payload, "body": str(payload["body"]).partition(DRAFTED_BY)[2].partition("\n")[2]}
+        case "update.published" if after_draft := read_from_mark(str(payload.get("body")), "draft"):
+            return {**payload, "body": after_draft.lstrip().partition("\n")[2]}  # The facts begin on the next line.
         case _:
             return payload
 
@@ -77,7 +77,7 @@ def _conceal_statement(statement: Statement) -> Statement:
 def _keep_own_citations(citations: Sequence[Citation]) -> tuple[Citation, ...]:
     # A source ends with the tool's arguments, which the model wrote.
     return tuple(
-        cited.updated({"quote": cited.line, "source": cited.source.partition(", from ")[0]})
+        cited.updated({"quote": cited.line, "source": cited.source.partition(CALL_SEPARATOR)[0]})
         for cited in citations
         if may_read_logs_of(cited.service)
     )

@@ -3,12 +3,15 @@
 The store applies this to the events, summaries and pins that it reads, so every route, tool and page inherits it. Data
 from elsewhere needs a call of `conceal_quotations`. So does a cache that readers share, which must be filled with
 full access. Fields keep their types, and a changed event no longer matches its hash.
+
+Who may read a quotation follows from its mark, whatever the sentence around it says. The parser in `quotations.py`
+finds those that have no mark, as in the events of earlier versions. It can hide more than the marks do, but never less.
 """
 
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
-from functools import partial
+from functools import partial, reduce
 from typing import TypeVar
 
 from cachetools import LRUCache
@@ -21,6 +24,7 @@ from ..diagnosis.telemetry_summary import Item, TelemetrySummary
 from ..event import INSTALLATION, Event
 from ..incident import Incident
 from ..llm.model_text import conceal_model_text
+from ..marks import TextMark, select_marks
 from .log_access import LogAccess, get_current_log_access, may_read_logs_of
 from .masking import walk_texts
 from .quotations import HIDDEN, Quotation, find_quotations, hide_quotations
@@ -40,8 +44,12 @@ _MAX_OPENING_WORDS = 6
 """The number of words by which a finding is recognised where it is repeated, also if it was shortened there."""
 _MAX_OPENING_CHARACTERS = 40
 """The same for a quotation."""
+_MIN_REPEATED_LETTERS = 4
+"""A shorter start of a quotation reveals nothing, and is often the end of an unrelated word."""
 _BETWEEN_WORDS = r"(?:&(?:amp|lt|gt);|[\W_])++"
 """What may separate two words, also after a text was escaped for Markdown."""
+_DECORATION = re.compile(r'&(?:amp|lt|gt);|[^\w"…]|_')
+"""What may differ between a quotation and its repetition in a message or a postmortem."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,10 +59,12 @@ class _Findings:
     Attributes:
         readable: The quotations that come from the reader's own services.
         unquoted: Patterns for the start of the hidden findings that give a log's words without quotation marks.
+        hidden: The quotations that their marks do not allow the reader to see.
     """
 
     readable: frozenset[str] = frozenset()
     unquoted: frozenset[str] = frozenset()
+    hidden: frozenset[str] = frozenset()
 
 
 _findings_by_event: LRUCache[tuple[str, LogAccess], _Findings] = LRUCache(512)
@@ -73,7 +83,7 @@ def conceal_events(
     access = get_current_log_access()
     if access is None:
         return tuple(events)
-    findings = _merge_findings(_read_diagnosis(event) for event in (*events, *diagnoses))
+    findings = _merge_findings(_read_findings(event) for event in (*events, *diagnoses))
     shown = []
     for event in events:
         key = event.hash, access, findings, in_plans
@@ -88,14 +98,15 @@ def conceal_quotations(value: M) -> M:
     if get_current_log_access() is None:
         return value
     whole = value.model_dump(mode="json")
-    shown = _conceal_json(whole, None, _collect_findings(whole), in_plans=True)
+    findings = _collect_findings(whole, _select_hidden(select_marks(walk_texts(whole))))
+    shown = _conceal_json(whole, None, findings, in_plans=True)
     return value if shown == whole else value.model_validate(shown)
 
 
 def conceal_repeated_findings(texts: Iterable[str], diagnoses: Sequence[Event]) -> list[str]:
     """Return finished texts without what they repeat of the hidden findings. Other quotations, as of alerts, stay."""
     hidden = _collect_openings(diagnoses) - _collect_openings(conceal_events(diagnoses))
-    findings = _merge_findings(map(_read_diagnosis, diagnoses))
+    findings = _merge_findings(map(_read_findings, diagnoses))
 
     def is_readable(quotation: Quotation) -> bool:
         if quotation.names_source:
@@ -180,7 +191,21 @@ def _conceal_text(text: str, owner: str | None, findings: _Findings) -> str:
 def _hide_findings(text: str, findings: _Findings, is_readable: Callable[[Quotation], bool]) -> str:
     for opening in findings.unquoted:
         text = re.sub(f"{opening}.*", HIDDEN, text, flags=re.IGNORECASE)
-    return "\n".join(hide_quotations(line, is_readable) for line in text.split("\n"))
+    return "\n".join(_hide_marked(hide_quotations(line, is_readable), findings.hidden) for line in text.split("\n"))
+
+
+def _hide_marked(line: str, hidden: frozenset[str]) -> str:
+    """Hide these quotations. If a line has one that was escaped or shortened, its end is unknown, so all is hidden."""
+    for quotation in sorted(hidden, key=len, reverse=True):
+        line = line.replace(quotation, f'"{HIDDEN}"')
+    letters = _DECORATION.sub("", line) if hidden else ""
+    return HIDDEN if any(_repeats(letters, _DECORATION.sub("", quotation)) for quotation in hidden) else line
+
+
+def _repeats(letters: str, quotation: str) -> bool:
+    """Return whether the letters of a line include those of a quotation, or its first ones and then an ellipsis."""
+    shortened = (f"{quotation[:end]}…" for end in range(_MIN_REPEATED_LETTERS, len(quotation)))
+    return quotation in letters or ("…" in letters and any(start in letters for start in shortened))
 
 
 def _is_readable(quotation: Quotation, owner: str | None, known: frozenset[str] = frozenset()) -> bool:
@@ -210,30 +235,45 @@ def _find_owner(fields: JsonObject) -> str | None:
     return service if isinstance(service, str) else None
 
 
-def _read_diagnosis(event: Event) -> _Findings:
+def _read_findings(event: Event) -> _Findings:
+    hidden = _select_hidden(event.marks or ())
     if event.kind != "diagnosis.made":
-        return _Findings()
+        return _Findings(hidden=hidden)
     key = event.hash, get_current_log_access()
     if (findings := _findings_by_event.get(key)) is None:
-        findings = _findings_by_event[key] = _collect_findings(event.payload)
+        findings = _findings_by_event[key] = _collect_findings(event.payload, hidden.union(_list_unmarked(event)))
     return findings
 
 
-def _collect_findings(document: JsonValue) -> _Findings:
+def _select_hidden(marks: Sequence[TextMark]) -> frozenset[str]:
+    """Return the marked quotations that none of the reader's services has logged."""
+    own = {mark.text for mark in marks if may_read_logs_of(mark.source)}
+    return frozenset(mark.text for mark in marks if mark.source and mark.text not in own)
+
+
+def _list_unmarked(diagnosis: Event) -> Iterator[str]:
+    """Yield the quotations of unknown origin in a diagnosis with marks. They may be the log lines of any service."""
+    marked = sorted((mark.text for mark in diagnosis.marks or () if mark.kind == "quotation"), key=len, reverse=True)
+    for finding in _walk_findings(diagnosis.payload) if diagnosis.marks is not None else ():
+        rest = reduce(lambda what, quotation: what.replace(quotation, ""), marked, str(finding["what"]))
+        yield from (found.text for found in find_quotations(rest) if not (found.names_source or found.is_of_commit))
+
+
+def _collect_findings(document: JsonValue, hidden: frozenset[str]) -> _Findings:
     readable, unquoted = set[str](), set[str]()
     for finding in _walk_findings(document):
         what, owner = str(finding["what"]), _find_owner(finding)
         quotations = list(find_quotations(what))
         readable.update(quotation.text for quotation in quotations if _is_readable(quotation, owner))
         is_from_log = finding.get("signal") == "logs" and finding.get("rule") != _CONCLUDING_RULE
-        is_unquoted_log = is_from_log and not may_read_logs_of(owner) and not _is_marked(quotations)
+        is_unquoted_log = is_from_log and not may_read_logs_of(owner) and not _is_quoted(quotations)
         words = re.findall(r"[^\W_]+", what)[:_MAX_OPENING_WORDS]
         if words and (is_unquoted_log or finding.get("signal") == "model"):
             unquoted.add(_BETWEEN_WORDS.join(words))
-    return _Findings(frozenset(readable), frozenset(unquoted))
+    return _Findings(frozenset(readable), frozenset(unquoted), hidden)
 
 
-def _is_marked(quotations: Sequence[Quotation]) -> bool:
+def _is_quoted(quotations: Sequence[Quotation]) -> bool:
     """Return whether a finding in the logs is our own sentence, in which the log's words are in quotation marks."""
     return any(quotation.names_source or quotation.lead.endswith(" was ") for quotation in quotations[:1])
 
@@ -250,8 +290,9 @@ def _walk_findings(document: JsonValue) -> Iterator[JsonObject]:
 
 
 def _merge_findings(parts: Iterable[_Findings]) -> _Findings:
-    readable, unquoted = set[str](), set[str]()
+    readable, unquoted, hidden = set[str](), set[str](), set[str]()
     for part in parts:
         readable |= part.readable
         unquoted |= part.unquoted
-    return _Findings(frozenset(readable), frozenset(unquoted))
+        hidden |= part.hidden
+    return _Findings(frozenset(readable), frozenset(unquoted), frozenset(hidden))

@@ -1,5 +1,7 @@
 """Finds and hides what the sentences of an analysis quote from logs and from the diffs of commits.
 
+It recognises the wording of versions up to 0.6, which stored no marks; see `concealment.py`.
+
 A quoted line may itself contain quotation marks, and a sentence may have been shortened. Where the end of a quotation
 is in doubt, more is hidden rather than less.
 """

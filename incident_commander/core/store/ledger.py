@@ -15,6 +15,7 @@ from typing import TypeVar, get_args
 
 from cachetools import LRUCache, cached
 from pydantic import ValidationError
+from pydantic_core import to_json
 from sqlalchemy import (
     BindParameter,
     CompoundSelect,
@@ -34,9 +35,10 @@ from ..base import Digest, IncidentId, get_utc_now
 from ..event import ALERT_EVENTS, INSTALLATION, Event, EventKind, NewEvent
 from ..fixes.manual import Order
 from ..incident import FIX_PREFIX
+from ..marks import remember_marks, select_marks
 from ..outside_contacts import find_outside_contacts, find_responders, mask_contacts, may_repeat_contacts
 from ..privacy.concealment import conceal_events
-from ..privacy.masking import mask_payload, restore_payload
+from ..privacy.masking import mask_payload, restore_payload, walk_texts
 from .chain import (
     GENESIS,
     Archived,
@@ -66,13 +68,16 @@ from .repositories.incident_list import NOT_A_FIX, build_services_condition
 from .repository import is_for_limited_reader
 from .search.writing import add_notes
 from .sqlite import SCANS
-from .tables import EventRow, IncidentRow
+from .tables import EventRow, IncidentRow, ValueRow
 
 AnyEvent = TypeVar("AnyEvent", bound=NewEvent)
 
 _TABLE = EventRow.metadata.tables["ledger_events"]
 _FIELDS = tuple(Event.model_fields)
-_COLUMNS = tuple(_TABLE.c[name] for name in (*_FIELDS, "seal"))
+_VALUES = ValueRow.metadata.tables["named_values"]
+_MARKS = select(_VALUES.c.document).where(_VALUES.c.name == "marks/" + _TABLE.c.incident_id + "/" + _TABLE.c.hash)
+"""The marks of an event. They are stored beside it, because earlier versions reject a payload with unknown fields."""
+_COLUMNS = tuple(_MARKS.scalar_subquery().label(name) if name == "marks" else _TABLE.c[name] for name in _FIELDS)
 _WITH_KEYS = select(*_COLUMNS).where(_TABLE.c.key.in_(bindparam("keys", expanding=True)))
 _HEAD_TABLE = EventRow.metadata.tables["ledger_head"]
 _SIGN_FIRST = insert(_HEAD_TABLE).values(id=HEAD_ID)
@@ -392,7 +397,7 @@ class Ledger:
 
         If both checks fail, a wrong key is a more likely explanation than tampering.
         """
-        first = (await self._session.execute(select(*_COLUMNS).order_by(_TABLE.c.sequence).limit(1))).first()
+        first = (await self._session.execute(select(_TABLE).order_by(_TABLE.c.sequence).limit(1))).first()
         if first is None or self._key.has_sealed(build_seal_message(first.hash), first.seal):
             return False
         return not (await self._check_head(*await self._end())).valid
@@ -442,10 +447,23 @@ class Ledger:
         if rows:
             sealed = [{**row, "seal": self._key.seal(build_seal_message(str(row["hash"])))} for row in rows.values()]
             await insert_rows_in_bulk(self._session, _TABLE, sealed)
+            await self._store_marks(new, rows)
             notes = {each.key: each for each in new if each.kind == "incident.noted" and each.key in rows}
             await add_notes(self._session, [build_appended_event(each, rows[key]) for key, each in notes.items()])
             self._head = head
         return known, rows
+
+    async def _store_marks(self, events: Sequence[NewEvent], rows: Mapping[str, StoredFields]) -> None:
+        """Store the marks of the events that have new rows, and add them to these rows."""
+        # The text of an alert is not ours, and a storm has no time to search it.
+        for event in {
+            event.key: event for event in events if event.key in rows and "alert" not in event.payload
+        }.values():
+            marks, row = select_marks(walk_texts(event.payload)), rows[event.key]
+            if marks or event.kind == "diagnosis.made":  # A diagnosis without a list is taken for an earlier version's.
+                row["marks"] = to_json(marks).decode()
+                name = f"marks/{event.incident_id}/{row['hash']}"
+                await self._session.execute(insert(_VALUES).values(name=name, document=row["marks"]))
 
     async def _with_keys(self, keys: Sequence[str]) -> dict[str, Event]:
         found: dict[str, Event] = {}
@@ -514,16 +532,17 @@ class Ledger:
 
 
 def _valid(rows: Sequence[Sequence[object]], masking_key: LedgerKey | None) -> tuple[Event, ...]:
-    """Return the valid events, masked if there is a key.
+    """Return the valid events, masked if there is a key, and remember their marks.
 
     Invalid ones are logged and skipped, and `verify` reports them.
     """
     events: list[Event] = []
     for row in rows:
         try:
-            events.append(_event(masking_key, *row[: len(_FIELDS)]))
+            events.append(_event(masking_key, *row))
         except BrokenEvent as error:
             _log.error(f"sequence=<{row[_FIELDS.index('sequence')]}> | a ledger event cannot be read: {error}")
+    remember_marks(mark for event in events for mark in event.marks or ())
     return tuple(events)
 
 

@@ -31,7 +31,7 @@ from .tables import EventRow, IncidentRow
 HEAD_ID = 1
 _TABLE, _HEAD_TABLE = (EventRow.metadata.tables[name] for name in ("ledger_events", "ledger_head"))
 SIGNED_HEAD = select(*(_HEAD_TABLE.c[name] for name in SignedHead._fields)).where(_HEAD_TABLE.c.id == HEAD_ID)
-_FIELDS = tuple(Event.model_fields)
+_FIELDS = tuple(name for name, field in Event.model_fields.items() if not field.exclude)
 _COLUMNS = tuple(_TABLE.c[name] for name in (*_FIELDS, "seal"))
 _MOVED = "moved: it does not follow the event before it"
 _BATCH = 500

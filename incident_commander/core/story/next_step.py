@@ -1,11 +1,11 @@
 """Chooses the one thing that a person should do about an incident."""
 
 from ..alert import DECLARED_SOURCE, URGENT
+from ..earlier_wording.reasons import read_next_question
 from ..fixes.setbacks import find_last_setback, find_unanswered_setback
 from ..record import IncidentRecord
 from ..texts.diagnosis_texts import CHECK_THE_ALERT
 from ..texts.drift import find_drift_warning
-from ..texts.stored_reasons import read_next_question
 from ..texts.wording import add_full_stop, format_as_one_line
 from .fix_run import find_plan
 from .model import IN_PROGRESS, StoryCause, StoryFix, StoryStep

@@ -5,16 +5,16 @@ from typing import NamedTuple
 
 from ..base import Digest
 from ..diagnosis.findings import Defect
+from ..earlier_wording.reasons import lacks_source, read_event_reason
 from ..event import Event
 from ..fixes.plan import TRUST_RULE, ApprovalAnswer, Authorisation, Plan
 from ..fixes.steps import has_all_steps_of
 from ..llm.proposals import find_proposal
+from ..marks import has_kind
 from ..reason_codes import read_coded_reason
 from ..record import IncidentRecord
 from ..texts import wording as text
 from ..texts.model_texts import WITHHELD
-from ..texts.proposal_texts import FIX_BLOCKED, FIX_NOT_ALLOWED
-from ..texts.stored_reasons import lacks_source, read_event_reason
 from .approval import find_stop, find_unused_approval
 from .fix_purpose import was_vote_for_cause
 from .fix_run import FixRun, find_plan
@@ -104,7 +104,7 @@ def _build_without_fix(reason: str, place: RemedyPlace | None) -> StoryFix:
 def _list_agents_obstacles(record: IncidentRecord) -> Iterator[_Obstacle]:
     """Yield what stopped the fix of the agents' newest vote, or a fix that they were not allowed to propose."""
     escalations = _list_escalations(record)
-    if escalations and read_event_reason(escalations[-1]).startswith(FIX_NOT_ALLOWED):
+    if escalations and has_kind(read_event_reason(escalations[-1]), "fix_not_allowed"):
         yield _Obstacle(escalations[-1], None, read_event_reason(escalations[-1]), "fixes")
         return
     vote, plan = record.latest("quorum.reached", "quorum.failed"), record.voted_plan
@@ -152,7 +152,7 @@ def _list_model_obstacles(record: IncidentRecord) -> Iterator[_Obstacle]:
     fix, proposal = investigation.fix, find_proposal(investigation)
     if proposal is None:
         finished = {event.payload["number"]: event for event in record.of_kind("model.finished")}
-        place: RemedyPlace = "fixes" if fix.withheld.startswith(FIX_BLOCKED) else "why"
+        place: RemedyPlace = "fixes" if has_kind(fix.withheld, "fix_blocked") else "why"
         yield _Obstacle(finished[investigation.number], fix.plan, fix.withheld, place)
         return
     for event in record.of_kind("proposal.refused"):

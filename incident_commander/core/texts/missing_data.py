@@ -3,8 +3,9 @@
 from collections.abc import Sequence
 
 from ..diagnosis.findings import Diagnosis, Evidence
+from ..earlier_wording.reasons import lacks_source
+from ..marks import has_kind, mark_text
 from ..telemetry import Gap, Signal
-from .stored_reasons import lacks_source
 from .wording import (
     add_full_stop,
     format_as_one_line,
@@ -13,9 +14,9 @@ from .wording import (
     join_with_and,
 )
 
-UNKNOWN_FILE_NAME = "it is not a known file name"
+UNKNOWN_FILE_NAME = mark_text("unknown_file", "it is not a known file name")
 """Why a stray file in a case folder was not read. Such a file matters less than any telemetry that is missing."""
-NO_RESOURCE_METRICS = "There are no metrics of the CPU, memory or other resources of"
+NO_RESOURCE_METRICS = mark_text("no_resource_metrics", "There are no metrics of the CPU, memory or other resources of")
 """How the evidence of missing metrics begins. Stored evidence has no other mark of this, so keep these words."""
 _SIGNALS_BY_IMPORTANCE: tuple[Signal, ...] = (
     "metrics",
@@ -63,7 +64,7 @@ def _failures(gaps: list[Gap]) -> str:
     # A source that is down fails many queries, which must not crowd out the failure of another source.
     first_of_signal = {gap.signal: gap for gap in reversed(gaps)}
     ordered = sorted(
-        gaps, key=lambda gap: (gap.reason.endswith(UNKNOWN_FILE_NAME), gap is not first_of_signal[gap.signal])
+        gaps, key=lambda gap: (has_kind(gap.reason, "unknown_file"), gap is not first_of_signal[gap.signal])
     )
     reasons = list(
         dict.fromkeys(format_as_one_line(gap.reason, _MAX_REASON_CHARACTERS).removesuffix(".") for gap in ordered)
@@ -81,4 +82,4 @@ def _not_connected(gaps: list[Gap]) -> str:
 
 def is_missing_data(evidence: Evidence) -> bool:
     """Return whether evidence only says that data is missing. That lowers a score, but contradicts nothing."""
-    return evidence.what.startswith(NO_RESOURCE_METRICS)
+    return has_kind(evidence.what, "no_resource_metrics")

@@ -70,15 +70,17 @@ def remove_untrusted_name(cause: SuggestedCause) -> SuggestedCause:
     return cause if cause.is_monitored else cause.updated({"service": UNNAMED})
 
 
-def describe_model_conclusion(conclusion: Conclusion | None, causes: Sequence[SuggestedCause]) -> str:
+def describe_model_conclusion(
+    conclusion: Conclusion | None, causes: Sequence[SuggestedCause], subject: str = "The model"
+) -> str:
     """Return the fixed sentence with the outcome and the confidence, or an empty string if the model gave no answer."""
     confidence = f" ({conclusion.confidence} confidence)" if conclusion else ""
     if causes:
-        return f"The model suggests {_faults_phrase(causes)}{confidence}."
+        return f"{subject} suggests {_faults_phrase(causes)}{confidence}."
     if conclusion is None:
         return ""
     said = _OUTCOMES.get(conclusion.outcome)
-    return f"The model concludes that {said}{confidence}." if said else "The model cannot tell what the cause is."
+    return f"{subject} concludes that {said}{confidence}." if said else f"{subject} cannot tell what the cause is."
 
 
 def format_suggested_cause_phrase(cause: SuggestedCause) -> str:
@@ -97,9 +99,9 @@ def format_opinion_phrase(opinion: ModelOpinion) -> str:
     return _faults_phrase(opinion.faults) if opinion.faults else _OUTCOMES[opinion.conclusion.outcome]
 
 
-def format_safe_opinion(opinion: ModelOpinion) -> str:
+def format_safe_opinion(opinion: ModelOpinion, subject: str = "The model") -> str:
     """State an opinion without its title, and without the name of a component that has no telemetry."""
-    return describe_model_conclusion(opinion.conclusion, replace_model_texts(opinion).faults)
+    return describe_model_conclusion(opinion.conclusion, replace_model_texts(opinion).faults, subject)
 
 
 def format_opinion_title(opinion: ModelOpinion) -> str:
@@ -154,14 +156,10 @@ def format_model_headline(opinion: ModelOpinion | None) -> str:
 
 def format_opinion_with_warning(opinion: ModelOpinion) -> str:
     """Return the fixed sentence, and say that the model disagrees with the checks if an action would need approval."""
-    said = format_safe_opinion(opinion)
-    if opinion.declines_fix:
-        return f"{FIX_DECLINED} It {said.removeprefix('The model ')}"
-    return (
-        f"The model disagrees with the built-in checks. It {said.removeprefix('The model ')}"
-        if opinion.disagrees
-        else said
-    )
+    if not (opinion.declines_fix or opinion.disagrees):
+        return format_safe_opinion(opinion)
+    warning = FIX_DECLINED if opinion.declines_fix else "The model disagrees with the built-in checks."
+    return f"{warning} {format_safe_opinion(opinion, 'It')}"
 
 
 def describe_model_disagreement(opinion: ModelOpinion | None) -> str:

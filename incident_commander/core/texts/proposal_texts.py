@@ -6,6 +6,7 @@ from typing import Literal
 from ..fixes.approval_options import ApprovalOption
 from ..fixes.ballot import VOTERS
 from ..fixes.plan import AgentOpinion, ApprovalRequest
+from ..marks import mark_text, read_from_mark
 from . import wording as text
 from .unseen_changes import find_unseen_warnings
 
@@ -22,10 +23,10 @@ _ABOUT_ONE_FIX = {
 }
 MAX_WARNINGS_LENGTH = 400
 """The characters of a fix's warnings that a notification has. The most serious come first, and the page has all."""
-FIX_NOT_ALLOWED = "The configuration does not allow the fix for this cause yet:"
-FIX_BLOCKED = "The configuration does not allow this fix yet."
+FIX_NOT_ALLOWED = mark_text("fix_not_allowed", "The configuration does not allow the fix for this cause yet:")
+FIX_BLOCKED = mark_text("fix_blocked", "The configuration does not allow this fix yet.")
 """Begins `ModelFix.withheld` if only settings keep the fix from running. It is followed by those settings."""
-DRY_RUN = "This is only a dry run, so approving it changes nothing."
+DRY_RUN = mark_text("dry_run", "This is only a dry run, so approving it changes nothing.")
 """In the reason of an approval request, this sentence is followed by the settings that would make the fix run."""
 NO_LONGER_REVERSIBLE = "The request said that the fix can be undone, but it cannot."
 REVISED = "The model has investigated again since, and no longer proposes this fix."
@@ -52,7 +53,7 @@ def describe_hidden_details(options: Sequence[ApprovalOption]) -> str:
 
 def find_dry_run_notice(request: ApprovalRequest | None) -> str:
     """Return the sentences that say that a request is only for a dry run, or an empty string if it is not."""
-    return "".join(request.reason.partition(DRY_RUN)[1:]) if request else ""
+    return read_from_mark(request.reason, "dry_run") if request else ""
 
 
 def describe_possible_harm(options: Sequence[ApprovalOption]) -> list[str]:

@@ -5,10 +5,9 @@ from collections.abc import Sequence
 
 from ..fixes.plan import Plan
 from ..fixes.restore_diffs import Omission
+from ..marks import has_kind, mark_text
 from .wording import join_with_and
 
-NOT_SHOWN = "Part of this fix cannot be shown"
-"""Each such warning begins with these words, by which it is told from a plan's other warnings."""
 _FILE_OMISSIONS: dict[Omission, str] = {
     "cut": "the diff of {file} is cut. To read all of it, run `incident-commander-probe show {path}` on the host.",
     "maybe_cut": "the diff of {file} may be cut. Install the current probe there to get complete diffs.",
@@ -19,7 +18,7 @@ _FILE_OMISSIONS: dict[Omission, str] = {
 
 def warn_of_unseen(reason: str) -> str:
     """Return the warning that part of a fix cannot be shown, for a reason that is a clause with a full stop."""
-    return f"{NOT_SHOWN}: {reason}"
+    return mark_text("unseen", f"Part of this fix cannot be shown: {reason}")
 
 
 def warn_of_unseen_file_change(omission: Omission, path: str, hosts: Sequence[str]) -> str:
@@ -31,4 +30,4 @@ def warn_of_unseen_file_change(omission: Omission, path: str, hosts: Sequence[st
 
 def find_unseen_warnings(plan: Plan) -> list[str]:
     """Return the warnings of a plan that say that part of it cannot be shown."""
-    return [warning for warning in plan.warnings if warning.startswith(NOT_SHOWN)]
+    return [warning for warning in plan.warnings if has_kind(warning, "unseen")]

@@ -4,8 +4,8 @@ from collections.abc import Iterable
 
 from incident_commander.core.aws.account import ManagedBy, Resource
 from incident_commander.core.kubernetes import ManagedObject
+from incident_commander.core.marks import mark_text
 from incident_commander.core.telemetry import Change, GitOps
-from incident_commander.core.texts.drift import MAY_UNDO
 
 _FLUX_KINDS = {"helm.toolkit.fluxcd.io": "HelmRelease", "kustomize.toolkit.fluxcd.io": "Kustomization"}
 _TERRAFORM_MANAGERS = ("Terraform", "HashiCorp")
@@ -27,7 +27,7 @@ def format_drift_warning(manager: ManagedBy, service: str) -> str:
 def describe_manager(manager: ManagedBy, service: str) -> str:
     """Return a sentence that says which tool manages a service."""
     through = f" through {manager.through}" if manager.through else ""
-    return f"{manager.tool} manages {service}{through} and {MAY_UNDO}."
+    return mark_text("drift", f"{manager.tool} manages {service}{through} and may undo a manual fix.")
 
 
 def find_resource_manager(resource: Resource, changes: Iterable[Change]) -> ManagedBy | None:

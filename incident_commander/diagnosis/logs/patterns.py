@@ -73,7 +73,8 @@ class TemplatePattern:
         """A summary such as `orders logged 57 lines like "pool exhausted after 3000 ms" (0 before the problem).`"""
         lines = format_count(self.after, "line")
         return (
-            f"{self.service} logged {lines} like {quote_log_message(self.example)} ({self.before} before the problem)."
+            f"{self.service} logged {lines} like {quote_log_message(self.example, source=self.service)} "
+            f"({self.before} before the problem)."
         )
 
 

@@ -8,6 +8,7 @@ from incident_commander.core.diagnosis.findings import Diagnosis, FaultKind
 from incident_commander.core.fixes.plan import is_same_fix
 from incident_commander.core.fixes.possible_fixes import ChosenValues, PossibleFix, PossibleFixes
 from incident_commander.core.llm.investigation import Citation, SuggestedCause
+from incident_commander.core.marks import has_kind
 from incident_commander.core.telemetry import Observations
 from incident_commander.core.texts.fault_texts import format_fault_phrase
 from incident_commander.core.texts.wording import (
@@ -241,7 +242,7 @@ def _describe_undo(candidate: CandidatePlan) -> str:
         return "It can be undone."
     if get_action_kind(candidate.action).restarts_processes:
         return "It changes no setting, so there is nothing to undo."
-    is_stated = any("cannot be undone" in warning for warning in candidate.plan.warnings)
+    is_stated = any(has_kind(warning, "irreversible") for warning in candidate.plan.warnings)
     return "" if is_stated else "It cannot be undone."
 
 

@@ -6,10 +6,10 @@ from pathlib import Path
 
 from pydantic import RootModel
 
+from incident_commander.core.earlier_wording.reasons import read_event_reason
 from incident_commander.core.event import Event, EventKind
 from incident_commander.core.files.toml import load_toml
 from incident_commander.core.fixes.plan import Plan
-from incident_commander.core.texts.stored_reasons import read_event_reason
 
 from .base import EventText, Tone, capitalise_prose, get_payload_text
 from .decisions import describe_action_event, describe_vote_event

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from pydantic import JsonValue
 
 from incident_commander.core.base import Digest
+from incident_commander.core.earlier_wording.reasons import read_event_reason, update_stored_wording
 from incident_commander.core.event import Event
 from incident_commander.core.fixes.ballot import Rejection, Round, SignedBallot, Tally
 from incident_commander.core.fixes.manual import ORDER_RUNNER
@@ -19,7 +20,6 @@ from incident_commander.core.fixes.plan import (
 )
 from incident_commander.core.reason_codes import read_coded_reason
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.stored_reasons import read_event_reason, update_stored_wording
 
 from .base import EventText, Tone, capitalise_prose, get_payload_text, list_field
 from .words import ENDED_WORDS, ROUND_WORDS, describe_disagreement

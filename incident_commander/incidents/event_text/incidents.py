@@ -4,6 +4,7 @@ from datetime import datetime
 from typing import NamedTuple
 
 from incident_commander.core.base import JsonObject
+from incident_commander.core.earlier_wording.reasons import read_event_reason, update_stored_wording
 from incident_commander.core.event import PAGER, Event, EventKind, Update
 from incident_commander.core.fixes.manual import Hint, Order
 from incident_commander.core.fixes.setbacks import get_setback_title
@@ -12,7 +13,6 @@ from incident_commander.core.oncall.responders import RESPONDER_EVENTS, Responde
 from incident_commander.core.oncall.trial_mode import WithheldPage
 from incident_commander.core.reason_codes import read_coded_reason
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.stored_reasons import read_event_reason, update_stored_wording
 
 from .base import EventText, Tone, capitalise_prose, get_payload_text
 

@@ -1,12 +1,12 @@
 """Describes the events that concern the whole installation."""
 
+from incident_commander.core.earlier_wording.reasons import read_event_reason
 from incident_commander.core.event import Event, EventKind
 from incident_commander.core.fixes.manual import Silence
 from incident_commander.core.oncall.absence import COVER_REMOVED, Absence
 from incident_commander.core.oncall.override import Override
 from incident_commander.core.oncall.trial_mode import TrialMode
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.stored_reasons import read_event_reason
 
 from .base import EventText, capitalise_prose, get_payload_text
 

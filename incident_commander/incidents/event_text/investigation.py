@@ -6,6 +6,7 @@ from incident_commander.core.base import JsonObject
 from incident_commander.core.diagnosis.findings import Diagnosis, Prediction
 from incident_commander.core.diagnosis.labels import CauseLabel
 from incident_commander.core.diagnosis.memory import Correction, Recalled, Remembered
+from incident_commander.core.earlier_wording.reasons import read_event_reason, update_stored_wording
 from incident_commander.core.event import AgentRun, Event
 from incident_commander.core.llm.investigation import ConversationStep, ModelInvestigation
 from incident_commander.core.llm.requests import AiAnswers, Passage, Suspicion
@@ -16,7 +17,6 @@ from incident_commander.core.texts.fault_texts import format_fault_phrase
 from incident_commander.core.texts.label_texts import describe_cause_label, describe_service_fault
 from incident_commander.core.texts.missing_data import describe_missing_data
 from incident_commander.core.texts.model_texts import describe_model_conclusion, remove_untrusted_name
-from incident_commander.core.texts.stored_reasons import read_event_reason, update_stored_wording
 from incident_commander.core.texts.titles import format_capitalised_title, format_diagnosis_title
 
 from .base import EventText, capitalise_prose, get_payload_text, list_field

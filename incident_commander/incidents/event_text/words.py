@@ -2,11 +2,11 @@
 
 from incident_commander.core.diagnosis.findings import Diagnosis, FaultKind, Hypothesis, Prediction
 from incident_commander.core.diagnosis.labels import CauseLabel
+from incident_commander.core.earlier_wording.reasons import update_stored_wording
 from incident_commander.core.fixes.ballot import VOTERS, Tally
 from incident_commander.core.fixes.plan import Ended
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.label_texts import describe_service_fault
-from incident_commander.core.texts.stored_reasons import update_stored_wording
 from incident_commander.core.texts.titles import format_capitalised_title
 
 from .base import capitalise_prose

@@ -32,10 +32,9 @@ log = logging.getLogger(__name__)
 async def quote_logged_reason(context: StageContext, known: str, *, is_about_undo: bool = False) -> str:
     """Return a sentence with the last of the most severe errors that the fix's services have logged since it began.
 
-    It is empty if there is no such error, or if the text `known` already has it. The sentence names the service in the
-    form by which `concealment.py` decides who may read the quotation. The old errors last until a fix is applied,
-    and an undo brings them back. So a fix that was applied answers only for the lines between the two, unless the
-    message `is_about_undo`.
+    It is empty if there is no such error, or if the text `known` already has it. The old errors last until a fix is
+    applied, and an undo brings them back. So a fix that was applied answers only for the lines between the two, unless
+    the message `is_about_undo`.
     """
     run = find_newest_run(context.record)
     if run is None or (context.stage == "execute" and not context.has_noted("action.requested", "1")):
@@ -57,7 +56,7 @@ async def quote_logged_reason(context: StageContext, known: str, *, is_about_und
     error = errors[-1] if errors else None
     if error is None or _select_reason(error) in known:
         return ""
-    quotation = quote_log_message(_select_reason(error).replace('"', "'"), MAX_QUOTED_CHARACTERS)
+    quotation = quote_log_message(_select_reason(error).replace('"', "'"), MAX_QUOTED_CHARACTERS, source=error.service)
     return f"After the fix began, {error.service} logged {quotation}."
 
 

@@ -15,7 +15,6 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Diagnosis, Evidence, Hypothesis
 from incident_commander.core.event import Update
 from incident_commander.core.incident import Incident
-from incident_commander.core.llm.model_text import DRAFTED_BY
 from incident_commander.core.llm.requests import (
     AiAnswers,
     Analysis,
@@ -27,6 +26,7 @@ from incident_commander.core.llm.requests import (
     Situation,
     Suspicion,
 )
+from incident_commander.core.marks import mark_text
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.wording import describe_time_range
 from incident_commander.fixes.agents.case import Case
@@ -202,7 +202,9 @@ def add_model_draft(update: Update, ai_answers: AiAnswers) -> Update:
     by = ai_answers.by("draft")
     if ai_answers.draft is None or by is None or by.service is None:
         return update
-    whose = f"{DRAFTED_BY}{by.service} ({by.provenance.source}); the facts, by Incident Commander:"
+    whose = mark_text(
+        "draft", f"\n\nDrafted by {by.service} ({by.provenance.source}); the facts, by Incident Commander:"
+    )
     return update.model_copy(update={"body": f"{ai_answers.draft.text}{whose}\n{update.body}"})
 
 

@@ -11,6 +11,7 @@ import numpy as np
 
 from incident_commander.alerts.naming.stages import filter_changes_by_stage
 from incident_commander.core.base import ServiceName
+from incident_commander.core.earlier_wording.reasons import lacks_source
 from incident_commander.core.ports import Environment, read_or
 from incident_commander.core.telemetry import (
     Details,
@@ -23,7 +24,6 @@ from incident_commander.core.telemetry import (
     Window,
     mark_logs_as_sample,
 )
-from incident_commander.core.texts.stored_reasons import lacks_source
 from incident_commander.fixes.agents.case import Case
 from incident_commander.llm.investigation.source_queries import MAX_QUERIED_ITEMS
 from incident_commander.telemetry.same_lines import remove_known_records

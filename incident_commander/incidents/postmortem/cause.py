@@ -4,6 +4,7 @@ import re
 from collections.abc import Iterator
 
 from incident_commander.core.diagnosis.findings import Defect, Diagnosis, Evidence, Hypothesis
+from incident_commander.core.earlier_wording.reasons import lacks_source
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.story import Story, build_message_story, build_story, select_cause_events
 from incident_commander.core.story.sentences import list_evidence_lines
@@ -17,7 +18,6 @@ from incident_commander.core.texts.model_texts import (
     format_suggested_cause_phrase,
     remove_untrusted_name,
 )
-from incident_commander.core.texts.stored_reasons import lacks_source
 
 from .markdown import escape_markdown, escape_markdown_sentence
 
@@ -56,7 +56,7 @@ def add_model_title(markdown: str, record: IncidentRecord) -> str:
     # Postmortems from before version 0.6 state the conclusion in this sentence.
     said = escape_markdown(format_safe_opinion(opinion))
     title = text.add_full_stop(escape_markdown(opinion.conclusion.title))
-    return markdown.replace(said, f"The model says: {title} It {said.removeprefix('The model ')}")
+    return markdown.replace(said, f"The model says: {title} {escape_markdown(format_safe_opinion(opinion, 'It'))}")
 
 
 def write_root_cause_section(record: IncidentRecord, label: str = "") -> str:

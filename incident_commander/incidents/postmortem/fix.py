@@ -2,13 +2,13 @@
 
 from collections.abc import Iterator, Sequence
 
+from incident_commander.core.earlier_wording.reasons import update_stored_wording
 from incident_commander.core.event import Event
 from incident_commander.core.fixes.plan import CheckOutcome, Receipt
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.story import Story, build_message_story
 from incident_commander.core.story.sentences import describe_fix
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.stored_reasons import update_stored_wording
 from incident_commander.core.texts.wording import format_as_one_line
 from incident_commander.core.times import IncidentTimes, compute_incident_times
 

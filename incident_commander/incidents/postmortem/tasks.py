@@ -3,12 +3,12 @@
 from collections.abc import Iterator
 
 from incident_commander.core.diagnosis.findings import Defect, Diagnosis
+from incident_commander.core.earlier_wording.reasons import update_stored_wording
 from incident_commander.core.incident import Incident
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.story import Story, StoryCause, build_message_story, select_cause_events
 from incident_commander.core.texts.fault_texts import get_fault_text
 from incident_commander.core.texts.label_texts import describe_service_fault
-from incident_commander.core.texts.stored_reasons import update_stored_wording
 from incident_commander.core.times import compute_incident_times
 
 from ..event_text import parse_closing_event

@@ -5,6 +5,7 @@ from datetime import timedelta
 
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.diagnosis.telemetry_summary import Item, ServiceSummary, TelemetrySummary
+from incident_commander.core.marks import has_kind, mark_text
 from incident_commander.core.telemetry import Window
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.diagnosis import find_first_alert_times
@@ -17,7 +18,7 @@ MAX_KEPT_ITEMS = 100
 """The number of abnormal items that are kept from earlier summaries although they are no longer abnormal."""
 MAX_WINDOW = timedelta(hours=24)
 MAX_RECORDED_ITEMS = 60
-_NO_LONGER = "At an earlier check: "
+_NO_LONGER = mark_text("outdated", "At an earlier check: ")
 
 
 def summarise_case(
@@ -77,7 +78,7 @@ def _has_faded(then: Item, now: Item | None) -> bool:
 
 def _kept(then: Item, now: Item | None, *, is_same_burst: bool) -> Item:
     """Return an item as it was. A metric's plot goes on to the present, if it still includes the fault."""
-    if then.kind == "fact" and now is None and not then.text.startswith(_NO_LONGER):
+    if then.kind == "fact" and now is None and not has_kind(then.text, "outdated"):
         return then.updated({"text": _NO_LONGER + then.text})
     if then.kind == "metric" and now is not None and now.kind == "metric" and is_same_burst:
         return then.updated({"trace": now.trace, "link": now.link})

@@ -10,6 +10,7 @@ from incident_commander.core.alert import SEVERITIES
 from incident_commander.core.base import IncidentId
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.diagnosis.telemetry_summary import TelemetrySummary
+from incident_commander.core.marks import has_kind, mark_text
 from incident_commander.core.store import Database, UnknownIncident
 from incident_commander.core.telemetry import Gap, Observations
 from incident_commander.fixes.agents.case import Case
@@ -27,7 +28,7 @@ MAX_SUMMARY_SECONDS = 600.0
 _LOOK_SECONDS = 0.25
 _IDLE_SECONDS = 90.0
 """How long the process stays alive without work. The first checks of an incident are about a minute apart."""
-_FAILED = "the telemetry could not be summarised"
+_FAILED = mark_text("summary_failed", "the telemetry could not be summarised")
 
 _log = logging.getLogger(__name__)
 
@@ -128,4 +129,6 @@ def _with_failure(earlier: TelemetrySummary | None, seen: Observations, error: E
     summary = earlier or TelemetrySummary(window=seen.window, onset=seen.onset_hint, is_partial=True)
     reason = f"{_FAILED} at the last check ({type(error).__name__})"
     gap = Gap(signal="details", reason=reason, remedy="see the log of Incident Commander")
-    return summary.updated({"gaps": (gap, *(each for each in summary.gaps if not each.reason.startswith(_FAILED)))})
+    return summary.updated(
+        {"gaps": (gap, *(each for each in summary.gaps if not has_kind(each.reason, "summary_failed")))}
+    )

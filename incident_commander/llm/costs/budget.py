@@ -9,8 +9,9 @@ from typing import Protocol
 
 from incident_commander.core.base import IncidentId, Value
 from incident_commander.core.llm.usage import Cost
+from incident_commander.core.marks import has_kind, mark_text
 
-_CALL_MAY = ", and the call may"
+_CALL_MAY = mark_text("too_large", ", and the call may")
 
 
 class OverBudget(Exception):
@@ -19,7 +20,7 @@ class OverBudget(Exception):
 
 def is_too_large(reason: str) -> bool:
     """Return whether a failure's reason says that some budget is left, but not enough for a call of that size."""
-    return _CALL_MAY in reason
+    return has_kind(reason, "too_large")
 
 
 class Spending(Protocol):

@@ -8,6 +8,7 @@ from decimal import Decimal
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.llm.investigation import Citation
+from incident_commander.core.marks import has_kind, mark_text
 from incident_commander.core.utilities.shortening import shorten_text
 
 from ..figures import extract_figures
@@ -18,6 +19,7 @@ MIN_QUOTE_LENGTH = 12
 """The minimum length of a quotation in characters. A shorter quotation, such as "error", proves nothing."""
 MAX_LINE_LENGTH = 600
 MAX_SECTION_LINES = 300
+NOTHING_FOUND = mark_text("nothing_found", "Nothing was found.")
 
 _QUOTED = re.compile(r"`[^`\n]*`|(?<!\w)[\"“][^\"“”\n]*[\"”]")
 """Matches quotations of any length. If short ones were skipped, the prose between two would look like a third."""
@@ -115,7 +117,7 @@ class Shown:
                 left_out = (
                     len(masked[index].lines) - len(section.lines) + max(0, len(given[index].lines) - section.max_lines)
                 )
-                note = [f"[{left_out} more lines were left out]"] if left_out else []
+                note = [mark_text("left_out", f"[{left_out} more lines were left out]")] if left_out else []
                 blocks[index] = wrap_untrusted_text(section.name, "\n".join((*section.notes, *section.lines, *note)))
                 max_bytes -= len(blocks[index].encode()) + 1
         return "\n".join(block for _, block in sorted(blocks.items()))
@@ -177,7 +179,7 @@ class Shown:
                 if line and not pattern.search(_plain(section.echo)):
                     service = None if about in ("", "-") else ServiceName(about)
                     citation = Citation(quote=said, line=line, source=section.name, service=service)
-                    is_data = section.is_evidence and not line.endswith(" were left out]")
+                    is_data = section.is_evidence and not has_kind(line, "left_out")
                     return citation, is_data and _goes_beyond(section.prefix, pattern, line)
         return None
 

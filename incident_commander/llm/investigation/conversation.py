@@ -14,7 +14,7 @@ from typing import Generic, TypeVar
 from pydantic import BaseModel, JsonValue, ValidationError
 
 from incident_commander.core.base import JsonObject
-from incident_commander.core.llm.investigation import ConversationStep
+from incident_commander.core.llm.investigation import CALL_SEPARATOR, ConversationStep
 from incident_commander.core.llm.requests import Asked, MeteredAnswer
 from incident_commander.core.texts.wording import format_clause_as_sentence, join_sentences
 from incident_commander.core.utilities.json_texts import list_json_texts
@@ -29,7 +29,7 @@ from ..models import ModelTask
 from ..prompts import load_system_prompt
 from ..schemas import inline_schema_references
 from .allowance import Allowance as Allowance
-from .citations import Checked, Section, Shown, remove_control_characters
+from .citations import NOTHING_FOUND, Checked, Section, Shown, remove_control_characters
 from .sizing import (
     MAX_CHOICE_BYTES,
     MAX_OPENING_BYTES,
@@ -371,9 +371,9 @@ class _Conversation(Generic[A, T]):
             result = ToolResult(self._with.masks.hide(remove_control_characters(str(error)))[:500], refused=True)
         else:
             echo = " ".join(list_json_texts(arguments)) if tool.is_external and section.repeats_arguments else ""
-            section = replace(section, name=f"{section.name}, from {call[:300]}", echo=echo)
+            section = replace(section, name=f"{section.name}{CALL_SEPARATOR}{call[:300]}", echo=echo)
             room = min(tool.max_result_bytes, self._sizing.free_bytes(self._message_bytes) // 2)
-            result = ToolResult(self._shown.show([section], room) or "Nothing was found.")
+            result = ToolResult(self._shown.show([section], room) or NOTHING_FOUND)
         self._message_bytes += len(call.encode()) + len(json.dumps(result.text, ensure_ascii=False).encode())
         await self._with.note(
             ConversationStep(kind="tool", title=call[:1000], text=result.text, summary=tool.summary(arguments))

@@ -15,7 +15,7 @@ from incident_commander.core.telemetry import MetricSeries, QueriedSeries, Query
 from incident_commander.core.utilities.grouping import group_by
 
 from .briefing.metric_lines import describe_series_levels, measure_series_change
-from .citations import Section
+from .citations import NOTHING_FOUND, Section
 from .source_queries import Minutes, QueryBudget, compute_earlier_window
 from .tools import Tool, ToolError
 
@@ -56,7 +56,7 @@ def build_query_tool(source: QueryPort, window: Window, onset: datetime, budget:
         if warnings and not lines:
             raise ToolError(f"{warnings[0]}.")
         name = f"{len(lines)} series" + (", which may be incomplete" if warnings else "")
-        notes = notes if lines else ["Nothing was found.", *notes]
+        notes = notes if lines else [NOTHING_FOUND, *notes]
         return Section(f"{name}, the largest change first", lines, max_lines=MAX_SERIES, notes=notes)
 
     return Tool.of("query_metrics", Query, run, is_external=True)

@@ -12,6 +12,7 @@ import numpy as np
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.extensions.platforms import list_platforms
+from incident_commander.core.marks import mark_text
 from incident_commander.core.telemetry import (
     Change,
     LogRecord,
@@ -36,7 +37,7 @@ from .briefing.metric_lines import (
     get_series_family,
 )
 from .briefing.operations import compare_traced_operations
-from .citations import MAX_SECTION_LINES, Note, Section
+from .citations import MAX_SECTION_LINES, NOTHING_FOUND, Note, Section
 from .platform import InvestigatedPlatform
 from .readers import Reader, Readers, ReaderScope, SourceReader
 from .source_queries import LiveSources, QueryBudget, compute_earlier_window
@@ -102,7 +103,7 @@ class _Course(_SeriesReader):
             return
         yield Note("Each value is the mean until the next time, so it can hide a peak.")
         if len(found) > _MAX_PLOTTED_METRICS:
-            yield Note(f"{len(found) - _MAX_PLOTTED_METRICS} more metrics were left out")
+            yield Note(mark_text("left_out", f"{len(found) - _MAX_PLOTTED_METRICS} more metrics were left out"))
         for each in found[:_MAX_PLOTTED_METRICS]:
             # A third of the points show the baseline, or two thirds if a longer one was asked for.
             early_points = _POINTS * (2 if self.minutes else 1) // 3
@@ -260,8 +261,8 @@ def _result(
     gaps = _gap_notes(given.signal, scope)
     if not lines and given.component and not _read(type(given)(component=given.component), scope)[0]:
         missing = f"There are no {given.title} of that component in the data, which says nothing about its health."
-        raise ToolError(" ".join(filter(None, (missing, extent, *gaps))))
-    first = ["Nothing was found."] * (not lines) + [extent] * bool(extent and (is_extent_due or not lines))
+        raise ToolError(" ".join(filter(None, (mark_text("nothing_found", missing), extent, *gaps))))
+    first = [NOTHING_FOUND] * (not lines) + [extent] * bool(extent and (is_extent_due or not lines))
     prefix = PREFIX if isinstance(given, _Logs) else ""
     return Section(given.title, lines, True, prefix=prefix, notes=[*first, *notes, *gaps], focus=given.words)
 

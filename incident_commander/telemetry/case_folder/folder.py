@@ -10,6 +10,7 @@ from typing import TypeVar
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Impact
 from incident_commander.core.extensions.platforms import list_platforms
+from incident_commander.core.marks import mark_text
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.telemetry import (
     Gap,
@@ -202,7 +203,7 @@ class _Files:
             absent = [name for name in names if name not in self._present and name not in empty]
             if absent:
                 listed = " and ".join((", ".join(absent[:-1]), absent[-1])) if len(absent) > 1 else absent[0]
-                reason = f"there is no {listed}: {harm}"
+                reason = mark_text("missing_file", f"there is no {listed}: {harm}")
                 found.append(Gap(signal=signal, reason=reason, remedy=f"export {listed} with the case"))
         return tuple(found)
 

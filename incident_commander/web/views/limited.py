@@ -11,6 +11,7 @@ from incident_commander.core.base import Value
 from incident_commander.core.diagnosis.findings import Defect, Diagnosis, Hypothesis
 from incident_commander.core.event import Event
 from incident_commander.core.llm.investigation import (
+    CALL_SEPARATOR,
     MODEL_EVENTS,
     TOOL_UNAVAILABLE,
     Citation,
@@ -170,7 +171,7 @@ def _judgement(whole: J, within: Sequence[str]) -> J:
 def _citations(citations: Sequence[Citation], within: Sequence[str]) -> tuple[Citation, ...]:
     # A source ends with the tool's arguments, which the model wrote.
     return tuple(
-        Citation(quote=each.line, line=each.line, source=each.source.partition(", from ")[0], service=each.service)
+        Citation(quote=each.line, line=each.line, source=each.source.partition(CALL_SEPARATOR)[0], service=each.service)
         for each in citations
         if each.service is not None and each.service.lower() in within
     )

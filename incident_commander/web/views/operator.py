@@ -8,10 +8,10 @@ from incident_commander.core.fixes.ballot import Quarantined, Voter
 from incident_commander.core.fixes.operator import KillSwitch, TrustChange, TrustRow
 from incident_commander.core.fixes.plan import TRUST_LEVEL_WORDS, TRUST_LEVELS
 from incident_commander.core.fixes.voter_faults import VoterFault
+from incident_commander.core.marks import has_kind
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.proposal_texts import DRY_RUN, describe_proposer
+from incident_commander.core.texts.proposal_texts import describe_proposer
 from incident_commander.core.texts.reader_zone import format_local_date_time
-from incident_commander.core.texts.unseen_changes import NOT_SHOWN
 from incident_commander.core.utilities.grouping import deduplicate_by_key
 from incident_commander.fixes.actions.kind import get_named_kind
 from incident_commander.fixes.policy.trust import DEFAULT_LEVEL
@@ -151,7 +151,7 @@ def approval_row(asked: PendingApproval, *, has_alternative: bool = False) -> Ap
     effects = (get_named_kind(part.action, part.hosts).describe_disruption(part.target, part.hosts) for part in parts)
     heading = f"Run {len(asked.steps)} steps in this order" if asked.steps else asked.text
     return ApprovalRow(
-        heading=f"Dry run: {heading}" if warnings.startswith(DRY_RUN) else heading,
+        heading=f"Dry run: {heading}" if has_kind(warnings, "dry_run") else heading,
         steps=tuple(step.text for step in asked.steps),
         warnings=asked.warnings,
         effect=text.join_sentences(*dict.fromkeys(effects)),
@@ -295,5 +295,5 @@ def split_approval_warnings(row: ApprovalRow) -> tuple[list[str], list[str]]:
 
     The former are a dry run and a hidden part of the fix. They must never be folded away.
     """
-    essential = [warning for warning in row.warnings if warning.startswith((DRY_RUN, NOT_SHOWN))]
+    essential = [warning for warning in row.warnings if has_kind(warning, "dry_run") or has_kind(warning, "unseen")]
     return essential, [warning for warning in row.warnings if warning not in essential]

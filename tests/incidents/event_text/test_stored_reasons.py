@@ -3,8 +3,8 @@
 import pytest
 
 from incident_commander.core.base import JsonObject
+from incident_commander.core.earlier_wording.reasons import update_stored_wording
 from incident_commander.core.event import EventKind
-from incident_commander.core.texts.stored_reasons import update_stored_wording
 from incident_commander.demo.replay.recording import load_recording
 from incident_commander.incidents.event_text import describe_ledger_event
 from tests.running import REPOSITORY

@@ -7,6 +7,7 @@ import pytest
 
 from incident_commander.core.base import Value
 from incident_commander.core.texts.reader_zone import find_time_zone, parse_typed_time, use_reader_zone
+from incident_commander.core.texts.wording import format_utc_date_time, format_utc_time
 from incident_commander.web.views.local_times import (
     Verbatim,
     localise_model_text_times,
@@ -113,3 +114,10 @@ def test_a_typed_time_is_in_the_readers_zone_and_must_exist():
     for written in ("soon", "0001-01-01T00:00"):
         with pytest.raises(ValueError, match="is not a date with a time"):
             parse_typed_time(written, berlin)
+
+
+@pytest.mark.parametrize("sentence", ["It began at {} UTC.", "{} UTC saw the first error", "(start: {} UTC)"])
+@pytest.mark.parametrize("formatter", [format_utc_time, format_utc_date_time])
+def test_a_formatted_time_is_converted_whatever_the_words_around_it(formatter, sentence):
+    expected = sentence.format(formatter(NEAR)).replace("14:00", "19:30").replace("UTC", "IST")
+    assert shown(sentence.format(formatter(NEAR))) == expected

@@ -5,8 +5,8 @@ from collections.abc import Sequence
 from incident_commander.core.base import IncidentId
 from incident_commander.core.event import Event, EventKind
 from incident_commander.core.incident import Incident
-from incident_commander.core.llm.investigation import ALL_FIXES_DECLINED
 from incident_commander.core.llm.opinion import ModelOpinion
+from incident_commander.core.marks import has_kind
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts.model_texts import replace_model_texts
 
@@ -37,7 +37,7 @@ async def load_model_opinions(unit: Unit, incidents: Sequence[Incident]) -> dict
 
 
 def _declines_fixes(event: Event) -> bool:
-    return event.kind == "model.finished" and str(event.payload.get("ended")).endswith(ALL_FIXES_DECLINED)
+    return event.kind == "model.finished" and has_kind(str(event.payload.get("ended")), "fixes_declined")
 
 
 def _build_opinions(incidents: Sequence[Incident], events: Sequence[Event]) -> dict[IncidentId, ModelOpinion]:

@@ -64,7 +64,8 @@ def describe_application_frame(group: MessageGroup) -> str:
     traces = (group.messages[-1].text, *(unescape_field_trace(value) for _, value in group.fields))
     for trace in traces:
         if frames := list_application_frames(trace):
-            return f", with the stack frame {quote_log_message(frames[0].place, MAX_PLACE_CHARACTERS)}"
+            place = quote_log_message(frames[0].place, MAX_PLACE_CHARACTERS, source=group.service)
+            return f", with the stack frame {place}"
     return ""
 
 
@@ -96,7 +97,7 @@ def _clarity(error: NewError) -> tuple[bool, int, str]:
 def _quote(error: NewError, similar: Sequence[NewError], times: Sequence[float]) -> str:
     is_logged = error.group.signal == "logs"
     subject = f"{error.group.service} {'logged' if is_logged else 'reported'}"
-    quotation = quote_log_message(error.reason.excerpt)
+    quotation = quote_log_message(error.reason.excerpt, source=error.group.service)
     time = f"{convert_epoch_to_utc(times[0]):%H:%M} UTC"
     if len(times) == 1 or error.reason.kind == "changed":
         return f"{subject} {quotation} at {time}"

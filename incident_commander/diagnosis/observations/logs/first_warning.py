@@ -52,7 +52,7 @@ def find_first_warning(service: ServiceName, telemetry: Observations, period: In
         reason = find_message_reason(group, first.text)
         if reason is None or reason.kind == "monitoring_denied" or not reason.excerpt.strip():
             continue
-        quotation = quote_log_message(reason.excerpt, MAX_QUOTATION_CHARACTERS)
+        quotation = quote_log_message(reason.excerpt, MAX_QUOTATION_CHARACTERS, source=service)
         time = f"{convert_epoch_to_utc(first.at):%H:%M} UTC"
         what = f"{service} first logged {quotation} at {time}{describe_application_frame(group)}"
         return FirstWarning(what, quotation, reason.kind, frozenset(message.text for message in group.messages))

@@ -40,7 +40,8 @@ def background_job(reading: IncidentReading) -> Iterator[Lead]:
         if job is None or compute_traffic_factor(service, reading.deviations) >= GROWN:
             continue
         what = (
-            f"{job.service} logged {quote_log_message(job.message, _MAX_QUOTED_CHARACTERS)} at {job.at:%H:%M:%S} UTC, "
+            f"{job.service} logged {quote_log_message(job.message, _MAX_QUOTED_CHARACTERS, source=job.service)} "
+            f"at {job.at:%H:%M:%S} UTC, "
             f"and {service} has been busy since."
         )
         job_clue = Clue("logs", what, STRONG, job.at.timestamp())

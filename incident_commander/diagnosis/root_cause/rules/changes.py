@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Mapping
 
 from incident_commander.core.base import ServiceName
+from incident_commander.core.marks import mark_text
 from incident_commander.diagnosis.call_graph import CallGraph
 from incident_commander.diagnosis.changes.releases.judging import RIVAL, JudgedRelease
 from incident_commander.diagnosis.changes.reverting import SHORT_HASH_LENGTH
@@ -86,6 +87,9 @@ def _blamed_review(candidate: Candidate, context: CauseContext) -> ChangeReview 
 
 def _clue_of(review: ChangeReview) -> Clue:
     change = review.change
+    has_diff = any(line.startswith(("+", "-")) for line in change.detail.splitlines())
+    if has_diff and review.does and change.summary not in review.does:  # Unlike its diff, its summary is public.
+        mark_text("quotation", review.does, review.landed or review.service)
     author = f" by {change.author}" if change.author else ""
     name = change.reference if change.kind == "flag" else change.reference[:SHORT_HASH_LENGTH]
     what = f"{change.kind.capitalize()} {name}{author} at {change.at:%H:%M} UTC: {review.reason}"

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.marks import mark_text
 from incident_commander.core.telemetry import LAST_WORDS
 from incident_commander.core.texts.fault_texts import format_fault_phrase
 from incident_commander.diagnosis.clues import SLIGHT, STRONG, SUPPORTING, Clue, Lead
@@ -75,7 +76,7 @@ def fails_by_itself(candidate: Candidate, context: CauseContext) -> Iterator[Clu
         new_share *= 1.0 - context.explained[candidate].share
     if any(lead.rule == "stated_fault" for lead in context.leads.all_for(service, candidate.fault)):
         # The lead has quoted the observation already.
-        what = f"No known fault in a dependency explains the problem in {service}."
+        what = mark_text("restatement", f"No known fault in a dependency explains the problem in {service}.")
         yield Clue(main.signal, what, strength * new_share, main.since, main.is_hint)
     else:
         yield _clue_of(main, strength * new_share)
@@ -138,8 +139,8 @@ def last_words(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
         if process is None:
             continue
         if (telemetry.onset_hint - record.at).total_seconds() <= MAX_ALERT_DELAY_SECONDS:
-            what = f"The last output of {process} was {quote_log_message(record.message, _MAX_LAST_WORDS_LENGTH)}."
-            yield Clue("logs", what, at=record.at.timestamp())
+            quotation = quote_log_message(record.message, _MAX_LAST_WORDS_LENGTH, source=candidate.service)
+            yield Clue("logs", f"The last output of {process} was {quotation}.", at=record.at.timestamp())
         return
 
 

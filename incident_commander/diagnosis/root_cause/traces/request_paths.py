@@ -251,12 +251,12 @@ def _describe(habit: _BrokenHabit, replacement: RequestStep | None) -> str:
     noun = "a log line like" if missing.is_logged else "the operation"
     sentence = (
         f"{len(habit.skipping)} of {len(habit.since)} comparable requests skipped {noun} "
-        f"{quote_log_message(missing.text, _MAX_QUOTED_LENGTH)} in {missing.service} "
+        f"{quote_log_message(missing.text, _MAX_QUOTED_LENGTH, source=missing.service)} in {missing.service} "
         f"({skipped_before} of {len(habit.before)} before the problem)"
     )
     if replacement is not None and replacement.is_error:
         return (
             f"{sentence}; {replacement.service} logged "
-            f"{quote_log_message(replacement.text, _MAX_QUOTED_LENGTH)} instead."
+            f"{quote_log_message(replacement.text, _MAX_QUOTED_LENGTH, source=replacement.service)} instead."
         )
     return f"{sentence}."

@@ -2,13 +2,12 @@
 
 from collections.abc import Iterator
 
+from incident_commander.core.earlier_wording.reasons import lacks_source
+from incident_commander.core.marks import has_kind
 from incident_commander.core.telemetry import Gap, Observations, Signal, convert_epoch_to_utc
-from incident_commander.core.texts.stored_reasons import lacks_source
 
 SAMPLED_LOGS = "Counts marked 'in a sample' are lower than the true counts, and a sample can miss a rare line."
 SAMPLED_TRACES = "Traces are a sample that may favour failed and slow requests, so their counts are not true rates."
-_MISSING_FILE = "there is no "
-"""The beginning of a gap about a file that a recorded case lacks."""
 
 
 def list_true_gaps(seen: Observations, *signals: Signal) -> list[Gap]:
@@ -19,7 +18,7 @@ def list_true_gaps(seen: Observations, *signals: Signal) -> list[Gap]:
     def is_true(gap: Gap) -> bool:
         if lacks_source(gap):
             return not provided.get(gap.signal) and not (gap.signal in provided and gap.signal in failed)
-        return not (provided.get(gap.signal) and gap.reason.startswith(_MISSING_FILE))
+        return not (provided.get(gap.signal) and has_kind(gap.reason, "missing_file"))
 
     return [gap for gap in dict.fromkeys(seen.gaps) if (not signals or gap.signal in signals) and is_true(gap)]
 

@@ -2,6 +2,8 @@
 
 from collections.abc import Sequence
 
+from incident_commander.core.marks import mark_text
+
 SHORT_DIFF_LINES, _CONTEXT_LINES = 25, 3
 """A longer diff is cut, or is reduced to this many lines around those that match a search."""
 _MAX_DIFF_LENGTH = 30_000
@@ -16,7 +18,7 @@ def shorten_diff(diff: str, max_lines: int, words: Sequence[str] = ()) -> list[s
     whole = [line for line in text.splitlines() if not line.startswith(("diff --git", "index ", "--- "))]
     kept = _relevant(whole, max_lines, words)[:max_lines]
     left_out = len(whole) - len(kept) + diff[_MAX_DIFF_LENGTH:].count("\n")
-    return [*kept, f"[{left_out} more lines were left out]"] if left_out else kept
+    return [*kept, mark_text("left_out", f"[{left_out} more lines were left out]")] if left_out else kept
 
 
 def _relevant(lines: list[str], max_lines: int, words: Sequence[str]) -> list[str]:

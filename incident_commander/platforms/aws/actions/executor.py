@@ -165,7 +165,7 @@ class AwsExecutor(JournalExecutor):
         except AwsError as error:
             raise ActionFailed(f"nothing was changed, because the current state could not be read: {error}") from error
         except NoSecret as error:
-            raise ActionFailed(f"nothing was changed: {error}") from error
+            raise ActionFailed.without_change(error) from error
         except WrongAccount as error:
             raise ActionFailed(str(error)) from error
         if isinstance(resource, RunbookWebhook):

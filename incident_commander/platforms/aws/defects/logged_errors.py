@@ -74,7 +74,9 @@ class LoggedError(FrequentError):
     @property
     def clue(self) -> Clue:
         """The error as a clue, which quotes the excerpt."""
-        return Clue("logs", f"{self.service} logs {quote_log_message(self.excerpt)}.", DETAIL, self.since)
+        return Clue(
+            "logs", f"{self.service} logs {quote_log_message(self.excerpt, source=self.service)}.", DETAIL, self.since
+        )
 
 
 def find_frequent_errors(logs: Iterable[LogRecord], onset: float, *, has_alert: bool) -> list[FrequentError]:

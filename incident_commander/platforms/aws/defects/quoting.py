@@ -1,5 +1,6 @@
 """Quotes what AWS reports."""
 
+from incident_commander.core.marks import mark_text
 from incident_commander.core.utilities.shortening import shorten_text
 from incident_commander.diagnosis.words import quote_log_message
 
@@ -11,6 +12,7 @@ MAX_TAIL_CHARACTERS = 120
 
 def quote_aws_report(report: str) -> str:
     """Return a report in quotation marks, without secrets. A long one loses its middle."""
-    return shorten_text(
+    quotation = shorten_text(
         quote_log_message(report), MAX_HEAD_CHARACTERS + MAX_TAIL_CHARACTERS, keep_end=MAX_TAIL_CHARACTERS
     )
+    return mark_text("quotation", quotation)

@@ -79,7 +79,7 @@ class HostExecutor(JournalExecutor):
     async def look_up_places(self, action: Action) -> tuple[FixPlace, ...]:
         hosts = {host.name: host for host in await self._fleet.hosts()}
         if missing := [name for name in action.host_names if name not in hosts]:
-            raise ActionFailed(f"nothing was changed: no connected account lists {join_with_and(missing)} now")
+            raise ActionFailed.without_change(f"no connected account lists {join_with_and(missing)} now")
         places = (build_host_place(hosts[step.host], name_step_subject(action.name, step)) for step in action.hosts)
         return tuple(dict.fromkeys(places))
 
@@ -121,7 +121,7 @@ class HostExecutor(JournalExecutor):
             start = await task.observed(token, None)
             await task.rehearse(start, token)
         except CallFailed as error:
-            raise ActionFailed(f"nothing was changed: {error}") from error
+            raise ActionFailed.without_change(error) from error
         dry_run = (
             f"dry run: {describe_action(action)}. Each host allows this. "
             f"To run it for real, add {action.name!r} to 'live' in IC_HOSTS_FILE"

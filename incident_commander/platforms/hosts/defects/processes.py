@@ -34,13 +34,13 @@ _MAX_TITLE_TIME_ERROR = timedelta(minutes=1)
 """A title gives the time of an exit in whole minutes, so it must be known this exactly."""
 _STARTS_AND_STOPS = ("started", "restarted", "stopped")
 _EXIT_REASONS = {
-    "exit-code": "it exited with status {}",
-    "signal": "it was killed by {}",
-    "core-dump": "it crashed with {}",
-    "oom-kill": "the kernel killed it because it ran out of memory",
-    "start-limit-hit": "it crashed too often for systemd to start it again",
-    "watchdog": "it stopped answering its watchdog",
-    "timeout": "it took too long to start or stop",
+    "exit-code": "{it} exited with status {}",
+    "signal": "{it} was killed by {}",
+    "core-dump": "{it} crashed with {}",
+    "oom-kill": "the kernel killed {it} because it ran out of memory",
+    "start-limit-hit": "{it} crashed too often for systemd to start it again",
+    "watchdog": "{it} stopped answering its watchdog",
+    "timeout": "{it} took too long to start or stop",
 }
 
 
@@ -181,7 +181,7 @@ def _find_end_of_stop(stop: ServiceEvent, service: HostService, view: HostView) 
 
 def _because(exit_reason: str) -> str:
     result, _, value = exit_reason.partition(" ")
-    return f", because {_EXIT_REASONS[result].format(value)}," if result in _EXIT_REASONS else ""
+    return f", because {_EXIT_REASONS[result].format(value, it='it')}," if result in _EXIT_REASONS else ""
 
 
 def _describe_exit(component: ServiceName, exit_reason: str, stop: ServiceEvent | None = None) -> str:
@@ -189,7 +189,7 @@ def _describe_exit(component: ServiceName, exit_reason: str, stop: ServiceEvent 
     result, _, value = exit_reason.partition(" ")
     if result not in _EXIT_REASONS:
         return ""
-    statement = _EXIT_REASONS[result].format(value).replace("it ", f"{component} ", 1)
+    statement = _EXIT_REASONS[result].format(value, it=component)
     is_dated = stop is not None and stop.at - stop.earliest <= _MAX_TITLE_TIME_ERROR
     return f"{statement} at {stop.at:%H:%M} UTC" if stop and is_dated else statement
 
@@ -208,7 +208,7 @@ def _last_error(stop: ServiceEvent, component: ServiceName, view: HostView) -> s
             return (
                 ""
                 if has_known_reason
-                else f"; its last error was {quote_log_message(extract_error_excerpt(line.message))}"
+                else f"; its last error was {quote_log_message(extract_error_excerpt(line.message), source=component)}"
             )
     return ""
 

@@ -73,7 +73,7 @@ class KubernetesExecutor(JournalExecutor):
         try:
             target = await find_action_workload(action, self._clusters.values())
         except KubeError as error:
-            raise ActionFailed(f"nothing was changed: {error}") from error
+            raise ActionFailed.without_change(error) from error
         return (FixPlace(name_cluster_system(target.kube.name), action.target),)
 
     def owns(self, resource: str) -> bool:
@@ -101,7 +101,7 @@ class KubernetesExecutor(JournalExecutor):
                 start, goal = await task.plan_change(action)
             await task.rehearse(goal, token)
         except KubeError as error:
-            raise ActionFailed(f"nothing was changed: {error}") from error
+            raise ActionFailed.without_change(error) from error
         dry_run = (
             f"dry run: the API server would change {task.target.id} from {start['said']} to {goal['said']}. "
             f"To run it for real, turn {action.name} on in Setup, or add it to 'live' in IC_KUBERNETES_FILE"

@@ -96,7 +96,8 @@ def _of_control_plane(
     for server in _servers_called_by(container, failing, cluster):
         if error := _recent_error(server, fault, cluster):
             what = (
-                f"The {container.name} sidecars fail because of {server.name}, which logs {quote_full_message(error)}."
+                f"The {container.name} sidecars fail because of {server.name}, "
+                f"which logs {quote_full_message(error, server.service)}."
             )
             return replace(
                 defect,

@@ -55,7 +55,7 @@ def _reports(node: Node, cluster: InspectedCluster) -> Iterator[str]:
     for app, _ in agents:
         for record in cluster.output(app, cluster.now - _MAX_REPORT_AGE):
             if node.name in record.message and is_error(record):
-                yield f"{app.name} logs {quote_full_message(record.message)}."
+                yield f"{app.name} logs {quote_full_message(record.message, app.service)}."
 
 
 def _specific_warnings(about: Node | Pod, cluster: InspectedCluster) -> Iterator[str]:

@@ -98,24 +98,24 @@ def classify_error_message(message: str) -> str:
     return error.kind if error else ""
 
 
-def quote_message(text: str) -> str:
-    """Quote a message from Kubernetes or a container.
+def quote_message(text: str, source: str = "") -> str:
+    """Quote a message from Kubernetes, or from a container of the service `source`.
 
     Only the end of a long message is kept, because it usually contains the reason.
     """
     return quote_log_message(
-        text if len(text) <= _MAX_QUOTE_CHARS else f"…{text[-_MAX_QUOTE_CHARS:].partition(' ')[2]}"
+        text if len(text) <= _MAX_QUOTE_CHARS else f"…{text[-_MAX_QUOTE_CHARS:].partition(' ')[2]}", source=source
     )
 
 
-def quote_line(line: str) -> str:
-    """Quote a log line, shortening it if necessary."""
-    return quote_log_message(line, _MAX_QUOTE_CHARS)
+def quote_line(line: str, source: str = "") -> str:
+    """Quote a line, shortening it if necessary. For a log line, `source` is the service that logged it."""
+    return quote_log_message(line, _MAX_QUOTE_CHARS, source=source)
 
 
-def quote_full_message(text: str) -> str:
-    """Quote the message that states a cause. It is shortened only if it is longer than a paragraph."""
-    return quote_log_message(text, _MAX_CAUSE_QUOTE_CHARS)
+def quote_full_message(text: str, source: str = "") -> str:
+    """Quote the message that states a cause, like `quote_line`. It is shortened only if longer than a paragraph."""
+    return quote_log_message(text, _MAX_CAUSE_QUOTE_CHARS, source=source)
 
 
 def _innermost(message: str) -> str:

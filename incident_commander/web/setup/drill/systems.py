@@ -129,8 +129,8 @@ class DrilledSystem:
         if not isinstance(error, _EXPECTED_FAILURES):
             log.error("system=<%s> | a drill failed unexpectedly", self.name, exc_info=error)
             return LinkResult.failed(f"The test failed with {type(error).__name__}. The server's log has the details.")
-        reason = text.format_as_one_line(str(error).removeprefix("nothing was changed: "), MAX_REFUSAL_LENGTH)
-        return LinkResult.failed(text.add_full_stop(reason))
+        reason = error.reason if isinstance(error, ActionFailed) and error.reason else str(error)
+        return LinkResult.failed(text.add_full_stop(text.format_as_one_line(reason, MAX_REFUSAL_LENGTH)))
 
 
 _TURNED_OFF = "The fix was turned off during the drill. Set it to Ask me under Allowed fixes, and run the drill again."

@@ -4,6 +4,7 @@ from collections.abc import Sequence
 
 from incident_commander.core.base import Value
 from incident_commander.core.health import COMPONENT_LABELS, STATE_NAMES, HealthRow
+from incident_commander.core.marks import has_kind
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.texts.wording import format_count
 from incident_commander.oncall.reachability import REACHES_NOBODY
@@ -47,6 +48,6 @@ def build_health_summary(rows: Sequence[HealthRow]) -> HealthSummary:
     failing, off = names["down"] + names["degraded"], len(names["off"])
     working = f"{off} of {len(rows)} components {('is' if off == 1 else 'are')} not set up" if off else "All parts work"
     note = f"System health has {format_count(len(failing), 'problem')}" if failing else working
-    emergency = REACHES_NOBODY if any(row.detail.startswith(REACHES_NOBODY) for row in rows) else ""
+    emergency = REACHES_NOBODY if any(has_kind(row.detail, "reaches_nobody") for row in rows) else ""
     note = "See the reason" if emergency else note
     return HealthSummary(state=groups[0].state, text=groups[0].text, note=note, groups=groups, emergency=emergency)

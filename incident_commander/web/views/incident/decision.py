@@ -3,6 +3,7 @@
 from typing import Literal
 
 from incident_commander.core.base import Value
+from incident_commander.core.earlier_wording.reasons import update_stored_wording
 from incident_commander.core.fixes.attempts import list_received_steps
 from incident_commander.core.fixes.ballot import Tally
 from incident_commander.core.fixes.plan import Check, CheckOutcome, Receipt
@@ -10,7 +11,6 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.reader_zone import convert_to_reader_zone, format_local_date_time, format_local_time
-from incident_commander.core.texts.stored_reasons import update_stored_wording
 from incident_commander.fixes.consensus.certificate import list_certificate_supporters
 from incident_commander.incidents.event_text.words import ENDED_WORDS
 
@@ -132,12 +132,14 @@ def _describe_rollback(fix: IncidentRecord) -> dict[str, str]:
         return {"rollback": "The result has not arrived yet.", "rollback_state": "Rollback requested"}
     if newest.kind == "rollback.received":
         receipt = Receipt.model_validate(newest.payload)
-        said = "Rolled back" if receipt.applied else f"Rollback {ENDED_WORDS[receipt.ended]}"
+        said = ROLLED_BACK if receipt.applied else f"Rollback {ENDED_WORDS[receipt.ended]}"
         return {"rollback": f"{text.describe_action(receipt.action)}. {receipt.detail}", "rollback_state": said}
     said = "Rollback refused" if newest.kind == "rollback.refused" else "Rollback outcome unknown"
     return {"rollback": str(newest.payload["reason"]), "rollback_state": said}
 
 
+ROLLED_BACK = "Rolled back"
+NO_DATA = "no data"
 _CHECK_STATES = {"met": "Passed", "unmet": "Failed", "pending": "Pending"}
 
 
@@ -149,7 +151,7 @@ def check_rows(record: IncidentRecord) -> tuple[CheckRow, ...]:
 
 def _format_observed_value(check: Check, observed: float | None) -> str:
     if observed is None:
-        return "no data"
+        return NO_DATA
     if check.goal:
         return "yes" if observed else "no"
     if check.units:

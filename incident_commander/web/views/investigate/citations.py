@@ -16,7 +16,7 @@ from incident_commander.core.diagnosis.telemetry_summary import (
     MetricItem,
     TelemetrySummary,
 )
-from incident_commander.core.llm.investigation import Citation, ModelInvestigation
+from incident_commander.core.llm.investigation import CALL_SEPARATOR, Citation, ModelInvestigation
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
 
@@ -83,14 +83,14 @@ def cited_item(citation: Citation, investigation: ModelInvestigation, summary: T
 
 def _heading(citation: Citation, investigation: ModelInvestigation) -> str:
     """Return the line that says what a cited line belongs to, such as the change above a line of its diff."""
-    section = citation.source.partition(", from ")[0]
+    section = citation.source.partition(CALL_SEPARATOR)[0]
 
     def is_heading(line: str) -> bool:
         said = line.partition(": ")[2] if section != "alerts" else line
         return bool(_CHANGE.match(said)) if section == "changes" else not _DETAIL.match(said)
 
     for name, lines in (block for step in investigation.steps for block in parse_data_blocks(step)):
-        if name.partition(", from ")[0] == section and citation.line in lines:
+        if name.partition(CALL_SEPARATOR)[0] == section and citation.line in lines:
             above = reversed(lines[: lines.index(citation.line) + 1])
             return next(filter(is_heading, above), citation.line)
     return citation.line

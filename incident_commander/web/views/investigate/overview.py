@@ -5,10 +5,10 @@ from collections.abc import Mapping, Sequence
 
 from incident_commander.core.base import Value
 from incident_commander.core.diagnosis.telemetry_summary import Item, ServiceState, TelemetrySummary
+from incident_commander.core.earlier_wording.reasons import lacks_source
 from incident_commander.core.telemetry import Gap
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.missing_data import partition_gaps
-from incident_commander.core.texts.stored_reasons import lacks_source
 from incident_commander.incidents.summaries.content.weights import ROUTINE_WEIGHT
 
 from ..pages.incident.telemetry_access import TelemetryAccess

@@ -11,7 +11,13 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from incident_commander.core.base import Value
-from incident_commander.core.llm.investigation import TOOL_UNAVAILABLE, ConversationStep, ModelInvestigation
+from incident_commander.core.llm.investigation import (
+    CALL_SEPARATOR,
+    TOOL_UNAVAILABLE,
+    ConversationStep,
+    ModelInvestigation,
+)
+from incident_commander.core.marks import has_kind
 from incident_commander.core.texts import wording as text
 
 
@@ -67,7 +73,6 @@ _ROLES = {"cause": "suggested as the cause", "victim": "judged a victim", "unrel
 _BLOCK = re.compile(r'<data name="([^"]*)">\n(.*?)\n</data>', re.DOTALL)
 """Matches a block of the data that the model received. The data is escaped, so it cannot imitate a block."""
 _COMPONENT = re.compile(r"^([^\s\[]+)(?: \([^)\n]*\))?: ", re.MULTILINE)
-_LEFT_OUT = re.compile(r"^\[\d+ more (?:lines|metrics) were left out\]$", re.MULTILINE)
 
 
 def build_step_lines(investigation: ModelInvestigation) -> tuple[StepLine, ...]:
@@ -91,7 +96,7 @@ def parse_data_blocks(step: ConversationStep) -> list[tuple[str, list[str]]]:
 
 def describe_citation_source(source: str) -> str:
     """Say where a cited line comes from. The call is included if the line cannot be understood without its query."""
-    section, _, call = source.partition(", from ")
+    section, _, call = source.partition(CALL_SEPARATOR)
     words = TOOL_WORDS.get(call.partition(" ")[0])
     return f"From the {section} that the model looked up" if words and "{}" in words.did else f"From the {source}"
 
@@ -137,11 +142,11 @@ def _found(step: ConversationStep, words: _Words, lines: Sequence[str]) -> str:
     if not words.unit:
         return ""
     if not lines:
-        return "nothing found" if step.text.startswith(("Nothing was found", "There are no ")) else "no result"
+        return "nothing found" if has_kind(step.text, "nothing_found") else "no result"
     count = sum(bool(re.match(words.entry, line)) for line in lines if not line.startswith("["))
     if not count:
         return "nothing found"
-    is_cut = _LEFT_OUT.search(step.text) is not None
+    is_cut = any(has_kind(line, "left_out") for line in lines if line.startswith("["))
     return f"{'at least ' if is_cut else ''}{text.format_count(count, words.unit)}"
 
 

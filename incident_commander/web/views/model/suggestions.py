@@ -8,8 +8,9 @@ from incident_commander.core.base import Value
 from incident_commander.core.diagnosis.telemetry_summary import build_summary_item_id
 from incident_commander.core.fixes.approval_options import list_open_options
 from incident_commander.core.fixes.plan import Action, Receipt
-from incident_commander.core.llm.investigation import NO_FIX_CHOSEN, Citation, ModelInvestigation, SuggestedCause
+from incident_commander.core.llm.investigation import Citation, ModelInvestigation, SuggestedCause
 from incident_commander.core.llm.proposals import explain_refused_proposal, find_proposal
+from incident_commander.core.marks import read_from_mark
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.fault_texts import format_fault_phrase
@@ -161,8 +162,7 @@ def compute_citation_key(citation: Citation) -> str:
 
 def _proposal(record: IncidentRecord, standing: ModelInvestigation) -> str:
     if (fix := standing.fix) is None:
-        _, stopped, reason = standing.ended.partition(NO_FIX_CHOSEN)
-        return f"{stopped}{reason}"
+        return read_from_mark(standing.ended, "no_fix_chosen")
     proposal = find_proposal(standing)
     refused = explain_refused_proposal(record, proposal) if proposal else fix.withheld
     return text.join_sentences(

@@ -4,11 +4,11 @@ from datetime import datetime, timedelta
 from typing import Literal
 
 from incident_commander.core.base import Value
+from incident_commander.core.earlier_wording.reasons import update_stored_wording
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit
 from incident_commander.core.telemetry import MetricTrace, Snapshot
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.stored_reasons import update_stored_wording
 from incident_commander.core.times import compute_incident_times
 from incident_commander.demo.runs.demo import find_newest_demo
 from incident_commander.incidents.collecting.snapshots import load_alerted

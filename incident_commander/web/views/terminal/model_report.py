@@ -19,6 +19,7 @@ from incident_commander.core.llm.investigation import (
 )
 from incident_commander.core.llm.opinion import build_model_opinion
 from incident_commander.core.llm.usage import Usage, Usd
+from incident_commander.core.marks import has_kind, mark_text
 from incident_commander.core.terminal.layout import format_terminal_section, wrap_paragraph
 from incident_commander.core.texts.fault_texts import format_fault_phrase
 from incident_commander.core.texts.model_texts import describe_model_conclusion, format_suggested_cause_phrase
@@ -35,7 +36,9 @@ from ..model.opinion import OpinionView
 
 LABEL = "suggested by the model"
 NOT_ASKED = "The model was not asked, because the cause is confirmed. Add --even-if-confirmed to ask it anyway."
-REQUESTS_DIFFER = "The recorded requests differ from today's, so the investigation could not be replayed."
+REQUESTS_DIFFER = mark_text(
+    "requests_differ", "The recorded requests differ from today's, so the investigation could not be replayed."
+)
 """How `ended` begins for an investigation that was only read from a file of recorded answers."""
 
 
@@ -132,7 +135,7 @@ def build_model_report(
     calls = [step for step in done.steps if step.kind == "call"]
     cited = done.conclusion.citations if done.conclusion else ()
     named = (*(each.service for each in done.suggestions), *(each.service for each in cited))
-    requests_differ = done.ended.startswith(REQUESTS_DIFFER)
+    requests_differ = has_kind(done.ended, "requests_differ")
     opinion = build_model_opinion(done, found.cause) if found and not requests_differ else None
     return ModelReport(
         asked=True,

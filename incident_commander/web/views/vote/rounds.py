@@ -5,9 +5,9 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from incident_commander.core.base import Digest
 from incident_commander.core.fixes.ballot import VOTERS, Judgement, Quarantined, QuorumRule, Tally, Voter
+from incident_commander.core.marks import has_kind
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.proposal_texts import FIX_NOT_ALLOWED
 from incident_commander.core.utilities.grouping import group_pairs
 from incident_commander.fixes.consensus.rule import load_quorum_rule
 from incident_commander.incidents.collecting.observe import NO_TELEMETRY, lacked_telemetry
@@ -183,6 +183,6 @@ def _describe_quarantines(record: IncidentRecord, number: int) -> tuple[str, ...
 
 
 def _explain_missing_vote(record: IncidentRecord) -> str:
-    if record.status_reason.startswith(FIX_NOT_ALLOWED):
+    if has_kind(record.status_reason, "fix_not_allowed"):
         return record.status_reason
     return NO_TELEMETRY if lacked_telemetry(record) else explain_unfixable_defect(record.newest_investigation)

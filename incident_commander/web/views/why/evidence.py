@@ -1,10 +1,10 @@
 """Builds the part Evidence: the ranked causes, the alerts, the changes, the missing data and the predictions."""
 
+from incident_commander.core.earlier_wording.reasons import lacks_source
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.telemetry import Change
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.reader_zone import format_local_time
-from incident_commander.core.texts.stored_reasons import lacks_source
 
 from ..incident.alerts import AlertsView, build_alert_rows
 from ..incident.findings import (

@@ -7,6 +7,7 @@ from incident_commander.core.diagnosis.findings import Defect, FaultKind
 from incident_commander.core.fixes.arguments import TextArgument
 from incident_commander.core.fixes.plan import Action, Argument, Check, HostStep, StepSubject
 from incident_commander.core.hosts import HostReport, HostState
+from incident_commander.core.marks import mark_text
 from incident_commander.core.telemetry import Observations
 from incident_commander.core.texts.wording import capitalise_first_letter, format_utc_date_time, join_with_and
 from incident_commander.fixes.actions.platform_action import FixContext
@@ -182,8 +183,8 @@ def _list_harms(runaway: Runaway, report: HostReport) -> Iterator[str]:
         yield f"This is the main process of {first.service}, which stays down unless its manager starts it again."
     elif first.service:
         yield f"The process is part of {first.service}. Any work that it is doing for that service will fail."
-    yield (
-        f"This cannot be undone. {first.program} has been running since {format_utc_date_time(first.started_at)} UTC, "
+    yield mark_text("irreversible", "This cannot be undone.") + (
+        f" {first.program} has been running since {format_utc_date_time(first.started_at)} UTC, "
         "and its work will be left unfinished. It is killed if it does not exit within 10 seconds."
     )
     if first.children:

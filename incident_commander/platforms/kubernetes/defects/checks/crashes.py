@@ -80,9 +80,9 @@ def _crash(
     earlier = [] if classify_error_fault(last_line) else list_errors_before_exit(last_line, output)
     reason = _most_informative(earlier, last_line)
     what = f"{failing.subject(container)} {_how_it_exits(status)}"
-    what += f"; its last output was {quote_full_message(last_line)}." if last_line else "."
+    what += f"; its last output was {quote_full_message(last_line, failing.app.service)}." if last_line else "."
     if reason:
-        what += f" Before that, it logged {quote_full_message(reason)}."
+        what += f" Before that, it logged {quote_full_message(reason, failing.app.service)}."
     error = reason if classify_error_fault(reason) else last_line
     fix = f"Read the logs of the crashed container in {failing.app.name}, and fix the error that they show."
     options = ["--previous"] if status.restart_count else []
@@ -162,7 +162,7 @@ def _stuck_initialising(
         detail = f", because its init container {name} has not finished"
     line = find_exit_line(list_recent_output(failing, cluster, name))
     if line:
-        detail += f" (its last output is {quote_line(line)})"
+        detail += f" (its last output is {quote_line(line, failing.app.service)})"
     defect = replace(
         _stuck(failing, waited, detail),
         title=f"{failing.app.name} is stuck waiting for its container {name}",
@@ -220,7 +220,7 @@ def _job_failure(app: App, job: Job, condition: StatusCondition, cluster: Inspec
         what += ", because its container was OOM-killed at its memory limit"
     elif crashes:
         what += f" with exit code {crashes[-1].exit_code}"
-    what += f", and its last output was {quote_line(line)}." if line else "."
+    what += f", and its last output was {quote_line(line, app.service)}." if line else "."
     fix = f"Read the logs of Job {job.name}, correct the cause, and run the Job again."
     command = format_object_command(
         job, "logs" if crashes else "describe"

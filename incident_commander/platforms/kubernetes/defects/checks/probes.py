@@ -368,7 +368,8 @@ def _unhealthy(failure: _Failure, uptime: timedelta, *, has_errors: bool) -> Det
 
 
 def _with_last_error(defect: DetectedDefect, failure: _Failure, line: str, cluster: InspectedCluster) -> DetectedDefect:
-    defect = replace(defect, what=f"{defect.what.removesuffix('.')}; its last error was {quote_full_message(line)}.")
+    quotation = quote_full_message(line, failure.failing.app.service)
+    defect = replace(defect, what=f"{defect.what.removesuffix('.')}; its last error was {quotation}.")
     if classify_error_fault(line):
         defect = replace(defect, title=add_error_to_title(f"{failure.failing.app.name} is unhealthy", line))
     defect = add_error_cause(defect, failure.failing, failure.container, line, cluster)

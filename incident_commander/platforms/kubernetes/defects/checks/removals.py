@@ -211,7 +211,7 @@ def _reports(pending: Object, deleted: Object, cluster: InspectedCluster) -> Ite
     for app in cluster.apps:
         if _CONTROLLER.search(app.name):
             for error in _errors_about(pending, cluster.output(app, since)):
-                yield f" {app.name} logs {quote_full_message(error)}."
+                yield f" {app.name} logs {quote_full_message(error, app.service)}."
 
 
 def _errors_about(about: Object, output: list[LogRecord]) -> Iterator[str]:

@@ -76,7 +76,8 @@ def _wrong_architecture(
     image = container.image
     healthy = (pod for pod in list_healthy_pods(app, cluster) if any(each.image == image for each in pod.spec.every))
     supported = sorted({get_node_label(pod, ARCHITECTURE, cluster) for pod in healthy} - {architecture, ""})
-    what = f"The image {image} of {app.name} does not run on the architecture {architecture}: {quote_message(error)}."
+    quotation = quote_message(error, app.service)
+    what = f"The image {image} of {app.name} does not run on the architecture {architecture}: {quotation}."
     if supported:
         what += f" Its pods on {join_with_and(supported)} nodes are healthy."
         fix = f"Build the image for {architecture} too, or keep {app.name} on {supported[0]} nodes."
@@ -239,7 +240,7 @@ def _logged_conflict(container: Container, failing: FailingPods, cluster: Inspec
         holder = "another container of the pod"
     else:
         holder = "another process"
-    return f"{holder} is already using its port ({quote_line(line)})"
+    return f"{holder} is already using its port ({quote_line(line, failing.app.service)})"
 
 
 def _evictions(cluster: InspectedCluster) -> Iterator[DetectedDefect]:

@@ -131,7 +131,7 @@ def _permissions(
             app=app,
             fault="volume_failure",
             title=title,
-            what=f"{what}: {quote_line(line)}.",
+            what=f"{what}: {quote_line(line, app.service)}.",
             fix=fix,
             command=command,
             since=since,

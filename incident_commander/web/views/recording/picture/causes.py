@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import Literal
 
 from incident_commander.core.diagnosis.findings import Diagnosis, Evidence, Hypothesis
+from incident_commander.core.marks import has_kind
 from incident_commander.core.telemetry import MetricTrace
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.missing_data import describe_missing_data, is_missing_data
@@ -25,8 +26,6 @@ MIN_WEIGHT = 0.5
 FULL_WEIGHT = 6.0
 """The weight of the widest line. The strongest rules give about this much."""
 
-_RESTATEMENTS = ("No known fault in a dependency explains", "Not explained by any fault observed in a dependency")
-"""How the evidence begins that adds no observation to a cause. Recordings of earlier versions have the second form."""
 _NO_DIFF = ": It has no diff. "
 _TIME = re.compile(r" (?:at|since) \d\d:\d\d(?::\d\d)? UTC")
 _SENTENCE = re.compile(r'(?:"[^"]*"|.)+?(?:\.(?= [A-Z\d])|$)', re.DOTALL)
@@ -142,7 +141,7 @@ def _strongest_per_signal(cause: Hypothesis) -> list[Evidence]:
     support = (
         evidence
         for evidence in _strongest(cause.evidence)
-        if evidence.signal != "alerts" and not evidence.what.startswith(_RESTATEMENTS)
+        if evidence.signal != "alerts" and not has_kind(evidence.what, "restatement")
     )
     return deduplicate_by_key(support, lambda evidence: evidence.signal)
 

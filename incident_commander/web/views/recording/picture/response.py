@@ -5,7 +5,7 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
 from incident_commander.core.times import TO_HAND_OVER, TO_RESOLVE, compute_incident_times
 from incident_commander.incidents.event_text import describe_ledger_event
-from incident_commander.web.views.incident.decision import CheckRow, build_action_view, check_rows
+from incident_commander.web.views.incident.decision import NO_DATA, ROLLED_BACK, CheckRow, build_action_view, check_rows
 from incident_commander.web.views.vote.model import VoteView
 
 from ..summary import describe_recorded_outcome
@@ -67,7 +67,7 @@ def build_fix_node(record: IncidentRecord) -> PictureNode:
         return node
     if action.rollback_state:
         # "Rolled back" alone would be ambiguous above an action that is itself a rollback.
-        label = "Applied, then undone" if action.rollback_state == "Rolled back" else action.rollback_state
+        label = "Applied, then undone" if action.rollback_state == ROLLED_BACK else action.rollback_state
         return node.updated({"label": label, "tone": "warn"})
     if action.state != "applied":
         return node.updated({"label": action.state_text, "tone": "warn"})
@@ -107,7 +107,7 @@ def _describe_check_result(record: IncidentRecord, checks: tuple[CheckRow, ...])
     pairs = list(zip(record.registered, checks, strict=True))
     registered, row = next((pair for pair in pairs if pair[1].state == "unmet"), pairs[0])
     check = registered.check
-    if registered.before is None or row.observed in ("", "no data") or check.units or check.workload:
+    if registered.before is None or row.observed in ("", NO_DATA) or check.units or check.workload:
         return ""
     before = text.format_quantity(registered.before, text.check_unit(check))
     return f"{text.check_subject(check)} went from {before} to {row.observed}."

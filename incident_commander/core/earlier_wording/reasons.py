@@ -1,4 +1,4 @@
-"""Updates the wording of reasons that earlier versions stored in the ledger, using `stored_reasons.toml`."""
+"""Updates the wording of reasons that earlier versions stored in the ledger, using `reasons.toml`."""
 
 import re
 from pathlib import Path
@@ -12,7 +12,7 @@ _MAX_REASON_LENGTH = 600
 """The maximum length of a reason that is translated. Longer reasons quote external text, which could make the patterns
 slow.
 """
-_FILE = Path(__file__).with_name("stored_reasons.toml")
+_FILE = Path(__file__).with_name("reasons.toml")
 _TABLE = tuple((re.compile(stored), shown) for stored, shown in read_toml(_FILE).items())
 
 
