@@ -38,7 +38,7 @@ from .files.file_copy import FileCopy, FileSource
 from .files.sections import SECTIONS, SectionName
 from .fixes.action_names import ActionName
 from .switched_off import SwitchedOff
-from .texts.urls import Network, Origin, PublicUrl, format_url_origin
+from .texts.urls import Network, Origin, PublicUrl, format_url_origin, remove_address_brackets
 
 REGION_PATTERN = r"^$|^[a-z]{2,4}(-[a-z]+)+-\d$"
 """Matches the name of an AWS region, or an empty string."""
@@ -126,7 +126,9 @@ class Settings(BaseSettings):
         description="The database for the progress of running workflows. If unset, it is the PostgreSQL database of "
         "`IC_DATABASE_URL`, or a file in `IC_DATA_DIR`.",
     )
-    host: str = Field(default="127.0.0.1", description="The address that the server listens on.")
+    host: Annotated[str, AfterValidator(remove_address_brackets)] = Field(
+        default="127.0.0.1", description="The address that the server listens on."
+    )
     port: int = Field(default=8000, ge=1, le=65535, description="The port of the pages, the API and the WebSocket.")
     worker_slot: int = Field(default=0, ge=0, description="This setting is accepted, but has no effect.")
     secret_key: SecretStr | None = Field(
@@ -836,6 +838,12 @@ class Settings(BaseSettings):
         """The URL prefix of the pages, such as `/sub`, or an empty string if they are served at the root."""
         return urlsplit(self.public_url).path.rstrip("/")
 
+    @property
+    def local_address(self) -> str:
+        """The host and the port at which this machine reaches the server, as they are written in a URL."""
+        host = {"0.0.0.0": "127.0.0.1", "::": "::1"}.get(self.host, self.host)
+        return f"[{host}]:{self.port}" if ":" in host else f"{host}:{self.port}"
+
     def link(self, path: str) -> str:
         """Return the link to a page such as `/ops`, prefixed with the public URL if that is configured."""
         return self.public_url.rstrip("/") + path
@@ -864,7 +872,8 @@ class Settings(BaseSettings):
 
     def resolved_public_url(self) -> str:
         """Return the URL of the pages, without a trailing slash."""
-        return self.public_url.rstrip("/") or f"http://127.0.0.1:{self.port}"
+        address = self.local_address if ":" in self.host else f"127.0.0.1:{self.port}"
+        return self.public_url.rstrip("/") or f"http://{address}"
 
     def resolved_database_url(self) -> str:
         """Return the URL of the application database, which defaults to an SQLite file in the data folder."""

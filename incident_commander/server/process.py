@@ -1,6 +1,7 @@
 """Manages process-wide resources: the limit on open files, the port, the process lock and the installation's id."""
 
 import contextlib
+import errno
 import fcntl
 import os
 import resource
@@ -24,6 +25,13 @@ MAX_CONNECTIONS = _OPEN_FILES - 2_048
 """The maximum number of open connections, including idle ones. Some file descriptors are reserved for other work."""
 THREAD_SWITCH_SECONDS = 0.001
 """The maximum time that the event loop waits for the GIL after each SQLite call. Python's default is 5 ms."""
+_BIND_REMEDIES: dict[int | None, str] = {
+    errno.EADDRINUSE: "If another server is still running on this port, stop it. Or choose another with --port.",
+    errno.EACCES: "This user may not use this port. Choose one from 1024 upwards with --port.",
+    errno.EADDRNOTAVAIL: "Set IC_HOST to an address that this machine has, or to 0.0.0.0 for all of them.",
+    errno.EAFNOSUPPORT: "IPv6 is switched off on this machine. Set IC_HOST to an IPv4 address, such as 127.0.0.1.",
+}
+_HOST_REMEDY = "Set IC_HOST to an address of this machine, such as 127.0.0.1 or ::1, without http:// or a port."
 
 
 class AlreadyRunning(Exception):
@@ -43,7 +51,7 @@ def find_port_problem(host: str, port: int) -> str:
     try:
         socket.create_server((host, port), family=socket.AF_INET6 if ":" in host else socket.AF_INET).close()
     except OSError as error:
-        remedy = "If another server is still running on this port, stop it. Otherwise, choose another port with --port."
+        remedy = _BIND_REMEDIES.get(error.errno, _HOST_REMEDY)
         return f"cannot serve on port {port} of {host}: {error.strerror}. {remedy}"
     return ""
 

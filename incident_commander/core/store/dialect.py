@@ -33,9 +33,16 @@ from sqlalchemy.exc import DatabaseError
 from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession, create_async_engine
 from sqlalchemy.pool import NullPool
 
+from ..files.ownership import explain_wrong_owner
 from .pools import AsyncShrinkingPool
 from .sqlite import DriverConnection, begin_write_transaction, close_threads, insert_rows
-from .url import ANSWER_SECONDS, build_async_database_url, build_blocking_database_url, describe_database_url
+from .url import (
+    ANSWER_SECONDS,
+    build_async_database_url,
+    build_blocking_database_url,
+    describe_database_url,
+    find_sqlite_file,
+)
 
 WRITES = "incident_commander_writes"
 """The execution option that marks a connection's transaction as a write."""
@@ -178,6 +185,8 @@ def build_unusable_database_error(url: str, error: DatabaseError) -> DatabaseUnu
         reason = "the file is not a SQLite database; move it away, or change IC_DATA_DIR or IC_DATABASE_URL"
     elif "disk image is malformed" in reason:
         reason += "; the runbook explains how to replace a damaged file"
+    elif file := find_sqlite_file(url):
+        reason = explain_wrong_owner(file) or explain_wrong_owner(file.parent) or reason
     return DatabaseUnusable(f"{describe_database_url(url)} cannot be used: {reason}")
 
 

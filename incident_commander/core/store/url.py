@@ -6,6 +6,7 @@ from pathlib import Path
 from sqlalchemy import URL, make_url
 from sqlalchemy.exc import ArgumentError
 
+from ..files.ownership import keep_owner
 from ..files.private_files import create_private_file
 from .sqlite import DRIVER
 
@@ -84,7 +85,8 @@ def make_folder(written: str) -> None:
     SQLite gives its journals the same mode.
     """
     if file := find_sqlite_file(written):
-        create_private_file(file)
+        with keep_owner(file):
+            create_private_file(file)
 
 
 def _read(written: str, limits: Mapping[str, str] = _LIMITS) -> URL:

@@ -23,6 +23,11 @@ def format_url_origin(url: str) -> str:
     return f"{parts.scheme}://{parts.netloc.rpartition('@')[2]}"
 
 
+def remove_address_brackets(host: str) -> str:
+    """Return a host without the brackets in which a URL has an IPv6 address."""
+    return re.sub(r"^\[([^]]*)](?=/|$)", r"\1", host.strip())
+
+
 def _public_url(url: str) -> str:
     if not (url := url.strip()):
         return url
@@ -42,4 +47,4 @@ def _network(text: str) -> str:
 
 Origin = Annotated[str, AfterValidator(format_url_origin)]
 PublicUrl = Annotated[str, AfterValidator(_public_url)]
-Network = Annotated[str, AfterValidator(_network)]
+Network = Annotated[str, AfterValidator(remove_address_brackets), AfterValidator(_network)]

@@ -8,7 +8,7 @@ from incident_commander.core.aws.sdk import AwsError
 from incident_commander.core.configuration.installed import read_installed_settings
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.terminal.layout import format_gap_lines, format_terminal_section
-from incident_commander.core.terminal.printing import print_text, refuse_input
+from incident_commander.core.terminal.printing import refuse_input
 
 from ..commands import PlatformReport
 from .report import AccountReport, check_accounts
@@ -28,7 +28,7 @@ def diagnose_accounts() -> PlatformReport:
         refuse_input("No valid AWS region is set. Set IC_AWS_REGIONS or AWS_REGION, or check your AWS profile.")
     except SourceUnavailable as error:
         lines = format_terminal_section("the account cannot be read:", format_gap_lines(error.gaps), "-")
-        print_text("\n".join(lines).lstrip(), err=True)
+        typer.echo("\n".join(lines).lstrip(), err=True)
         raise typer.Exit(2) from error
     text = format_aws_account_report(report)
     return PlatformReport(

@@ -3,13 +3,17 @@
 import atexit
 import contextlib
 import gc
+import io
 import os
 import sys
 from collections.abc import Iterable, Iterator
 from importlib import import_module
+from pathlib import Path
 from typing import Annotated
 
 import typer
+
+from incident_commander.core.files.ownership import explain_wrong_owner, keep_owner
 
 _COMMANDS = {
     "up": (".up:up", "Start the server, which runs until you press Ctrl-C."),
@@ -90,7 +94,12 @@ def main() -> None:
     asked = sys.argv[1] if len(sys.argv) > 1 else ""
     completing = any(name.endswith("_COMPLETE") for name in os.environ)  # the shell asks for completions
     summaries_only = not completing and _COMMANDS.keys().isdisjoint(sys.argv[1:])
-    with exit_on_mistake():
+    if isinstance(sys.stdout, io.TextIOWrapper):
+        # Standard error already escapes what the terminal cannot show. JSON is UTF-8, whatever the locale is.
+        sys.stdout.reconfigure(encoding="utf-8" if "--json" in sys.argv else None, errors="replace")
+    with exit_on_mistake(), contextlib.ExitStack() as stack:
+        for folder in _list_own_folders() if os.geteuid() == 0 and not summaries_only else ():
+            stack.enter_context(keep_owner(folder))
         build_command_line([asked] if asked in COMMANDS else COMMANDS, summaries_only=summaries_only)()
 
 
@@ -103,6 +112,9 @@ def exit_on_mistake() -> Iterator[None]:
         raise
     except KeyboardInterrupt:  # while the command is imported; afterwards Typer does the same
         raise SystemExit(130) from None
+    except PermissionError as error:
+        typer.echo(explain_wrong_owner(Path(error.filename or ".")) or str(error), err=True)
+        raise SystemExit(2) from error
     except tuple(_mistakes()) as error:
         told = next(told for kind, told in _mistakes().items() if isinstance(error, kind))
         typer.echo(f"{told}{error}", err=True)
@@ -134,6 +146,14 @@ def build_command_line(commands: Iterable[str] = COMMANDS, *, summaries_only: bo
         else:
             app.command(command, help=found.__doc__ or summary, short_help=summary)(found)
     return app
+
+
+def _list_own_folders() -> list[Path]:
+    """Return the folders in which the server must be able to open whatever a command creates."""
+    from incident_commander.core.settings import read_valid_settings  # imported here, so that `--help` stays fast
+
+    settings = read_valid_settings()[0]
+    return [folder for folder in (settings.data_dir, settings.archive_dir) if isinstance(folder, Path)]
 
 
 def _print_version(asked: bool) -> None:

@@ -16,9 +16,7 @@ from ..manual.build import ensure_manual_built
 
 def announce_when_ready(settings: Settings) -> None:
     """Wait until the server is ready. Then print its address and suggested next steps, and build the manual."""
-    host, port = settings.host, settings.port
-    shown = "127.0.0.1" if host in ("0.0.0.0", "::") else host
-    address = f"http://{f'[{shown}]' if ':' in shown else shown}:{port}"
+    address = f"http://{settings.local_address}"
     told = False
     while (status := _status_of(f"{address}/")) in (None, HTTPStatus.SERVICE_UNAVAILABLE):
         if status and not told:

@@ -10,6 +10,7 @@ import typer
 from sqlalchemy.exc import SQLAlchemyError
 
 from incident_commander.core.configuration.installed import read_installed_settings
+from incident_commander.core.files.ownership import keep_owner
 from incident_commander.core.release import RELEASE, Release
 from incident_commander.core.settings import Settings, read_settings
 from incident_commander.core.store import (
@@ -51,7 +52,7 @@ def restore(
     if into is not None:
         apart = {"data_dir": into.expanduser(), "database_url": "", "workflow_database_url": "", "archive_dir": None}
         settings = settings.model_copy(update=apart)
-    with _exit_on_backup_error("the backup was not restored"):
+    with _exit_on_backup_error("the backup was not restored"), keep_owner(settings.data_dir):
         made, loaded = restore_backup(settings, file)
     where = describe_database_url(settings.resolved_database_url())
     typer.echo(f"restored {sum(loaded.rows.values())} rows from {made.made_at:%Y-%m-%d %H:%M:%S} UTC to {where}")

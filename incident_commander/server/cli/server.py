@@ -18,6 +18,8 @@ from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from incident_commander.core.files.ownership import keep_owner
+
 from ..process import KEEP_ALIVE_SECONDS, MAX_CONNECTIONS, STOP_SECONDS
 
 if TYPE_CHECKING:
@@ -185,8 +187,12 @@ if __name__ == "__main__":
     gc.set_threshold(100_000)  # for the imports; the app sets its own when it has started
     try:
         signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGINT])  # `up` has blocked it
-        serve(
-            os.environ["IC_HOST"], int(os.environ["IC_PORT"]), announces=ANNOUNCE in sys.argv, checks=CHECK in sys.argv
-        )
+        with keep_owner(Path(os.environ.get("IC_DATA_DIR", ".data"))):
+            serve(
+                os.environ["IC_HOST"],
+                int(os.environ["IC_PORT"]),
+                announces=ANNOUNCE in sys.argv,
+                checks=CHECK in sys.argv,
+            )
     except KeyboardInterrupt:
         sys.exit(130)

@@ -14,6 +14,7 @@ from typing import NoReturn
 import typer
 
 from incident_commander.core.settings import PROJECT, read_valid_settings
+from incident_commander.core.texts.urls import remove_address_brackets
 
 from ..process import find_port_problem
 from .server import ANNOUNCE, CHECK, count_workers
@@ -33,7 +34,7 @@ def up(
     """Start the server, which runs until you press Ctrl-C. It builds the pages and migrates the database if needed."""
     _find_settings()
     settings, invalid = read_valid_settings()
-    host, port = host or settings.host, port or settings.port
+    host, port = remove_address_brackets(host or settings.host), port or settings.port
     environment = os.environ | {"IC_HOST": host, "IC_PORT": str(port), "IC_DATA_DIR": str(settings.data_dir.resolve())}
     # The checks are quickest in the worker, which needs the same modules. That requires one worker that can start.
     if not invalid and count_workers() == 1 and not find_port_problem(host, port):

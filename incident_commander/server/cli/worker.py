@@ -11,6 +11,7 @@ import uvicorn
 from incident_commander.core.access.open_intake import warn_of_open_intake
 from incident_commander.core.access.open_reading import warn_of_open_reading
 from incident_commander.core.terminal.exits import exit_with_message
+from incident_commander.core.texts.urls import remove_address_brackets
 from incident_commander.web.ui.hosting.proxy import BehindProxy
 
 from ..composition import Commander, build_commander, open_worker
@@ -32,7 +33,9 @@ def worker(
 ) -> None:
     """Accept alerts, serve the API and respond to incidents, without the web interface. Stop it with Ctrl-C."""
     settings, invalid = read_server_settings()
-    settings = settings.model_copy(update={"host": host or settings.host, "port": port or settings.port})
+    settings = settings.model_copy(
+        update={"host": remove_address_brackets(host or settings.host), "port": port or settings.port}
+    )
     configure_logs(settings)
     for warning in (*describe_ignored_settings(), *warn_of_open_intake(settings), *warn_of_open_reading(settings)):
         _log.warning(warning)

@@ -3,6 +3,7 @@
 import contextlib
 import sqlite3
 
+from ...files.ownership import explain_wrong_owner
 from ..url import describe_database_url, find_sqlite_file
 
 
@@ -17,8 +18,8 @@ def check_workflow_file(url: str) -> None:
 def describe_workflow_failure(url: str, reason: str) -> str:
     """Describe a failure of the workflow engine, with its database and the remedy."""
     remedy = "Check that the database is running and reachable, and that no other session has locked its tables."
-    if find_sqlite_file(url):
-        remedy = (
+    if file := find_sqlite_file(url):
+        remedy = explain_wrong_owner(file) or (
             "If the file is damaged, move it away: a new one is created, and investigations continue from the ledger. "
             "Otherwise, check that the file is writable and that no other program has locked it."
         )

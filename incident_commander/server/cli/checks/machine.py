@@ -62,7 +62,7 @@ def find_running_server(settings: Settings) -> httpx.URL | None:
     host, port = settings.host, settings.port
     if not find_port_problem(host, port) or find_port_problem(host, 0):  # it is free, or not an address of this machine
         return None
-    url = httpx.URL(scheme="http", host={"0.0.0.0": "127.0.0.1", "::": "::1"}.get(host, host), port=port)
+    url = httpx.URL(f"http://{settings.local_address}")
     with contextlib.suppress(httpx.HTTPError):  # then it is another program
         if httpx.get(url.join("/health/live"), trust_env=False).text == '{"live":true}':
             return url

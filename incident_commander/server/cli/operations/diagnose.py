@@ -11,7 +11,7 @@ import typer
 from incident_commander.core.extensions.platforms import list_platforms
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.terminal.layout import format_gap_lines
-from incident_commander.core.terminal.printing import print_text, refuse_input
+from incident_commander.core.terminal.printing import refuse_input
 from incident_commander.platforms.commands import DiagnoseOptions, PlatformReport
 from incident_commander.platforms.platform import Platform
 from incident_commander.server.model_trial.options import (
@@ -110,7 +110,7 @@ def _refusing_unreadable_input(folder: Path | None) -> Iterator[None]:
 
 
 def _print_report(report: PlatformReport, *, as_json: bool, exit_code: bool) -> None:
-    print_text(json.dumps(report.document.model_dump(mode="json"), indent=2) if as_json else report.text)
+    typer.echo(json.dumps(report.document.model_dump(mode="json"), indent=2) if as_json else report.text)
     if not (exit_code or report.has_alarms):
         return
     if report.has_defects:
@@ -125,7 +125,7 @@ def _diagnose_case(folder: Path, as_json: bool, trial: "ModelTrial | None") -> N
     diagnosed = diagnose_folder(folder)
     report = diagnosed.report().model_dump(mode="json")
     if not as_json:
-        print_text(format_case_report(diagnosed))
+        typer.echo(format_case_report(diagnosed))
     if trial is not None:
         from incident_commander.web.views.terminal.model_report import build_model_report, format_model_report
 
@@ -135,6 +135,6 @@ def _diagnose_case(folder: Path, as_json: bool, trial: "ModelTrial | None") -> N
         said = build_model_report(done, trial.provenance, found)
         report["model"] = said.model_dump(mode="json")
         if not as_json:
-            print_text(f"\n{format_model_report(said)}")
+            typer.echo(f"\n{format_model_report(said)}")
     if as_json:
-        print_text(json.dumps(report, indent=2))
+        typer.echo(json.dumps(report, indent=2))

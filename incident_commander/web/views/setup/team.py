@@ -86,16 +86,11 @@ async def build_team_view(operations: Operations, admin: Operator) -> TeamView:
         address_rows=(address,),
         is_address_fit=address.state == "ok",
         can_check_address=bool(settings.public_url),
-        local_address=_format_local_address(settings.host, settings.port),
+        local_address=settings.local_address,
         has_routes=routing.file is not None,
         people=format_shortened_list(list(routing.file.people), MAX_NAMES_SHOWN) if routing.file else "",
         test_recipient=next(iter(own or approvers), ""),
     )
-
-
-def _format_local_address(host: str, port: int) -> str:
-    host = {"0.0.0.0": "127.0.0.1", "::": "::1"}.get(host, host)
-    return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 
 def _list_paged_approvers(operations: Operations) -> list[Recipient]:
