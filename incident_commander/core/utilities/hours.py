@@ -20,6 +20,31 @@ _EXAMPLE = (
     "or as 'Fri 18:00-Mon 09:00 Europe/Berlin' for one continuous range"
 )
 _DAY = 24 * 60
+_NOON = 12 * 60
+_CITIES_BY_OFFSET = {
+    -10: "Pacific/Honolulu",
+    -8: "America/Los_Angeles",
+    -7: "America/Denver",
+    -6: "America/Chicago",
+    -5: "America/New_York",
+    -4: "America/Halifax",
+    -3: "America/Sao_Paulo",
+    0: "Europe/London",
+    1: "Europe/Berlin",
+    2: "Africa/Johannesburg",
+    3: "Europe/Istanbul",
+    4: "Asia/Dubai",
+    5: "Asia/Karachi",
+    6: "Asia/Dhaka",
+    7: "Asia/Bangkok",
+    8: "Asia/Singapore",
+    9: "Asia/Tokyo",
+    10: "Australia/Brisbane",
+    12: "Pacific/Auckland",
+}
+"""An example of a zone for the usual standard times, by their hours ahead of UTC."""
+_WITHOUT_SUMMER_TIME = {"EST": -5, "MST": -7, "GMT": 0}
+"""The zones with a fixed offset whose names people also use for a region with daylight saving time."""
 
 T = TypeVar("T")
 
@@ -81,6 +106,32 @@ def parse_weekly_hours(written: str) -> WeeklyHours:
     if end <= start:
         end += 7 * _DAY if parts["last"] else _DAY
     return WeeklyHours(written=written.strip(), days=frozenset(days), start=start, end=end, zone=_zone(written, zone))
+
+
+def describe_doubtful_hours(written: str) -> str:
+    """Return a warning if hours seem to end on a 12-hour clock, as `9:00-5:00` does. Raises ValueError if invalid."""
+    hours, parts = parse_weekly_hours(written), _parts(written.split()[:-1])
+    hour, minute = divmod(hours.end - _DAY, 60)
+    is_plain_time = parts is not None and not parts["last"] and parts["end"][-1].isdigit()
+    if not (is_plain_time and 1 <= hour < 12 and hours.start < _NOON + 60):
+        return ""
+    return (
+        f"The hours {hours.written!r} last until {hour:02}:{minute:02} on the next morning. If you mean "
+        f"{hour}:{minute:02} pm, write {hour + 12}:{minute:02}. Otherwise, write {hour}:{minute:02}am."
+    )
+
+
+def describe_doubtful_zone(name: str) -> str:
+    """Return a warning if a time zone is not what its name suggests, or else an empty string."""
+    if posix := re.fullmatch(r"Etc/GMT([+-][1-9]\d?)", name, re.IGNORECASE):
+        offset = int(posix[1])
+        problem = f"means UTC{-offset:+}, not UTC{offset:+}, because such names have the opposite sign"
+    elif name.upper() in _WITHOUT_SUMMER_TIME:
+        offset, problem = _WITHOUT_SUMMER_TIME[name.upper()], "has no daylight saving time"
+    else:
+        return ""
+    city = _CITIES_BY_OFFSET.get(offset, "Europe/Berlin")
+    return f"The time zone {name!r} {problem}. Use the zone of your city, such as {city!r}."
 
 
 def _read(value: T) -> T | WeeklyHours:

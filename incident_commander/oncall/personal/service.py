@@ -16,6 +16,7 @@ from incident_commander.core.event import PAGER
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.repositories.accounts import Account as StoredAccount
+from incident_commander.core.texts.placeholders import find_placeholder_form
 
 from ..channels import BadChannel, Channel, Message
 from ..channels.addresses import ContactAddress
@@ -230,6 +231,8 @@ class PersonalChannels:
         """Add or replace several channel templates in one transaction."""
         for template in added:
             template.check()
+            if form := find_placeholder_form(template.example_url):
+                raise BadChannel(f"the URL contains a placeholder like {form}, which is not filled in; enter the value")
         async with self._change() as (unit, stored):
             templates = await stored.templates()
             for template in added:

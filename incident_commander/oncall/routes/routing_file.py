@@ -11,6 +11,7 @@ from pydantic import AfterValidator, BeforeValidator, Field, ValidationError, mo
 from pydantic_core import PydanticCustomError
 
 from incident_commander.core.base import Value
+from incident_commander.core.configuration.doubtful_values import list_doubtful_values
 from incident_commander.core.files.toml import TomlFile, explain_validation_error
 from incident_commander.core.files.toml_text import find_toml_line, suggest_similar_word
 
@@ -154,12 +155,12 @@ class RoutingFile(Value):
 
     @cached_property
     def warnings(self) -> tuple[str, ...]:
-        """A sentence for each pattern or route that cannot match what its author meant, which says what to do."""
+        """A sentence for each pattern, route or value that is not what its author meant, which says what to do."""
         routes = enumerate(self.routes, 1)
         patterns = (
             f"In route {route.format_label(number)}, {each}." for number, route in routes for each in route.warnings
         )
-        return (*patterns, *check_shadowed_routes(self.routes))
+        return (*patterns, *check_shadowed_routes(self.routes), *list_doubtful_values(self, "routes"))
 
     @model_validator(mode="after")
     def _complete(self) -> Self:

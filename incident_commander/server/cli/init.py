@@ -14,7 +14,6 @@ from incident_commander.core.health import SETUP_PATH
 from incident_commander.core.settings import Settings, get_setting_variable, read_settings
 from incident_commander.core.store import Database, upgrade_schema
 from incident_commander.core.store.migrations import has_schema
-from incident_commander.core.store.url import describe_database_url
 from incident_commander.telemetry.unconfigured import NoTelemetry
 from incident_commander.web.setup.changes import SettingsEditor
 from incident_commander.web.setup.checks import SourceDiscovery, discover_services
@@ -29,7 +28,7 @@ from ..connections import create_routing, create_telemetry_sources
 from ..operating.data_folder import prepare_data_folder
 from ..operating.saved_settings import read_saved_settings
 from .init_model import ModelStep, apply_settings_change
-from .installed import resolve_person_name, run_on_database
+from .installed import describe_installation, resolve_person_name, run_on_database
 
 _FROM_FILE = "Write @FILE to read it from a file."
 SEARCH_SECONDS = 120.0
@@ -139,11 +138,7 @@ def _open_installation(settings: Settings) -> bool:
     """Print where the settings are saved, create the installation if there is none, and return whether it is new."""
     url = settings.resolved_database_url()
     is_new = not has_schema(url)
-    place = (
-        f"the database {describe_database_url(url)}"
-        if settings.database_url
-        else f"the data folder {settings.data_dir.resolve()}"
-    )
+    place = describe_installation(settings)
     if is_new:
         typer.echo(f"There is no installation in {place}, so a new one is created there.")
         typer.echo("To set up an existing one, run this command in its folder, or set IC_DATA_DIR or IC_DATABASE_URL.")

@@ -13,7 +13,13 @@ from typing import TypeVar
 from incident_commander.core.access import BadReason, validate_reason
 from incident_commander.core.configuration.secret_key import build_database
 from incident_commander.core.settings import BadSettings, Settings, read_valid_settings
-from incident_commander.core.store import Database, DatabaseUnusable, LedgerKeyUnusable, SchemaMissing
+from incident_commander.core.store import (
+    Database,
+    DatabaseUnusable,
+    LedgerKeyUnusable,
+    SchemaMissing,
+    describe_database_url,
+)
 from incident_commander.core.terminal.exits import exit_on_error, exit_with_message
 
 T = TypeVar("T")
@@ -56,6 +62,13 @@ def _read_database_settings() -> Settings:
             raise BadSettings(mistakes)
         sys.stderr.write(f"warning: {mistakes}\n")
     return settings
+
+
+def describe_installation(settings: Settings) -> str:
+    """Return where an installation is stored, such as `the data folder /srv/ic/.data`."""
+    if settings.database_url:
+        return f"the database {describe_database_url(settings.database_url)}"
+    return f"the data folder {settings.data_dir.resolve()}"
 
 
 def has_database(settings: Settings) -> bool:

@@ -22,6 +22,7 @@ def operator_token(
         return
     kept = KeptToken(settings.keys_dir)
     if new:
+        typer.echo(f"This token is for the server whose data folder is {settings.data_dir.resolve()}.", err=True)
         typer.echo(format_new_token_message(kept.make()))
     elif (made_at := kept.made_at()) is None:
         typer.echo("there is no operator token yet; the first `up`, or --new, creates one and shows it")

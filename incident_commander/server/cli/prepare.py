@@ -9,6 +9,7 @@ from incident_commander.web.ui.hosting.cache import get_cache_folder
 
 from ..operating.data_folder import prepare_data_folder
 from .announcement import build_manual
+from .installed import describe_installation
 
 
 def migrate_command() -> None:
@@ -16,6 +17,7 @@ def migrate_command() -> None:
     settings = read_settings()
     prepare_data_folder(settings)
     upgrade_schema(settings.resolved_database_url())
+    typer.echo(f"The schema in {describe_installation(settings)} is up to date.")
 
 
 def build_pages() -> None:

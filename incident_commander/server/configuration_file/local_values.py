@@ -10,11 +10,8 @@ from incident_commander.oncall.channels.url_entry import validate_channel_url
 
 from ..operating.parts import ESSENTIAL
 from .documents import BadContent, Content, KeyPath, is_under, list_keys, map_texts, walk_table_texts, walk_values
-from .references import DESTINATIONS, is_secret_value
+from .references import DESTINATIONS, PlacedText, is_secret_value
 from .schema import has_format
-
-PlacedText = tuple[tuple[str, ...], str]
-"""A text, and the keys that lead to it."""
 
 _PATH_FORMATS = ("path", "file-path", "directory-path")
 _LOG_FILES = ("topology.services.*.logs",)

@@ -6,9 +6,12 @@ because a rule or a route is one statement. Any other list is a single value.
 
 from collections import defaultdict, deque
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from dataclasses import dataclass, field
 
 from incident_commander.core.utilities.shortening import shorten_text
+from incident_commander.oncall.routes.documents import build_routes_document
+from incident_commander.oncall.routes.route import Route
 
 from .documents import Content, KeyPath, format_key_path, format_toml_value, map_texts
 
@@ -155,6 +158,7 @@ def _fill_missing(content: Content, other: Content, path: KeyPath) -> Content:
 def _match_entries(before: list[Content], after: list[Content], path: KeyPath) -> dict[int, int]:
     """Return the new position of each earlier entry that is still there. Equal entries are matched first."""
     positions: dict[int, int] = {}
+    before, after = ([_respell_entry(entry, path) for entry in entries] for entries in (before, after))
     for keys in ((), *_IDENTITIES[path]):
         waiting: dict[str, deque[int]] = defaultdict(deque)
         for number, entry in enumerate(before):
@@ -165,6 +169,17 @@ def _match_entries(before: list[Content], after: list[Content], path: KeyPath) -
             if number not in matched and (candidates := waiting[_identify(entry, keys)]):
                 positions[candidates.popleft()] = number
     return positions
+
+
+def _respell_entry(entry: Content, path: KeyPath) -> Content:
+    """Return an entry in the spelling in which it would be stored, so that a later run recognises it."""
+    if path == ("routes", "routes"):
+        with suppress(ValueError):  # The validation of the table reports the mistake, with its line.
+            return build_routes_document(Route.model_validate(entry))
+    if path == ("costs",) and isinstance(entry, dict):
+        item = "".join(filter(str.isalnum, str(entry.get("item")).lower()))
+        return entry | {"item": item, "service": "*" if item == "usdrate" else str(entry.get("service") or "*").lower()}
+    return entry
 
 
 def _identify(entry: Content, keys: tuple[str, ...]) -> str:

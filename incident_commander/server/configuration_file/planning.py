@@ -5,15 +5,16 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from incident_commander.core.configuration.applying import ConfigurationRequest
+from incident_commander.core.configuration.doubtful_values import find_unfilled_placeholder, list_doubtful_values
 from incident_commander.core.entries import NotSaved
 from incident_commander.core.texts.messages import format_shortened_list
 
 from .documents import BadContent, Content, KeyPath, format_key_path, list_keys, walk_table_texts
-from .local_values import PlacedText, require_safe_from_api, resolve_local_paths
+from .local_values import require_safe_from_api, resolve_local_paths
 from .merging import ContentComparison, ContentMerger, explain_single_brackets
 from .parts.part import ConfigurationDraft, TableChange, TableInEffect, TablePart
 from .parts.settings import describe_precedence
-from .references import SecretMasker, is_secret_value, replace_references
+from .references import PlacedText, SecretMasker, is_generated_source, is_secret_value, replace_references
 from .stale_values import StaleValueFilter
 from .written_file import WrittenFile
 
@@ -30,7 +31,8 @@ class FilePlanner:
         folder: The folder of the file on the server, or None if the file was sent through the API.
         masker: Knows the references that an export has in place of the installation's secrets.
         lines: The difference, without secrets.
-        references: The references to remember for each table that has some.
+        references: The references to remember for each table.
+        doubts: The warnings about doubtful values, which need no confirmation.
     """
 
     file: WrittenFile
@@ -42,16 +44,21 @@ class FilePlanner:
     changes: dict[str, TableChange] = field(default_factory=dict)
     lines: list[str] = field(default_factory=list)
     references: dict[str, dict[str, str]] = field(default_factory=dict)
+    doubts: list[str] = field(default_factory=list)
     _kept: list[str] = field(default_factory=list)
-    _sources: dict[PlacedText, str] = field(default_factory=dict, repr=False)
+    _sources: dict[PlacedText, list[str]] = field(default_factory=dict, repr=False)
     _unsent: set[PlacedText] = field(default_factory=set, repr=False)
 
     def plan(self, tables: Mapping[TablePart, TableInEffect]) -> None:
         """Validate the file's tables against those in effect. Raises NotSaved at the first mistake."""
-        for part, before in tables.items():
-            self.masker.mask(part.name, before.content)
+        self.masker.mask({part.name: before.content for part, before in tables.items()})
         for part, before in tables.items():
             self._plan_table(part, before)
+
+    @property
+    def risks(self) -> list[str]:
+        """The warnings that the caller must confirm."""
+        return [warning for change in self.changes.values() for warning in change.warnings]
 
     def list_notes(self) -> Iterator[str]:
         """Yield what the admin should know besides the difference."""
@@ -60,13 +67,14 @@ class FilePlanner:
             yield f"These are kept although the file omits them: {kept}. To delete them, use --prune."
         yield from self.stale_values.notes
         for change in self.changes.values():
-            yield from change.notes
+            yield from (note for note in change.notes if note not in self.doubts)
 
     def _plan_table(self, part: TablePart, before: TableInEffect) -> None:
         root, merger = (part.name,), ContentMerger()
         written = merged = self.file.tables[part.name]
         try:
             written = merged = replace_references(written, root, self._resolve)
+            self._refuse_placeholders(part.name, before.content, written)
             if self.folder is not None:
                 written = resolve_local_paths(part.name, written, self.folder)
             merged = part.prune(before, written) if self.request.prune else merger.merge(before.content, written, root)
@@ -85,8 +93,18 @@ class FilePlanner:
         # The lists of the routes are independent, so --prune would not delete one that the file omits.
         kept = (path for path in merger.kept if part.name != "trust" and (part.name != "routes" or len(path) > 2))
         self._kept += [comparison.describe_kept(before.content, path) for path in kept]
-        if self.folder is not None:
-            self._remember_references(part.name, before.content, after)
+        self.doubts += list_doubtful_values(after, part.name)
+        self._remember_references(part.name, after)
+
+    def _refuse_placeholders(self, table: str, before: Content, written: Content) -> None:
+        """Raise BadContent for a new text with a placeholder. A reference's secret may look like anything."""
+        accepted = {text for _, text in (*walk_table_texts(table, before), *self._sources)}
+        for path, text in walk_table_texts(table, written):
+            if text not in accepted and (form := find_unfilled_placeholder(list_keys(path), text)):
+                remedy = (
+                    'Write the real value, or read the whole value from a variable with { secret_ref = "env:NAME" }'
+                )
+                raise BadContent(path, f"it contains a placeholder like {form}, which is not filled in. {remedy}")
 
     def _validate(self, part: TablePart, before: TableInEffect, written: Content, merged: Content) -> Content:
         """Add the table's change to the plan if there is one, and return the table's new content."""
@@ -108,18 +126,18 @@ class FilePlanner:
         keys = list_keys(path)
         if source in self.request.secrets:
             secret = self.request.secrets[source]
-        elif (keys, source) in self.masker.places or (self.folder is not None and source in self.masker.values):
+        elif self.masker.is_known_at(path, source) or (self.folder is not None and source in self.masker.values):
             secret = self.masker.values[source]
             self._unsent.add((keys, secret))
         else:
             remedy = "Make it available where you run `config apply`, or give a file of secrets with --secrets"
             cause = "is missing" if self.folder else "was not sent, and the server resolves no reference"
             raise BadContent(path, f"the secret {source} {cause}. {remedy}")
-        self._sources[keys, secret] = source
+        self._sources.setdefault((keys, secret), []).append(source)
         return secret
 
     def _is_secret(self, path: KeyPath, text: str) -> bool:
-        is_referenced = (list_keys(path), text) in self._sources or self.masker.find_written(path, text) is not None
+        is_referenced = (list_keys(path), text) in self._sources or bool(self.masker.list_written(path, text))
         return is_referenced or is_secret_value(path, text)
 
     def _hide_secrets(self, message: str, table: str, content: Content) -> str:
@@ -130,21 +148,20 @@ class FilePlanner:
                     message = message.replace(quoted, "[secret]")
         return message
 
-    def _remember_references(self, table: str, before: Content, after: Content) -> None:
-        """Keep the references for later exports.
+    def _remember_references(self, table: str, after: Content) -> None:
+        """Keep the file's references and the earlier ones, unless the file has read another secret from them.
 
-        Those from the API are not kept, because applying an export on the server would then resolve them.
+        The API cannot choose a name of its own, because applying an export on the server would then resolve it.
         """
-        references = {}
-        earlier = {(list_keys(path), text) for path, text in walk_table_texts(table, before)}
+        sources = {}
         for path, text in walk_table_texts(table, after):
             placed = (list_keys(path), text)
-            if (source := self._sources.get(placed) or self.masker.find_written(path, text)) is None:
-                continue
-            references[self.masker.compute_digest(path, text)] = source
-            if placed in earlier and placed in self._sources and (placed[0], source) not in self.masker.places:
-                self.lines.append(f"~ {format_key_path(path)}: the same value now comes from {source}")
-        self.references[table] = references
+            earlier = self.masker.sources.get(placed, [])
+            chosen = [name for name in self._sources.get(placed, ()) if self.folder or is_generated_source(path, name)]
+            if earlier and chosen and chosen[0] not in earlier and placed not in sources:
+                self.lines.append(f"~ {format_key_path(path)}: the same value now comes from {chosen[0]}")
+            sources[placed] = chosen + [name for name in earlier if self.request.secrets.get(name, text) == text]
+        self.references[table] = self.masker.build_references(table, after, sources)
 
 
 def _locate(path: KeyPath, merged: Content, written: Content) -> KeyPath:

@@ -4,18 +4,33 @@ import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from difflib import get_close_matches
-from itertools import count
+from itertools import count, takewhile
 
 from incident_commander.core.privacy.redaction import redact_secrets
 from incident_commander.core.privacy.secret_names import is_secret_field
 from incident_commander.core.privacy.secret_values import is_random
 from incident_commander.core.store.encrypted import EncryptedKey
 
-from .documents import REFERENCE_KEY, BadContent, Content, KeyPath, SecretReference, is_under, list_keys, map_texts
+from .documents import (
+    REFERENCE_KEY,
+    BadContent,
+    Content,
+    KeyPath,
+    SecretReference,
+    is_under,
+    list_keys,
+    map_texts,
+    walk_table_texts,
+)
 from .schema import REFERENCE_PATTERN, has_format, is_table
 
 WrittenReferences = dict[str, dict[str, str]]
-"""For each table, the reference that the admin wrote for each secret, by a keyed digest of its place and its value."""
+"""For each table, the references of each secret, by a keyed digest of its place and its value.
+
+A plus sign is added to the digest for each further reference to the same secret.
+"""
+PlacedText = tuple[tuple[str, ...], str]
+"""A text, and the keys that lead to it."""
 WRITTEN_REFERENCES = EncryptedKey("saved/secret references", WrittenReferences)
 
 DESTINATIONS = (
@@ -87,49 +102,70 @@ def _is_meant_as_reference(table: dict[str, Content]) -> bool:
     return REFERENCE_KEY in table or bool(is_misspelt)
 
 
+def is_generated_source(path: KeyPath, source: str) -> bool:
+    """Return whether an export could have generated a source for a place, at any position of its lists."""
+    return re.sub(r"_+\d+", "", source) == re.sub(r"_+\d+", "", _generate_source(path))
+
+
+def _generate_source(path: KeyPath) -> str:
+    # A list's first entry has no number, so that `notify = "URL"` and `notify = ["URL"]` get the same name.
+    words = "_".join(str(key + 1) if isinstance(key, int) else key for key in path if key != 0)
+    return "env:SECRET_" + re.sub(r"[^A-Z0-9]+", "_", words.upper()).strip("_")
+
+
 @dataclass(slots=True)
 class SecretMasker:
-    """Replaces secrets with references: the one that the admin wrote, or else a variable named after the place.
+    """Replaces secrets with references: the one that a secret already has, or else a variable named after the place.
 
     Attributes:
         seal: Returns a keyed digest.
         values: The secret of each source that has been used.
-        places: The places, without list positions, at which each source has been used.
+        sources: The sources of each secret. An export shows the first one, and earlier files may have the others.
     """
 
     seal: Callable[[bytes], str]
     written: Mapping[str, Mapping[str, str]]
     values: dict[str, str] = field(default_factory=dict, repr=False)
-    places: set[tuple[tuple[str, ...], str]] = field(default_factory=set)
+    sources: dict[PlacedText, list[str]] = field(default_factory=dict, repr=False)
 
-    def mask(self, table: str, content: Content) -> Content:
-        """Return a copy of a table without secrets."""
-        # The admin's references come first, so that no generated name can take one of theirs.
-        return map_texts(map_texts(content, (table,), self._use_written), (table,), self._use_generated)
+    def mask(self, tables: Mapping[str, Content]) -> Content:
+        """Return a copy of some tables without secrets."""
+        # The remembered references come first, so that no generated name can take one of theirs.
+        return map_texts(map_texts(dict(tables), (), self._use_written), (), self._use_generated)
 
-    def compute_digest(self, path: KeyPath, text: str) -> str:
-        """Return the key of a secret in `written`."""
+    def is_known_at(self, path: KeyPath, source: str) -> bool:
+        """Return whether a source stands for a secret at this place, at any position of its lists."""
+        return source in self.values and source in self.sources.get((list_keys(path), self.values[source]), ())
+
+    def list_written(self, path: KeyPath, text: str) -> list[str]:
+        """Return the sources that are remembered for a text."""
+        sources, digest = self.written.get(str(path[0]), {}), self._compute_digest(path, text)
+        return list(takewhile(bool, (sources.get(digest + "+" * number, "") for number in count())))
+
+    def build_references(self, table: str, content: Content, sources: Mapping[PlacedText, list[str]]) -> dict[str, str]:
+        """Return what to remember for a table, so that each source follows its secret wherever that moves."""
+        references = {}
+        for path, text in walk_table_texts(table, content):
+            for number, source in enumerate(dict.fromkeys(sources.get((list_keys(path), text), ()))):
+                references[self._compute_digest(path, text) + "+" * number] = source
+        return references
+
+    def _compute_digest(self, path: KeyPath, text: str) -> str:
         return self.seal(f"reference {list_keys(path)} {text}".encode())[:32]
 
-    def find_written(self, path: KeyPath, text: str) -> str | None:
-        """Return the source that the admin wrote for a text, or None if they wrote none."""
-        sources = self.written.get(str(path[0]))
-        return sources.get(self.compute_digest(path, text)) if sources else None
-
     def _use_written(self, path: KeyPath, text: str) -> Content:
-        source = self.find_written(path, text)
-        return self._use(path, source, text) if source and self.values.get(source, text) == text else text
+        sources = (source for source in self.list_written(path, text) if self.values.get(source, text) == text)
+        references = [self._use(path, source, text) for source in sources]
+        return references[0] if references else text
 
     def _use_generated(self, path: KeyPath, text: str) -> Content:
-        if not is_secret_value(path, text) and self.find_written(path, text) is None:
+        if not is_secret_value(path, text) and not self.list_written(path, text):
             return text
-        # A list's first entry has no number, so that `notify = "URL"` and `notify = ["URL"]` get the same name.
-        words = "_".join(str(key + 1) if isinstance(key, int) else key for key in path if key != 0)
-        name = "env:SECRET_" + re.sub(r"[^A-Z0-9]+", "_", words.upper()).strip("_")
+        name = _generate_source(path)
         sources = (name if number == 1 else f"{name}__{number}" for number in count(1))
         return self._use(path, next(source for source in sources if self.values.get(source, text) == text), text)
 
     def _use(self, path: KeyPath, source: str, text: str) -> SecretReference:
         self.values[source] = text
-        self.places.add((list_keys(path), source))
-        return SecretReference(source)
+        self.sources.setdefault((list_keys(path), text), []).append(source)
+        return SecretReference(self.sources[list_keys(path), text][0])

@@ -22,7 +22,7 @@ from incident_commander.core.store import Unit
 from incident_commander.core.store.encrypted import EncryptedValues, Unreadable
 from incident_commander.core.texts.wording import format_count, join_with_and
 
-from .documents import format_toml_tables, format_toml_value
+from .documents import SecretReference, format_toml_tables, format_toml_value, walk_values
 from .parts.access import AccountsPart, TrustPart
 from .parts.paging import ChannelsPart, HeartbeatsPart, IntegrationsPart, RoutesPart, TemplatesPart, TrialModePart
 from .parts.part import ConfigurationDraft, ConfiguredInstallation, TableInEffect, TablePart
@@ -30,7 +30,7 @@ from .parts.sections import build_section_parts
 from .parts.services import CorrectionsPart, RiskScansPart
 from .parts.settings import SettingsPart
 from .planning import FilePlanner
-from .references import WRITTEN_REFERENCES, SecretMasker
+from .references import WRITTEN_REFERENCES, SecretMasker, WrittenReferences
 from .schema import build_configuration_schema
 from .stale_values import StaleValueFilter
 from .tables import TABLES
@@ -76,7 +76,13 @@ class ConfigurationFile:
         """Return the configuration in effect. The same configuration always gives the same text."""
         async with self.installation.database.read() as unit:
             tables, masker = await self._read(unit, TABLES)
-        return await asyncio.to_thread(_format_export, tables, masker)
+        exported, references = await asyncio.to_thread(_format_export, tables, masker)
+        if references != masker.written:  # From now on, each reference follows its secret through any edit.
+            async with self.installation.database.write() as unit:
+                values = EncryptedValues(self.installation.database, unit)
+                if (await values.get(WRITTEN_REFERENCES) or {}) == masker.written:
+                    await values.put(WRITTEN_REFERENCES, references)
+        return exported
 
     async def export_text(self) -> str:
         """Return the configuration in effect as a file without secrets."""
@@ -134,13 +140,10 @@ class ConfigurationFile:
             raise ConfigurationOutdated
         planner = FilePlanner(file, request, folder, masker, draft, stale_values)
         await asyncio.to_thread(planner.plan, tables)
-        warnings: list[str] = []
-        for change in planner.changes.values():
-            warnings += change.warnings
         result = ConfigurationResult(
             changes=tuple(planner.lines),
             notes=tuple(planner.list_notes()),
-            warnings=tuple(warnings),
+            warnings=(*planner.risks, *planner.doubts),
             widens=any(change.widens for change in planner.changes.values()),
             revision=revision,
         )
@@ -149,10 +152,10 @@ class ConfigurationFile:
     async def _store(
         self, by: str, tables: dict[TablePart, TableInEffect], planner: FilePlanner, result: ConfigurationResult
     ) -> ConfigurationResult:
-        if planner.request.dry_run or not (result.changes or planner.stale_values.written):
+        if planner.request.dry_run:
             return result
-        if result.warnings and not planner.request.revision:
-            raise NotSaved(f"{' '.join(result.warnings)} To confirm this, send the revision that a dry run returns.")
+        if planner.risks and not planner.request.revision:
+            raise NotSaved(f"{' '.join(planner.risks)} To confirm this, send the revision that a dry run returns.")
         database = self.installation.database
         changed = join_with_and(list(planner.changes) or ["references to secrets"])
         summary = f"applied the configuration file, with {format_count(len(result.changes), 'change')} to {changed}"
@@ -163,10 +166,10 @@ class ConfigurationFile:
             for change in planner.changes.values():
                 await change.write(unit)
             await planner.stale_values.remember(unit)
-            if not result.changes:
-                return result
             values = EncryptedValues(database, unit)
             await values.put(WRITTEN_REFERENCES, (await values.get(WRITTEN_REFERENCES) or {}) | planner.references)
+            if not result.changes:
+                return result
             await self.editor.record(unit, by, summary, widens=result.widens)
         await self.refresh()
         return result.updated({"is_applied": True})
@@ -181,9 +184,16 @@ def _compute_revision(tables: dict[TablePart, TableInEffect], seal: Callable[[by
     return seal(content)[:32] if seal else sha256(content).hexdigest()
 
 
-def _format_export(tables: dict[TablePart, TableInEffect], masker: SecretMasker) -> ExportedConfiguration:
-    masked = {part.name: masker.mask(part.name, table.content) for part, table in tables.items() if table.content}
-    needed = [f"#   {format_toml_value(source)[1:-1]}" for source in sorted(masker.values)]
+def _format_export(
+    tables: dict[TablePart, TableInEffect], masker: SecretMasker
+) -> tuple[ExportedConfiguration, WrittenReferences]:
+    """Return the export, and the references to remember."""
+    contents = {part.name: table.content for part, table in tables.items() if table.content}
+    masked = masker.mask(contents)
+    sources = sorted({value.source for _, value in walk_values(masked, ()) if isinstance(value, SecretReference)})
+    needed = [f"#   {format_toml_value(source)[1:-1]}" for source in sources]
     if needed:
         needed.insert(0, "#\n# To rebuild the installation, you need these secrets:")
-    return ExportedConfiguration("\n".join((*_HEADING, *needed, *format_toml_tables(masked), "")), masker.values)
+    text = "\n".join((*_HEADING, *needed, *format_toml_tables(masked), ""))
+    references = {name: masker.build_references(name, content, masker.sources) for name, content in contents.items()}
+    return ExportedConfiguration(text, {source: masker.values[source] for source in sources}), references

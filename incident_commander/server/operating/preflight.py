@@ -2,14 +2,18 @@
 
 import os
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from difflib import get_close_matches
 from pathlib import Path
 
 from incident_commander.core.access import find_token_source, require_safe_bind
 from incident_commander.core.access.identity import load_group_roles
 from incident_commander.core.access.senders import SenderAuthenticator
+from incident_commander.core.configuration.doubtful_values import list_doubtful_values
 from incident_commander.core.configuration.secret_key import LEDGER_FILE, derive_ledger_key
 from incident_commander.core.files.env_file import find_invalid_env_lines, read_env_file
+from incident_commander.core.files.sections import SECTIONS
+from incident_commander.core.files.toml import TomlError, TomlFile
 from incident_commander.core.settings import BadSettings, Settings
 from incident_commander.core.store.url import find_sqlite_file
 
@@ -37,6 +41,16 @@ def describe_ignored_settings() -> Iterator[str]:
             yield f"{name} in {place} is not a setting and is ignored; the nearest is IC_{nearest.upper()}"
         elif name.upper().startswith("REFLEX_") and name.upper() not in os.environ:
             yield f"{name} in {place} is ignored; Reflex reads {name.upper()} only from the environment, so export it"
+
+
+def describe_doubtful_settings(settings: Settings) -> list[str]:
+    """Return a warning for each doubtful value in the settings and their files. Secrets are never shown."""
+    tables = {"settings": {name: getattr(settings, name) for name in Settings.model_fields}}
+    for name in SECTIONS:
+        with suppress(TomlError):  # The costs are not TOML, and a broken file is reported by its part.
+            if file := settings.find_file(name):
+                tables[name] = TomlFile.read(file).content
+    return list_doubtful_values(tables)
 
 
 def _database(settings: Settings) -> None:

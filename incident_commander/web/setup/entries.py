@@ -7,7 +7,7 @@ from urllib.parse import unquote, urlsplit
 
 import httpx
 
-from incident_commander.core.entries import NotSaved, require_one_url
+from incident_commander.core.entries import NotSaved, require_no_placeholder, require_one_url
 from incident_commander.core.telemetry import Topology
 from incident_commander.oncall.channels.url_entry import validate_channel_url
 from incident_commander.telemetry.prometheus.sigv4 import Signing
@@ -28,6 +28,7 @@ def validate_prometheus_entry(url: str, token: str = "", user: str = "", passwor
         NotSaved: the URL or the credentials are invalid.
     """
     url, token, user = require_one_url(url), token.strip(), user.strip()
+    require_no_placeholder(token, user)
     try:
         parts = urlsplit(url if "://" in url else f"http://{url}")
         address = parts._replace(netloc=parts.netloc.rpartition("@")[2]).geturl().rstrip("/")

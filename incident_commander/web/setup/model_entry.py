@@ -5,7 +5,7 @@ import secrets
 from dataclasses import dataclass, field, replace
 
 from incident_commander.core.configuration.origins import describe_setting_origin
-from incident_commander.core.entries import MAX_URL_LENGTH, NotSaved
+from incident_commander.core.entries import MAX_URL_LENGTH, NotSaved, require_no_placeholder
 from incident_commander.core.settings import REGION_PATTERN, BadSettings, Settings
 from incident_commander.llm.endpoints.endpoint import (
     ANTHROPIC_URL,
@@ -84,6 +84,7 @@ def _on_bedrock(region: str, settings: Settings) -> SavedModel:
 
 def _at_endpoint(provider: Provider, form: ModelForm, before: SavedModel | None) -> SavedModel:
     written, model, key = form.url.strip(), form.model.strip(), form.key.strip()
+    require_no_placeholder(written, model, key)
     try:
         url, query = split_address(provider, written)
     except BadSettings:

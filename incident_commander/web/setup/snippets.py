@@ -10,7 +10,7 @@ NOTIFICATION_EXAMPLES = {
     "Discord": "https://discord.com/api/webhooks/0000/XXXX",
     "Google Chat": "https://chat.googleapis.com/v1/spaces/SPACE/messages?key=KEY&token=TOKEN",
     "Email": "mailtos://USER:PASSWORD@example.com?smtp=smtp.example.com&to=oncall@example.com",
-    "ntfy": "https://ntfy.sh/YOUR_TOPIC",
+    "ntfy": "https://ntfy.sh/TOPIC",
     "Webhook": "https://hooks.example.com/incidents",
 }
 

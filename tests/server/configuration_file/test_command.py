@@ -29,12 +29,12 @@ def test_an_export_with_its_secrets_rebuilds_an_installation_in_an_empty_folder(
     (new / "ic.toml").write_text(exported.stdout, encoding="utf-16", newline="\r\n")
 
     missing = run(new, "config", "apply", "ic.toml", "--yes")
-    unconfirmed = run(new, "config", "apply", "ic.toml", "--secrets", "secrets.toml")
+    unconfirmed = run(new, "config", "apply", "ic.toml", "--secrets", "secrets.toml", IC_DATA_DIR=".data")
     assert (missing.returncode, unconfirmed.returncode) == (2, 2)
     assert not (new / ".data").exists()
     assert "is missing" in missing.stderr
     assert "again with --yes" in unconfirmed.stderr
-    applied = run(new, "config", "apply", "ic.toml", "--secrets", "secrets.toml", "--yes")
+    applied = run(new, "config", "apply", "ic.toml", "--secrets", "secrets.toml", "--yes", IC_DATA_DIR=".data")
 
     assert applied.returncode == 0, applied.stderr
     assert CANARY not in applied.stdout
@@ -47,7 +47,7 @@ def test_an_export_with_its_secrets_rebuilds_an_installation_in_an_empty_folder(
 def test_a_file_raises_lowered_trust_only_after_it_has_been_edited(tmp_path: Path):
     def apply(level):
         (tmp_path / "ic.toml").write_text(f'[trust]\nscale_out = "{level}"')
-        return run(tmp_path, "config", "apply", "ic.toml", "--yes").stdout
+        return run(tmp_path, "config", "apply", "ic.toml", "--yes", IC_DATA_DIR=".data").stdout
 
     assert "Applied 1 change" in apply("auto")
     assert run(tmp_path, "trust", "set", "scale_out", "advise", "--reason", "it did harm").returncode == 0

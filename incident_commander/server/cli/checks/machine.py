@@ -32,7 +32,7 @@ from incident_commander.core.store.upkeep.workflow_database import check_workflo
 from incident_commander.core.store.url import find_sqlite_file
 from incident_commander.fixes.consensus.keys import FileKeys
 from incident_commander.fixes.consensus.known_keys import UnusableKey, read_public_keys
-from incident_commander.server.operating.preflight import describe_ignored_settings
+from incident_commander.server.operating.preflight import describe_doubtful_settings, describe_ignored_settings
 from incident_commander.server.process import find_port_problem
 
 from ..installed import open_database
@@ -47,6 +47,7 @@ def check_machine(settings: Settings) -> tuple[HealthRow, ...]:
         HealthRow(name="python", state="ok", detail=f"{sys.version.split()[0]} at {sys.prefix}"),
         _node(),
         *(HealthRow(name="settings", state="degraded", detail=each) for each in describe_ignored_settings()),
+        *(HealthRow(name="values", state="degraded", detail=doubt) for doubt in describe_doubtful_settings(settings)),
         _port(settings),
         _data(settings.data_dir),
         _database(settings),

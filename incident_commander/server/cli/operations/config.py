@@ -15,14 +15,15 @@ from incident_commander.core.files.env_file import read_env_file
 from incident_commander.core.files.private_files import open_atomic_file
 from incident_commander.core.files.text import decode_text
 from incident_commander.core.files.toml import TomlFile, read_file_text
-from incident_commander.core.settings import BadSettings
+from incident_commander.core.privacy.redaction import redact_secrets
+from incident_commander.core.settings import BadSettings, Settings
 from incident_commander.core.terminal.exits import exit_on_error, exit_with_message
 from incident_commander.core.texts.wording import format_count
 from incident_commander.server.configuration_file.documents import format_toml_value
 from incident_commander.server.configuration_file.schema import build_configuration_schema
 from incident_commander.server.configuration_file.written_file import WrittenFile
 
-from ..installed import is_interactive, resolve_person_name
+from ..installed import describe_installation, is_interactive, resolve_person_name
 from ..options import By
 from .config_targets import LocalTarget, ServerTarget, has_installation
 
@@ -85,14 +86,21 @@ def apply_configuration(
         values = _read_secrets(written.list_sources(), folder, secrets)
         request = ConfigurationRequest(text=written.text, file_name=str(file), secrets=values, prune=prune)
         target = ServerTarget(server, name) if server else LocalTarget(name, folder)
+        settings = None if server else read_installed_settings()
+        is_new = settings is not None and not has_installation(settings)
+        if not is_new:
+            place = f"in {describe_installation(settings)}" if settings else f"at {redact_secrets(server)}"
+            typer.echo(f"Comparing {file} with the installation {place}.", err=True)
         plan = target.apply(request.updated({"dry_run": True}))
         _print_plan(plan)
         confirmed = request.updated({"revision": plan.revision})
-        if not (plan.changes or dry_run) and (server or has_installation(read_installed_settings())):
+        if not (plan.changes or dry_run or is_new):
             target.apply(confirmed)  # The installation remembers the file's values, so that it recognises a later edit.
         if not plan.changes or dry_run:
             typer.echo("This was a dry run, so nothing was changed." if plan.changes else "No changes.")
             return
+        if settings and is_new:
+            _confirm_creation(settings)
         _confirm(plan, yes=yes)
         result = target.apply(confirmed)
     typer.echo(f"Applied {format_count(len(result.changes), 'change')}.")
@@ -135,6 +143,18 @@ def _print_plan(plan: ConfigurationResult) -> None:
         remarks.append("Note: This change can give more access, so it is announced to the admins.")
     if remarks:
         typer.echo("\n".join(("", *remarks, "") if plan.changes else remarks))
+
+
+def _confirm_creation(settings: Settings) -> None:
+    """Exit unless a new installation is wanted. `--yes` does not count, because CI has it in any folder."""
+    place = describe_installation(settings)
+    is_named = settings.is_given("data_dir") or bool(settings.database_url)
+    if not (is_named or (is_interactive() and typer.confirm(f"Create a new installation in {place}?", err=True))):
+        exit_with_message(
+            f"{_NOT_CHANGED}, because there is no installation in {place}. To change a server, use --server, or run "
+            "this in its folder. To create an installation, set IC_DATA_DIR or IC_DATABASE_URL."
+        )
+    typer.echo(f"These changes create a new installation in {place}.", err=True)
 
 
 def _confirm(plan: ConfigurationResult, *, yes: bool) -> None:

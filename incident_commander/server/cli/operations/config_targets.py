@@ -24,7 +24,7 @@ from incident_commander.core.utilities.http import HttpFailed, create_http_clien
 from incident_commander.server.operating.data_folder import prepare_data_folder
 from incident_commander.telemetry.json_api import validate_secret_setting, validate_url_setting
 
-from ..installed import has_database, open_database
+from ..installed import describe_installation, has_database, open_database
 
 if TYPE_CHECKING:
     from incident_commander.server.configuration_file.service import ConfigurationFile, ExportedConfiguration
@@ -119,7 +119,7 @@ def _use_installation(work: Callable[["ConfigurationFile"], Awaitable[T]], *, cr
         if has_installation(settings):
             return asyncio.run(_open(settings, settings, work))
         if not creates:
-            place = "the database" if settings.database_url else settings.data_dir.resolve()
+            place = describe_installation(settings)
             typer.echo(f"There is no installation in {place} yet, so only files and variables are read.", err=True)
         with TemporaryDirectory() as folder:
             home = settings if creates else settings.model_copy(update={"data_dir": Path(folder), "database_url": ""})
