@@ -52,7 +52,7 @@ def _impact() -> rx.Component:
         rx.cond(
             shown.curves,
             rx.el.div(
-                render_chart(TransparencyState.impact),
+                render_chart(shown.chart),
                 rx.el.dl(rx.foreach(shown.curves, _curve), class_name="facts"),
                 rx.el.p("Saved compared with the simulated engineer: ", rx.el.strong(shown.saved), class_name="saved"),
                 render_expandable(

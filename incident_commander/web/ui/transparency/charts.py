@@ -1,33 +1,8 @@
-"""Builds the charts of /transparency from a recording's data."""
+"""Builds the chart that shows how well the scores are calibrated."""
 
-from incident_commander.core.texts.reader_zone import format_local_time
-from incident_commander.web.views.recording.analytics import ImpactView
 from incident_commander.web.views.recording.calibration import HeldView
 
-from ..components.charts import HEIGHT, WIDTH, ChartRow, ChartSeries, ChartView, SvgCurve, Tick, Tone, draw_line_chart
-
-_TONES: dict[str, Tone] = {"ours": "ours", "human": "human", "nobody": "nobody"}
-
-
-def draw_impact(impact: ImpactView) -> ChartView:
-    """Build the chart of the cost to customers for all three responders. The chart is empty if prices are missing."""
-    if not impact.curves:
-        return ChartView()
-    moments: list[tuple[float, str, Tone]] = []
-    if impact.alerted_seconds is not None:
-        moments.append((impact.alerted_seconds, "first alert", "plain"))
-    if impact.acted_seconds is not None:
-        moments.append((impact.acted_seconds, "action", "ours"))
-    since = f"since {format_local_time(impact.start)}" if impact.start else ""
-    return draw_line_chart(
-        "impact",
-        f"Cost to customers {since}",
-        "; ".join(f"{curve.name} {curve.total}, {curve.well}" for curve in impact.curves),
-        tuple(ChartSeries(name=curve.name, tone=_TONES[curve.tone], values=curve.usd) for curve in impact.curves),
-        interval_seconds=impact.interval_seconds,
-        unit="USD",
-        marks=moments,
-    )
+from ..components.charts import HEIGHT, WIDTH, ChartRow, ChartView, SvgCurve, Tick
 
 
 def draw_reliability(held: HeldView) -> ChartView:

@@ -48,7 +48,7 @@ from ..components.charts import ChartView
 from ..demo.view import format_scenario_label
 from ..services import NotRunning, get_recording_services
 from .address import PATH, TABS, YOURS, Place
-from .charts import draw_impact, draw_reliability
+from .charts import draw_reliability
 from .own_run_state import get_own_recording
 
 View = TypeVar("View")
@@ -100,7 +100,6 @@ class TransparencyState(rx.State):
     postmortem: PostmortemView = PostmortemView()
     services: RecordedServicesView = RecordedServicesView()
     analytics: AnalyticsView = AnalyticsView()
-    impact: ChartView = ChartView()
     opened: dict[str, EvidenceView] = {}
     proof: ProofView = ProofView()
     _digest: str = ""
@@ -225,11 +224,7 @@ class TransparencyState(rx.State):
                 self.contributions = await self._build_contributions(name, recording)
                 self.services = await _compute_view(build_ai_services_view, recording)
             case "analytics":
-                figures = await _compute_view(build_analytics_view, recording)
-                self.impact = draw_impact(figures.impact)
-                curves = tuple(curve.model_copy(update={"usd": ()}) for curve in figures.impact.curves)
-                impact = figures.impact.model_copy(update={"curves": curves})
-                self.analytics = figures.model_copy(update={"impact": impact})
+                self.analytics = await _compute_view(build_analytics_view, recording)
 
     async def _build_contributions(self, name: str, recording: Recording) -> ContributionsView:
         """Return the steps of the AI services. The recording that opens first shows those of the example instead."""
@@ -248,7 +243,7 @@ class TransparencyState(rx.State):
         self.reasoning, self.decisions, self.confidence = ReasoningView(), DecisionsTab(), ConfidenceView()
         self.communication, self.postmortem = CommunicationView(), PostmortemView()
         self.picture, self.contributions = PictureView(), ContributionsView()
-        self.services, self.analytics, self.impact = RecordedServicesView(), AnalyticsView(), ChartView()
+        self.services, self.analytics = RecordedServicesView(), AnalyticsView()
 
 
 async def _compute_view(view_of: Callable[[Recording], View], recording: Recording) -> View:

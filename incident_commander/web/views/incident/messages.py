@@ -7,7 +7,7 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts.reader_zone import format_local_time
 
 from ..local_times import Verbatim, localise_text_times
-from ..vote.model import SparseValue
+from ..sparse import SparseValue
 from .timeline import list_verbatim_texts
 
 _AUDIENCES = {"on_call": "The on-call engineer", "stakeholders": "Stakeholders", "status_page": "Status page"}

@@ -1,11 +1,11 @@
 """A recorded response in figures: durations, sources of evidence, agreement between voters, and cost saved."""
 
 import math
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from itertools import combinations
 
 from incident_commander.core.base import UtcDatetime, Value
-from incident_commander.core.demo import Course
+from incident_commander.core.demo import Course, Courses
 from incident_commander.core.fixes.ballot import VOTERS, Judgement, Voter
 from incident_commander.core.incident import STAGES
 from incident_commander.core.record import IncidentRecord
@@ -16,6 +16,8 @@ from incident_commander.core.times import compute_incident_times
 from incident_commander.demo.replay.recording import Recording
 from incident_commander.incidents.event_text.words import format_stage_name
 from incident_commander.incidents.impact.cost import compute_cumulative_usd, compute_total_usd, list_needed_prices
+
+from ..charts import ChartSeries, ChartView, Tone, draw_line_chart
 
 
 class DurationRow(Value):
@@ -64,11 +66,10 @@ class AgreementRow(Value):
 
 
 class CurveView(Value):
-    """The cumulative cost to customers at each scrape in one variant of the run, as float[n_scrapes + 1] in USD."""
+    """The cost to customers in one variant of the run, and when they recovered."""
 
     name: str
-    tone: str
-    usd: tuple[float, ...]
+    tone: Tone
     total: str
     well: str
 
@@ -76,10 +77,7 @@ class CurveView(Value):
 class ImpactView(Value):
     """The three variants of a run (this response, modelled human, no response) over the same simulated time."""
 
-    start: UtcDatetime | None = None
-    interval_seconds: float = 15.0
-    alerted_seconds: float | None = None
-    acted_seconds: float | None = None
+    chart: ChartView = ChartView()
     curves: tuple[CurveView, ...] = ()
     prices: tuple[str, ...] = ()
     saved: str = ""
@@ -238,26 +236,22 @@ def _impact(recording: Recording) -> ImpactView:
         if any(flow.per_second)
     }
     interval = courses.interval_seconds
-
-    def after(moment: UtcDatetime | None) -> float | None:
-        return (moment - courses.start).total_seconds() if moment else None
-
     totals = {
         each.name: compute_total_usd(each, interval, prices) for each in (courses.ours, courses.human, courses.nobody)
     }
+    variants = (
+        (courses.ours, "With the agents"),
+        (courses.human, "With a simulated engineer"),
+        (courses.nobody, "Without any response"),
+    )
+    curves = tuple(_curve(course, interval, prices, name) for course, name in variants)
+    series = [
+        ChartSeries(name=name, tone=course.name, values=compute_cumulative_usd(course, interval, prices))
+        for course, name in variants
+    ]
     return ImpactView(
-        start=courses.start,
-        interval_seconds=interval,
-        alerted_seconds=after(courses.alerted_at),
-        acted_seconds=after(courses.ours.acted_at),
-        curves=tuple(
-            _curve(course, interval, prices, name)
-            for course, name in (
-                (courses.ours, "With the agents"),
-                (courses.human, "With a simulated engineer"),
-                (courses.nobody, "Without any response"),
-            )
-        ),
+        chart=_draw_impact(courses, curves, series),
+        curves=curves,
         prices=tuple(
             f"{text.format_identifier(name.removeprefix('usd_'))}: {prices[name]:g} USD ({assumed[name].source})"
             for name in needed
@@ -267,12 +261,27 @@ def _impact(recording: Recording) -> ImpactView:
     )
 
 
+def _draw_impact(courses: Courses, curves: Sequence[CurveView], series: Sequence[ChartSeries]) -> ChartView:
+    moments: tuple[tuple[UtcDatetime | None, str, Tone], ...] = (
+        (courses.alerted_at, "first alert", "plain"),
+        (courses.ours.acted_at, "action", "ours"),
+    )
+    return draw_line_chart(
+        "impact",
+        f"Cost to customers since {format_local_time(courses.start)}",
+        "; ".join(f"{curve.name} {curve.total}, {curve.well}" for curve in curves),
+        series,
+        interval_seconds=courses.interval_seconds,
+        unit="USD",
+        marks=[((at - courses.start).total_seconds(), words, tone) for at, words, tone in moments if at],
+    )
+
+
 def _curve(course: Course, interval: float, prices: dict[str, float], name: str) -> CurveView:
     otherwise = "not recovered by the end" if course.has_impact(interval) else "no customer impact"
     return CurveView(
         name=name,
         tone=course.name,
-        usd=compute_cumulative_usd(course, interval, prices),
         total=text.format_usd(compute_total_usd(course, interval, prices)),
         well=f"recovered at {format_local_time(course.well_at)}" if course.well_at else otherwise,
     )

@@ -9,13 +9,12 @@
 
 from typing import Literal, Self
 
-from pydantic import SerializerFunctionWrapHandler, model_serializer
-
 from incident_commander.core.base import Value
 from incident_commander.core.fixes.ballot import Voter
 from incident_commander.core.utilities.shortening import shorten_text
 
 from ..dashboard.cards import FINDING_LENGTH, TITLE_LENGTH, IncidentLink
+from ..sparse import SparseValue
 
 VoteState = Literal["none", "voting", "reached", "failed", "conflict"]
 """The outcome of a round. In a `conflict`, two plans have enough votes, which only a lowered threshold allows."""
@@ -30,17 +29,6 @@ STANCE_WORDS: dict[Stance, str] = {
     "missing": "No vote",
     "pending": "Voting",
 }
-
-
-class SparseValue(Value):
-    """A value that is sent to the browser without its empty fields, so that unused detail costs nothing.
-
-    Such a field is undefined in the browser. Test it with `rx.cond(field, ...)`, and never compare it with `""`.
-    """
-
-    @model_serializer(mode="wrap")
-    def _omit_empty_fields(self, serialise: SerializerFunctionWrapHandler) -> dict[str, object]:
-        return {name: value for name, value in serialise(self).items() if value}
 
 
 class BallotRow(SparseValue):

@@ -11,7 +11,7 @@ class WhyView(Value):
     """The head, the picture and the vote of "Why?".
 
     Attributes:
-        evidence_note, model_note, vote_note: The line that stands for a part while the part is folded.
+        evidence_note, model_note: The line that stands for a part while the part is folded.
         votes: What the agents said about the story's fix, followed by their newest vote if that is another one.
         without_vote: Why there was no vote.
         runnable: The digests of the agents' fixes that a person can start now.
@@ -23,7 +23,6 @@ class WhyView(Value):
     picture: PictureView = PictureView()
     evidence_note: str = ""
     model_note: str = ""
-    vote_note: str = ""
     votes: tuple[VoteView, ...] = ()
     without_vote: str = ""
     runnable: tuple[str, ...] = ()

@@ -39,7 +39,6 @@ def build_why_view(data: IncidentData, rule: QuorumRule) -> OpsView:
         picture=picture,
         evidence_note=summarise_evidence_part(evidence, sum(data.counts.values())),
         model_note=_summarise_model_part(record),
-        vote_note=picture.vote.title,
         votes=votes,
         without_vote="" if votes else build_vote(record).reason or "The agents have not voted on a fix.",
         runnable=runnable,

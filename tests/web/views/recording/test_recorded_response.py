@@ -204,6 +204,8 @@ def test_the_impact_is_costed_at_the_prices_of_the_run() -> None:
         ("nobody", "$288.00"),
     ]
     assert impact.saved == "$120.00"
+    assert [curve.tone for curve in impact.chart.curves] == ["ours", "human", "nobody"]
+    assert [mark.text for mark in impact.chart.marks] == ["first alert", "action"]
     assert impact.prices == ("per failed request: 0.02 USD (assumption, no source)",)
 
 

@@ -35,7 +35,7 @@ def render_why_view() -> rx.Component:
         rx.el.div(
             _render_part("evidence", "Evidence", why.evidence_note, render_evidence_part()),
             _render_part("model", "The model's steps", why.model_note, _render_model_part()),
-            _render_part("decision", "The vote", why.vote_note, render_vote_part()),
+            _render_part("decision", "The vote", why.picture.vote.title, render_vote_part()),
             _render_part("what-if", "What if", "Repeat the vote with one thing left out", render_what_if_part()),
             class_name="why-parts",
         ),
