@@ -37,7 +37,7 @@ def render_plan(row: PlanRow, *details: rx.Component, control: rx.Component | No
             *details,
         ),
         control if control is not None else rx.fragment(),
-        data_chosen=row.chosen,
+        data_chosen=rx.cond(row.chosen, "true", "false"),
     )
 
 

@@ -3,6 +3,8 @@
 import pytest
 
 from incident_commander.core.fixes.ballot import VOTERS
+from incident_commander.core.privacy.concealment import conceal_events
+from incident_commander.core.privacy.log_access import limit_logs_to
 from incident_commander.core.record import IncidentRecord
 from incident_commander.web.ui.demo import slides
 from incident_commander.web.ui.demo.steps import build_demo_steps
@@ -75,3 +77,17 @@ def test_the_slide_counts_a_silent_agent_among_the_five():
     slide = slides._votes(record_vote(detection="silent"))
     assert slide["title"] == "4 of 5 agents agree: Restart orders"
     assert slide["rows"][0] == ["Detection", "No vote", ""]
+
+
+def test_a_reader_without_access_to_logs_sees_no_log_line_at_any_level():
+    record = record_vote()
+    for event in record.of_kind("ballot.cast"):
+        event.payload["ballot"]["judgement"]["reason"] = 'orders logged "card 4111 refused" at 10:00 UTC.'
+    assert "4111" in build_vote(record).model_dump_json()
+    assert "4111" not in build_vote(record).summarise().model_dump_json()
+    events = [event.updated({"hash": event.content_digest()}) for event in record.events]  # It is the cache's key.
+    with limit_logs_to(()):
+        concealed = IncidentRecord(record.incident, conceal_events(events))
+    vote = add_scores(build_vote(concealed), concealed)
+    assert "[hidden]" in vote.ballots[0].reason
+    assert "card 4111" not in vote.model_dump_json()
