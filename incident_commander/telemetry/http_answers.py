@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 import httpx
 
-from incident_commander.core.utilities.http import HttpFailed, read_limited_body
+from incident_commander.core.utilities.http import HttpFailed, describe_http_failure, read_limited_body
 
 MAX_CONNECTION_ATTEMPTS = 3
 """The maximum number of attempts for a query whose connection is dropped before the response begins."""
@@ -41,9 +41,9 @@ async def send_http_query(http: httpx.AsyncClient, query: httpx.Request, max_byt
 
 def describe_no_response(server: str, failure: HttpFailed, seconds: float) -> str:
     """Return a message that explains why a server did not respond. `seconds` is the request's timeout."""
-    if failure.is_timeout:
+    if failure.is_timeout and not failure.is_explained:
         return f"{server} gave no answer in time ({seconds:g} s)"
-    return f"{server} did not answer: {str(failure.error) or failure}"
+    return f"{server} did not answer: {describe_http_failure(failure.error, str(failure.error))}"
 
 
 async def _send(http: httpx.AsyncClient, query: httpx.Request) -> httpx.Response:

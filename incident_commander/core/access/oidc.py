@@ -9,12 +9,14 @@ from urllib.parse import urlsplit
 
 import httpx2
 from authlib.common.errors import AuthlibBaseError
+from authlib.integrations.httpx_client import AsyncOAuth2Client
 from authlib.integrations.starlette_client import OAuth
 from authlib.oauth2.claims import ClaimsOption
 from joserfc.errors import JoseError
 
 from ..settings import BadSettings, Settings
 from ..store.repositories.accounts import Account
+from ..utilities.http import RoutingTransport, describe_http_failure
 from .authenticator import Unauthenticated
 from .bind import is_loopback
 from .overview import build_account_url
@@ -72,6 +74,10 @@ class OidcProvider:
             client_secret=secret.get_secret_value() if secret else None,
             server_metadata_url=f"{settings.oidc_issuer.rstrip('/')}/.well-known/openid-configuration",
             client_kwargs={"scope": settings.oidc_scopes, "code_challenge_method": "S256", "timeout": TIMEOUT_SECONDS},
+        )
+        # Authlib closes its client after each request, so concurrent sign-ins cannot share a transport.
+        self._client.client_cls = lambda *login, **options: AsyncOAuth2Client(
+            *login, **options, transport=RoutingTransport(httpx2)
         )
 
     async def begin(self, *, asks_again: bool = False) -> tuple[str, str]:
@@ -187,4 +193,4 @@ def _as_refusal() -> Iterator[None]:
 def _cause(error: Exception) -> str:
     if isinstance(error, httpx2.HTTPStatusError):
         return f"HTTP {error.response.status_code} from {error.request.url}"
-    return f"{type(error).__name__}: {str(error)[:200]}".removesuffix(": ")
+    return describe_http_failure(error, f"{type(error).__name__}: {str(error)[:200]}".removesuffix(": "))

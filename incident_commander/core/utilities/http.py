@@ -1,31 +1,35 @@
 """Sends HTTP requests to other systems, with limits on time and size, and with one error for all failures."""
 
 import asyncio
-import os
-import ssl
-from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
-from contextlib import asynccontextmanager
-from functools import lru_cache
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping
+from contextlib import asynccontextmanager, contextmanager
+from typing import Any
 
 import httpx
+import requests
+
+from .network import explain_connection_failure, find_proxy, find_trusted_bundle, load_trusted_certificates, walk_causes
 
 _NOT_SENT = (httpx.ConnectError, httpx.ConnectTimeout, httpx.UnsupportedProtocol, httpx.InvalidURL)
 
 
 class HttpFailed(Exception):
-    """A request got no complete response. The message names only the kind of failure, such as `ConnectError`.
+    """A request got no complete response. The message has no secret, and is usually a name such as `ConnectError`.
 
     Attributes:
         error: The original error. Its text may contain the URL or a header, which can be secrets.
+        is_explained: Whether the message explains a problem with a proxy or a certificate.
         is_timeout: Whether the server was too slow.
         may_have_arrived: Whether the server may have received the request, and acted on it.
     """
 
     def __init__(self, error: Exception) -> None:
-        super().__init__(type(error).__name__)
+        super().__init__(describe_http_failure(error))
         self.error = error
+        self.is_explained = str(self) != type(error).__name__
         self.is_timeout = isinstance(error, TimeoutError | httpx.TimeoutException)
-        self.may_have_arrived = not isinstance(error, _NOT_SENT)
+        is_refused = isinstance(error, httpx.ProxyError) and str(error).startswith("4")
+        self.may_have_arrived = not (is_refused or isinstance(error, _NOT_SENT))
 
 
 class AnswerTooLarge(Exception):
@@ -61,7 +65,7 @@ def create_http_client(
     """
     hooks = {"request": [before_request] if before_request else []}
     return httpx.AsyncClient(
-        verify=load_trusted_certificates(), timeout=timeout, headers=headers, auth=auth, event_hooks=hooks
+        transport=RoutingTransport(), timeout=timeout, headers=headers, auth=auth, event_hooks=hooks
     )
 
 
@@ -87,16 +91,67 @@ async def read_limited_body(response: httpx.Response, max_bytes: int, *, truncat
     return bytes(body)
 
 
-def load_trusted_certificates() -> ssl.SSLContext:
-    """Return an SSL context with the default trusted certificates, or with those in SSL_CERT_FILE or SSL_CERT_DIR.
-
-    Loading the certificates blocks, so the context is reused until the file or the folder changes.
-    """
-    path = os.environ.get("SSL_CERT_FILE") or os.environ.get("SSL_CERT_DIR", "")
-    return _create_ssl_context(path, os.path.getmtime(path) if os.path.exists(path) else None)
+def describe_http_failure(error: BaseException, default: str = "") -> str:
+    """Explain a failure that involves a proxy or a certificate. For any other, return `default` or the error's type."""
+    notes = (note for cause in walk_causes(error) for note in getattr(cause, "__notes__", ()))
+    return next(notes, default or type(error).__name__)
 
 
-@lru_cache(maxsize=1)
-def _create_ssl_context(_path: str, _changed_at: float | None) -> ssl.SSLContext:
-    """The arguments are only the key of the cache, because httpx reads the variables itself."""
-    return httpx.create_ssl_context()
+class RoutingTransport(httpx.AsyncBaseTransport):
+    """Sends each request directly or through its proxy, with the trusted authorities. `library` is httpx or httpx2."""
+
+    def __init__(self, library: Any = httpx) -> None:  # noqa: ANN401 - a module
+        self._library = library
+        self._context = load_trusted_certificates()
+        self._routes: dict[str | None, httpx.AsyncBaseTransport] = {}
+
+    async def handle_async_request(self, request: httpx.Request) -> httpx.Response:
+        proxy = find_proxy(str(request.url))
+        if proxy not in self._routes:
+            via = proxy and self._library.Proxy(proxy, ssl_context=self._context if proxy.startswith("https") else None)
+            self._routes[proxy] = self._library.AsyncHTTPTransport(verify=self._context, proxy=via)
+        with _explain_failures(proxy):
+            response = await self._routes[proxy].handle_async_request(request)
+            if proxy and _may_be_from_proxy(str(request.url), response):
+                await response.aclose()
+                raise self._library.ProxyError(str(response.status_code))
+        return response
+
+    async def aclose(self) -> None:
+        for transport in self._routes.values():
+            await transport.aclose()
+
+
+class RoutingSession(requests.Session):
+    """The same for `requests`. If `verify` is set to a file, the session trusts only the authorities in that file."""
+
+    def send(self, request: requests.PreparedRequest, **options: Any) -> requests.Response:  # noqa: ANN401
+        proxy = find_proxy(str(request.url))
+        authorities = self.verify if isinstance(self.verify, str) else find_trusted_bundle()
+        options |= {"proxies": {"all": proxy} if proxy else {}, "verify": options.get("verify", True) and authorities}
+        with _explain_failures(proxy):
+            response = super().send(request, **options)
+            if proxy and not response.history and _may_be_from_proxy(response.url, response):
+                raise requests.exceptions.ProxyError(str(response.status_code))
+        return response
+
+    def rebuild_proxies(self, *_: object) -> dict[str, str]:
+        return {}  # After a redirect, `send` chooses the proxy again.
+
+
+@contextmanager
+def _explain_failures(proxy: str | None) -> Iterator[None]:
+    """Add the note that `describe_http_failure` returns. A request that is out of time ends with a cancellation."""
+    try:
+        yield
+    except BaseException as error:
+        if not hasattr(error, "__notes__") and (explanation := explain_connection_failure(error, proxy)):
+            error.add_note(explanation)
+        raise
+
+
+def _may_be_from_proxy(url: str, response: httpx.Response | requests.Response) -> bool:
+    """Return whether a response looks like a proxy's error page. Without TLS, a proxy answers in the server's place."""
+    status, kind = response.status_code, response.headers.get("content-type", "")
+    is_refusal = status == 407 or (status == 403 and "json" not in kind)
+    return url.startswith("http:") and (is_refusal or (status in (401, 500, 502, 503, 504) and "html" in kind))

@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import IO
 
 from incident_commander.core.fixes.ballot import VOTERS, Voter
+from incident_commander.core.utilities.network import build_network_variables
 from incident_commander.fixes.agents.panel import Vote
 from incident_commander.fixes.consensus.known_keys import UnusableKey, read_public_keys
 from incident_commander.fixes.consensus.poll import Submission
@@ -45,7 +46,6 @@ _PASSED_ON = (
     "LC_ALL",
     "TMPDIR",
     "VIRTUAL_ENV",
-    "SSL_CERT_FILE",
 )
 
 Command = Callable[[Voter], Sequence[str]]
@@ -130,7 +130,8 @@ def _environment(key: bytes | None) -> dict[str, str]:
     token.
     """
     own = {KEY_VARIABLE: key.hex()} if key else {}
-    return own | {name: value for name, value in os.environ.items() if name in _PASSED_ON or name.startswith("AWS_")}
+    passed = {name: value for name, value in os.environ.items() if name in _PASSED_ON or name.startswith("AWS_")}
+    return own | passed | build_network_variables()
 
 
 async def _exchange(command: Sequence[str], question: bytes, seconds: float, key: bytes | None) -> bytes:

@@ -8,7 +8,7 @@ from typing import Any
 
 import httpx
 
-from incident_commander.core.utilities.http import load_trusted_certificates
+from incident_commander.core.utilities.network import load_trusted_certificates
 
 from ..costs.prices import find_listed_context_size
 from .endpoint import ModelEndpoint

@@ -5,6 +5,8 @@ import re
 from contextlib import suppress
 from dataclasses import dataclass, field
 
+from incident_commander.core.utilities.http import describe_http_failure
+
 from ..investigation.citations import remove_control_characters
 from ..masking import Masks
 from ..reasoner import EndpointCallFailed
@@ -197,14 +199,11 @@ def _server_problem(refused: EndpointRefused, endpoint: ModelEndpoint) -> str:
     return ""
 
 
-def build_connection_failure(reason: str, endpoint: ModelEndpoint) -> EndpointCallFailed:
+def build_connection_failure(error: BaseException, endpoint: ModelEndpoint) -> EndpointCallFailed:
     """Return the error for a failed connection."""
+    reason = describe_http_failure(error, quote_server_text(str(error), endpoint))
     remedy = f"Check {endpoint.setting('URL')}, and that the server is running."
-    if "CERTIFICATE_VERIFY_FAILED" in reason:
-        remedy = "If the server uses a private CA, set SSL_CERT_FILE to the path of the CA certificate."
-    return EndpointCallFailed(
-        f"The connection to {endpoint.host} failed ({quote_server_text(reason, endpoint)}). {remedy}", sent=False
-    )
+    return EndpointCallFailed(f"The connection to {endpoint.host} failed ({reason}). {remedy}", sent=False)
 
 
 def build_protocol_failure(endpoint: ModelEndpoint) -> BrokenAnswer:

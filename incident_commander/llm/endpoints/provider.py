@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from incident_commander.core.base import get_utc_now
 from incident_commander.core.llm.usage import UNPRICED, Cost
-from incident_commander.core.utilities.http import load_trusted_certificates
+from incident_commander.core.utilities.network import load_trusted_certificates
 
 from ..answer_cache import AnswerCache
 from ..chat import (

@@ -385,7 +385,7 @@ def _failure(error: BaseException, endpoint: ModelEndpoint, has_begun: bool) -> 
         has_begun: Whether a part of the answer had arrived, which shows that the server has the right API.
     """
     if isinstance(cause := error.__cause__ or error, httpx.TransportError) or isinstance(error, httpx.TransportError):
-        failure = build_connection_failure(str(cause) or type(cause).__name__, endpoint)
+        failure = build_connection_failure(cause, endpoint)
         was_dropped = any(isinstance(each, _DROPPED) for each in (cause, error))
         return failure.as_brief() if was_dropped else failure
     if not hasattr(error, "body"):

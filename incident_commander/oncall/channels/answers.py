@@ -6,6 +6,7 @@
 # ruff: noqa: ANN401 - the stand-ins pass their arguments on
 
 import smtplib
+import ssl
 from collections.abc import Callable, Mapping
 from contextvars import ContextVar
 from dataclasses import dataclass, field
@@ -18,6 +19,8 @@ from urllib.parse import parse_qsl, urlsplit
 
 import requests
 
+from incident_commander.core.utilities.http import RoutingSession, describe_http_failure
+from incident_commander.core.utilities.network import create_trusting_context
 from incident_commander.core.utilities.retry_after import parse_retry_delay
 
 from .mail_failures import NO_STARTTLS, explain_smtp_reply, explain_smtp_session_error
@@ -122,9 +125,10 @@ def _request(function: str, *arguments: Any, **options: Any) -> requests.Respons
         options["data"] = {**options["data"], **seen.fields}
     seen.has_sent = True
     try:
-        response: requests.Response = getattr(requests, function)(*arguments, **options)
+        with RoutingSession() as session:
+            response: requests.Response = getattr(session, function)(*arguments, **options)
     except requests.RequestException as error:
-        seen.failures.append(f"it could not be reached ({type(error).__name__})")
+        seen.failures.append(f"it could not be reached ({describe_http_failure(error)})")
         raise
     # After a permanent redirect, the client drops the message and only fetches the new address.
     moved = [each for each in response.history if each.status_code == HTTPStatus.MOVED_PERMANENTLY]
@@ -219,3 +223,4 @@ class _SmtpOverTls(_Smtp, smtplib.SMTP_SSL):
 _SENDING = ("request", "get", "head", "options", "post", "put", "patch", "delete")
 observed_requests = SimpleNamespace(**vars(requests) | {name: partial(_request, name) for name in _SENDING})
 observed_smtplib = SimpleNamespace(**vars(smtplib) | {"SMTP": _Smtp, "SMTP_SSL": _SmtpOverTls})
+trusting_ssl = SimpleNamespace(**vars(ssl) | {"create_default_context": create_trusting_context})

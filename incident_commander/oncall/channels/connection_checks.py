@@ -5,10 +5,11 @@ import ssl
 from contextlib import closing, suppress
 from functools import partial
 from typing import NamedTuple
-from urllib.request import getproxies, proxy_bypass
 
 from apprise import NotifyBase
 from apprise.plugins.email import NotifyEmail
+
+from incident_commander.core.utilities.network import create_trusting_context, find_proxy
 
 from .mail_failures import NO_STARTTLS, explain_smtp_session_error
 from .smtp_login import Smtp, SmtpOverTls
@@ -38,18 +39,17 @@ def check_channel_connection(service: NotifyBase, schema: str) -> ConnectionChec
         return ConnectionCheck(check_account(line.login))  # a working account does not prove that its texts arrive
     if schema.removesuffix("s") not in _OWN_SERVERS or getattr(service, "mode", "") == "cloud":
         return ConnectionCheck()
-    if getproxies().keys() & {"https" if service.secure else "http", "all"} and not proxy_bypass(service.host):
-        return ConnectionCheck()  # only the proxy may be able to reach it
-    address = (service.host.strip("[]"), service.port or (443 if service.secure else 80))
+    scheme, port = ("https", service.port or 443) if service.secure else ("http", service.port or 80)
     try:
-        socket.create_connection(address, CONNECT_SECONDS).close()
-    except (OSError, UnicodeError, OverflowError) as error:
+        if not find_proxy(f"{scheme}://{service.host}:{port}"):  # Only the proxy may be able to reach it.
+            socket.create_connection((service.host.strip("[]"), port), CONNECT_SECONDS).close()
+    except (OSError, ValueError, OverflowError) as error:
         return _describe_connection_error(error)
     return ConnectionCheck()
 
 
 def _log_in(mail: NotifyEmail) -> ConnectionCheck:
-    context = ssl.create_default_context()
+    context = create_trusting_context()
     if not mail.verify_certificate:
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     connect = partial(SmtpOverTls, context=context) if mail.secure_mode == "ssl" else Smtp

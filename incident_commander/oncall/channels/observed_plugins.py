@@ -13,7 +13,7 @@ from apprise import NotifyBase
 from apprise.plugins.email.smtp import AppriseSMTPController
 from apprise.plugins.fcm import NotifyFCM
 
-from .answers import note_request, observed_requests, observed_smtplib
+from .answers import note_request, observed_requests, observed_smtplib, trusting_ssl
 
 
 def instrument_apprise_plugin(plugin: NotifyBase) -> None:
@@ -55,7 +55,7 @@ def _observed_member(member: object) -> FunctionType | property | None:
 
 
 def _clients_for(function: FunctionType) -> dict[str, object]:
-    clients: dict[str, object] = {"requests": observed_requests, "smtplib": observed_smtplib}
+    clients: dict[str, object] = {"requests": observed_requests, "smtplib": observed_smtplib, "ssl": trusting_ssl}
     if AppriseSMTPController.__name__ in function.__code__.co_names:
         clients[AppriseSMTPController.__name__] = _observed_class(AppriseSMTPController)
     return {name: client for name, client in clients.items() if name in function.__globals__}

@@ -9,6 +9,8 @@ from urllib.parse import quote
 
 import requests
 
+from incident_commander.core.utilities.http import RoutingSession, describe_http_failure
+
 from .twilio import API_HOST, TwilioLine, TwilioLogin
 from .twilio_errors import ACCOUNT_SUSPENDED, TRIAL_ACCOUNT, DeliveryReport, explain_error, is_error_code
 
@@ -24,7 +26,10 @@ def check_account(login: TwilioLogin) -> str:
     try:
         response = _get(login, ".json")
     except requests.RequestException as error:
-        return f"Twilio could not be reached ({type(error).__name__}); check that this server can connect to {API_HOST}"
+        return (
+            f"Twilio could not be reached ({describe_http_failure(error)}); "
+            f"check that this server can connect to {API_HOST}"
+        )
     if response.status_code != HTTPStatus.OK:
         return _explain_refused_login(response)
     if read_field(response, "status") in ("suspended", "closed"):
@@ -38,7 +43,9 @@ def fetch_report(line: TwilioLine, sid: str) -> DeliveryReport | None:
         response = _get(line.login, f"/{'Calls' if line.is_call else 'Messages'}/{quote(sid, safe='')}.json")
         response.raise_for_status()
     except requests.RequestException as error:
-        log.warning("reason=<%s> | the status of a test page could not be read from Twilio", type(error).__name__)
+        log.warning(
+            "reason=<%s> | the status of a test page could not be read from Twilio", describe_http_failure(error)
+        )
         return None
     return DeliveryReport(line.is_call, read_field(response, "status"), read_field(response, "error_code"))
 
@@ -66,4 +73,5 @@ def _explain_refused_login(response: requests.Response) -> str:
 
 def _get(login: TwilioLogin, path: str) -> requests.Response:
     url = f"https://{API_HOST}/2010-04-01/Accounts/{login.account_sid}{path}"
-    return requests.get(url, auth=(login.user, login.secret), timeout=TIMEOUT_SECONDS, allow_redirects=False)
+    with RoutingSession() as session:
+        return session.get(url, auth=(login.user, login.secret), timeout=TIMEOUT_SECONDS, allow_redirects=False)

@@ -145,7 +145,7 @@ async def _get(url: httpx.URL, headers: dict[str, str], redirects: int) -> tuple
     except AnswerTooLarge:
         raise CalendarUnreadable(f"{url.host} answered with more than {MAX_CALENDAR_BYTES // 1_000_000} MB") from None
     except HttpFailed as failure:
-        if failure.is_timeout:
+        if failure.is_timeout and not failure.is_explained:
             raise CalendarUnreadable(f"{url.host} did not answer within {TIMEOUT_SECONDS:.0f} seconds") from None
         raise CalendarUnreadable(f"{url.host} could not be reached: {failure}") from None
     raise CalendarUnreadable(f"{url.host} redirects more than {redirects} times; check the schedule's address")

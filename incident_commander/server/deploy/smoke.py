@@ -14,6 +14,7 @@ from wsproto import events
 from wsproto.connection import CLIENT, Connection
 
 from incident_commander.core.access.identity import NAME_HEADER
+from incident_commander.core.utilities.network import explain_connection_failure, find_proxy, load_trusted_certificates
 
 from . import DeployFailed
 
@@ -33,8 +34,21 @@ def run_smoke_tests(pages_url: str, api_url: str, token: str) -> Iterator[SmokeT
     """Run all smoke tests, continuing after a failure. The operator token is sent only to the backend."""
     headers = {"Authorization": f"Bearer {token}", NAME_HEADER: "deploy", "Origin": pages_url}
     with (
-        httpx.Client(base_url=pages_url, timeout=ANSWER_SECONDS) as pages,
-        httpx.Client(base_url=api_url, timeout=ANSWER_SECONDS, headers=headers) as api,
+        httpx.Client(
+            base_url=pages_url,
+            proxy=find_proxy(pages_url),
+            verify=load_trusted_certificates(),
+            trust_env=False,
+            timeout=ANSWER_SECONDS,
+        ) as pages,
+        httpx.Client(
+            base_url=api_url,
+            proxy=find_proxy(api_url),
+            headers=headers,
+            verify=load_trusted_certificates(),
+            trust_env=False,
+            timeout=ANSWER_SECONDS,
+        ) as api,
     ):
         for name, test, client in (
             ("health", _health, api),
@@ -47,7 +61,9 @@ def run_smoke_tests(pages_url: str, api_url: str, token: str) -> Iterator[SmokeT
             except DeployFailed as error:
                 yield SmokeTestResult(name, False, str(error))
             except (httpx.HTTPError, httpcore.NetworkError, httpcore.TimeoutException, ValueError, KeyError) as error:
-                yield SmokeTestResult(name, False, f"{client.base_url} did not return a valid response: {error!r}")
+                proxy = find_proxy(str(client.base_url)) if isinstance(error, httpx.TransportError) else None
+                cause = explain_connection_failure(error, proxy) or repr(error)
+                yield SmokeTestResult(name, False, f"{client.base_url} did not return a valid response: {cause}")
 
 
 def _health(api: httpx.Client) -> str:

@@ -15,6 +15,7 @@ import tempfile
 from pathlib import Path
 
 from incident_commander.core.settings import PACKAGE, PROJECT
+from incident_commander.core.utilities.network import build_network_variables
 from incident_commander.web.ui.hosting.build import BASE_PLACEHOLDER, KEPT_BUILDS
 from incident_commander.web.ui.hosting.cache import BuildFailed, hold_file_lock
 from incident_commander.web.ui.hosting.children import run_child
@@ -92,7 +93,7 @@ def build_site(sources: ManualSources, site: Path, *, strict: bool = False) -> N
 def _run(project: Path, command: list[str], failure: str) -> None:
     # The build needs none of the settings, and some of them are secrets.
     environment = {name: value for name, value in os.environ.items() if not name.startswith("IC_")}
-    environment |= {"PYTHONPATH": str(project / "tools")}
+    environment |= build_network_variables({"PYTHONPATH": str(project / "tools")})
     try:
         done = run_child(command, cwd=project, env=environment, timeout_seconds=STEP_SECONDS)
     except subprocess.TimeoutExpired as error:

@@ -16,6 +16,7 @@ from incident_commander.core.files.sections import SECTIONS
 from incident_commander.core.files.toml import TomlError, TomlFile
 from incident_commander.core.settings import BadSettings, Settings
 from incident_commander.core.store.url import find_sqlite_file
+from incident_commander.core.utilities.network import describe_network_problems
 
 from .data_folder import require_writable
 from .parts import PARTS
@@ -28,7 +29,8 @@ def require_startable(settings: Settings, host: str) -> None:
 
 
 def describe_ignored_settings() -> Iterator[str]:
-    """Describe each unknown `IC_` name, and each line of `.env` that has no effect. Values are never shown."""
+    """Describe each variable, and each line of `.env`, that has no effect. Secrets are never shown."""
+    yield from describe_network_problems()
     file = Path(".env")
     places = dict.fromkeys(os.environ, "the environment")
     if file.is_file():

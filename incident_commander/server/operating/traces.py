@@ -8,6 +8,7 @@ from collections.abc import AsyncIterator
 from opentelemetry.trace import NoOpTracer, Tracer
 
 from incident_commander.core.settings import Settings
+from incident_commander.core.utilities.http import RoutingSession
 
 _EXPORT_SECONDS = 3
 
@@ -30,7 +31,9 @@ async def open_tracer(settings: Settings) -> AsyncIterator[Tracer]:
     service = Resource.create({"service.name": os.environ.get("OTEL_SERVICE_NAME") or "incident-commander"})
     url = settings.otlp_endpoint.rstrip("/").removesuffix("/v1/traces") + "/v1/traces"
     provider = TracerProvider(resource=service)
-    provider.add_span_processor(BatchSpanProcessor(OTLPSpanExporter(url, timeout=_EXPORT_SECONDS)))
+    provider.add_span_processor(
+        BatchSpanProcessor(OTLPSpanExporter(url, timeout=_EXPORT_SECONDS, session=RoutingSession()))
+    )
     try:
         yield provider.get_tracer("incident_commander")
     finally:

@@ -15,6 +15,7 @@ from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.keys import ValueKey
 from incident_commander.core.utilities.http import HttpFailed, create_http_client, guard_http_call, read_limited_body
+from incident_commander.core.utilities.network import walk_causes
 
 PROOF_PATH = "/api/installation/proof"
 MAX_WAIT_SECONDS = 10.0
@@ -98,14 +99,16 @@ async def _fetch_proof(database: Database, settings: Settings) -> HealthRow:
 
 
 def _explain_failure(url: str, failure: HttpFailed) -> str:
-    cause: BaseException | None = failure.error
-    while cause is not None and not isinstance(cause, ssl.SSLCertVerificationError):
-        cause = cause.__cause__ or cause.__context__
-    if cause is not None:
+    if cause := next(
+        (error for error in walk_causes(failure.error) if isinstance(error, ssl.SSLCertVerificationError)), None
+    ):
         return (
             f"The certificate of {url} is not valid: {cause.verify_message.rstrip('.')}. Give the proxy a certificate "
-            "for this name from a public authority, such as Let's Encrypt."
+            "for this name from a public authority, such as Let's Encrypt, "
+            "or add its private authority to SSL_CERT_FILE."
         )
+    if failure.is_explained:
+        return f"The server could not reach {url}, because {failure}."
     return (
         f"The server got no answer from {url}. Check the DNS name, the proxy and the firewall. Some networks cannot "
         "reach their own public address, so also try it on a phone."

@@ -1,10 +1,7 @@
-import os
-import shutil
 import traceback
 from datetime import timedelta
 from email.utils import format_datetime
 
-import certifi
 import httpx
 import pytest
 
@@ -12,7 +9,6 @@ from incident_commander.core.base import get_utc_now
 from incident_commander.core.utilities.http import (
     AnswerTooLarge,
     HttpFailed,
-    load_trusted_certificates,
     read_limited_body,
     send_http_request,
 )
@@ -50,15 +46,6 @@ async def test_a_body_over_the_limit_is_refused_or_cut():
     assert await read_limited_body(response, 4, truncate=True) == b"1234"
     with pytest.raises(AnswerTooLarge):
         await read_limited_body(response, 4)
-
-
-def test_certificates_are_loaded_again_only_when_their_file_changes(tmp_path, monkeypatch):
-    bundle = shutil.copy(certifi.where(), tmp_path)
-    monkeypatch.setenv("SSL_CERT_FILE", bundle)
-    first = load_trusted_certificates()
-    assert load_trusted_certificates() is first
-    os.utime(bundle, (0, 0))
-    assert load_trusted_certificates() is not first
 
 
 @pytest.mark.parametrize(

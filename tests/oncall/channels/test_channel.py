@@ -39,8 +39,7 @@ def sent(monkeypatch: pytest.MonkeyPatch) -> Callable[[], list[dict[str, JsonVal
         answer.status_code, answer._content = 200, b'{"requestId": "r-1"}'
         return answer
 
-    monkeypatch.setattr(requests, "post", post)
-    monkeypatch.setattr(requests, "request", lambda _, url, **more: post(url, **more))
+    monkeypatch.setattr(requests.Session, "request", lambda _session, _method, url, **more: post(url, **more))
     return lambda: bodies
 
 

@@ -7,7 +7,7 @@ import threading
 from collections.abc import Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
-from typing import TypeVar
+from typing import Any, TypeVar
 from urllib.parse import urlsplit
 
 import boto3  # type: ignore[import-untyped]
@@ -23,10 +23,11 @@ from botocore.exceptions import (  # type: ignore[import-untyped]
     NoCredentialsError,
 )
 from botocore.parsers import ResponseParserError  # type: ignore[import-untyped]
-from botocore.session import get_session  # type: ignore[import-untyped]
+from botocore.session import Session  # type: ignore[import-untyped]
 from pydantic import BaseModel, ValidationError
 
 from incident_commander.core.base import Value
+from incident_commander.core.utilities.network import find_proxy, find_trusted_bundle
 
 from .account import AwsAccount
 from .answers import AwsResponse, Pascal
@@ -282,7 +283,10 @@ class Aws:
         """Create a session with the process's own credentials, or with role credentials that renew automatically."""
         # ECS sets AWS_REGION in containers; the other official clients read it, boto3 does not.
         elsewhere = None if os.environ.get("AWS_DEFAULT_REGION") else os.environ.get("AWS_REGION") or None
-        own = boto3.session.Session(region_name=self._region or elsewhere)
+        own = boto3.session.Session(region_name=self._region or elsewhere, botocore_session=_RoutingAwsSession())
+        # A proxy would answer with its own instance's credentials, or not at all. Those of containers never use one.
+        instance = own._session.get_component("credential_provider").get_provider("iam-role")
+        instance._role_fetcher._session._proxy_config._proxies = {}
         if self._account is None or self._account.role is None:
             return own
         source = own.get_credentials()
@@ -305,7 +309,7 @@ class Aws:
                 extra_args={**asked, "RoleSessionName": name},
             ).fetch_credentials()
 
-        session = get_session()
+        session = _RoutingAwsSession()
         session._credentials = credentials.DeferredRefreshableCredentials(
             refresh_using=lambda: self._open_named_session(assume_role), method="assume-role"
         )
@@ -352,6 +356,21 @@ def _call_checking_parser(ask: Callable[[], Parameters]) -> Parameters:
         return ask()
     except (ArithmeticError, AttributeError, KeyError, RuntimeError, TypeError, ValueError) as error:
         raise ResponseParserError(f"{type(error).__name__}: {error}") from error
+
+
+class _RoutingAwsSession(Session):  # type: ignore[misc]
+    """Gives the proxy and the trusted authorities to every client, including those that fetch credentials."""
+
+    def create_client(self, *arguments: object, **options: Any) -> BaseClient:  # noqa: ANN401 - they are passed on
+        # A profile's own `ca_bundle` is the only authority for that profile, unless the variable overrides it.
+        pinned = None if os.environ.get("AWS_CA_BUNDLE") else self.get_scoped_config().get("ca_bundle")
+        options["verify"] = pinned or find_trusted_bundle()
+        options["config"] = (options.get("config") or Config()).merge(Config(proxies={}))
+        client = super().create_client(*arguments, **options)
+        # The endpoint is known only now. botocore does not support SOCKS.
+        if (proxy := find_proxy(client.meta.endpoint_url)) and proxy.startswith("http"):
+            client.meta.config.proxies.update(http=proxy, https=proxy)
+        return client
 
 
 class _Caller(Pascal):

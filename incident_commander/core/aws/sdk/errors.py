@@ -8,6 +8,7 @@ from pydantic import BaseModel, Field, ValidationError
 
 from incident_commander.core.ports import RAISE_LIMIT, CallFailed
 from incident_commander.core.texts.messages import format_validation_error
+from incident_commander.core.utilities.network import explain_connection_failure, find_proxy
 
 from .answers import MAX_REQUEST_ID_LENGTH
 from .bedrock_refusals import find_bedrock_advice
@@ -219,7 +220,9 @@ def convert_to_aws_error(error: Exception, service: str, operation: str, *, is_r
     if isinstance(error, (exceptions.ParamValidationError, exceptions.UnknownServiceError)):
         return Rejected(call, _FOUND_WRONG_HERE, f"{call} was not called: {text}; correct the resource's name")
     if isinstance(error, _NEVER_SENT):
-        return Unreachable(call, "", f"{call} could not be called: {text}; check the network and AWS_ENDPOINT_URL")
+        proxy = error.kwargs.get("proxy_url") or find_proxy(error.kwargs["endpoint_url"])
+        cause = explain_connection_failure(error, proxy) or f"{text}; check the network and AWS_ENDPOINT_URL"
+        return Unreachable(call, "", f"{call} could not be called: {cause}")
     if isinstance(error, ValidationError):
         said = f"{call} answered without a valid {format_validation_error(error)}; check it in the AWS console"
         return BadAnswer(call, "", said)

@@ -21,6 +21,9 @@ from mcp.client.streamable_http import streamable_http_client
 from mcp.shared.message import SessionMessage
 from mcp.types import jsonrpc_message_adapter
 
+from incident_commander.core.utilities.http import RoutingTransport, describe_http_failure
+from incident_commander.core.utilities.network import build_network_variables
+
 from .servers_file import McpServer
 
 MAX_RECEIVED_BYTES, MAX_RECEIVED_MESSAGES = 8 * 2**20, 2_000
@@ -101,7 +104,7 @@ class McpTransport:
         server, errors = self._server, bytearray()
         try:
             with _SPAWNING:
-                env = get_default_environment() | dict(server.env)
+                env = get_default_environment() | build_network_variables(server.env)
                 process = await anyio.open_process(server.command, env=env, cwd=server.folder, start_new_session=True)
         except OSError as error:
             raise _Broken(f"could not be started with the command {server.command[0]}: {error.strerror}") from error
@@ -149,7 +152,12 @@ class McpTransport:
                 response.stream = _Stream(self._counted(response.stream), response.stream.aclose)
 
         headers = {**self._server.headers, "Accept-Encoding": "identity"}
-        http = httpx2.AsyncClient(headers=headers, timeout=None, event_hooks={"response": [limit]})
+        http = httpx2.AsyncClient(
+            transport=RoutingTransport(httpx2),  # type: ignore[arg-type]  # Both libraries have the same interface.
+            headers=headers,
+            timeout=None,
+            event_hooks={"response": [limit]},
+        )
         with anyio.CancelScope() as closing:
             async with http, streamable_http_client(self._server.url, http_client=http) as (read, write):
 
@@ -240,4 +248,4 @@ def _reason(error: BaseException) -> str:
         error = error.exceptions[0]
     if isinstance(error, _Broken):
         return str(error)
-    return f"could not be reached ({type(error).__name__})"
+    return f"could not be reached ({describe_http_failure(error)})"

@@ -112,9 +112,9 @@ class RunbookSites:
         except AnswerTooLarge:
             raise _Unread(f"it is larger than {MAX_RUNBOOK_BYTES // 2**20} MiB") from None
         except HttpFailed as failure:
-            if failure.is_timeout:
+            if failure.is_timeout and not failure.is_explained:
                 raise _Unread(f"the server did not answer within {READ_SECONDS:g} seconds") from failure
-            raise _Unread(f"the request failed with {failure}") from failure
+            raise _Unread(str(failure) if failure.is_explained else f"the request failed with {failure}") from failure
 
 
 def _check(response: httpx.Response, kind: str) -> None:

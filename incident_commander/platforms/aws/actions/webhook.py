@@ -218,7 +218,7 @@ async def send_signed_request(
         ):
             said = await read_limited_body(response, _MAX_RESPONSE_BYTES, truncate=True)
     except HttpFailed as failure:
-        cause = hide_webhook_url(repr(failure.error), url)
+        cause = str(failure) if failure.is_explained else hide_webhook_url(repr(failure.error), url)
         if failure.may_have_arrived:
             reason = f"{where} gave no answer: {cause}; it will be asked again with the same key"
             raise NoAnswer(call, "", reason) from failure

@@ -30,6 +30,7 @@ from incident_commander.core.store.database import has_events
 from incident_commander.core.store.upkeep.outage import summarise_database_error
 from incident_commander.core.store.upkeep.workflow_database import check_workflow_file, describe_workflow_failure
 from incident_commander.core.store.url import find_sqlite_file
+from incident_commander.core.utilities.network import describe_network
 from incident_commander.fixes.consensus.keys import FileKeys
 from incident_commander.fixes.consensus.known_keys import UnusableKey, read_public_keys
 from incident_commander.server.operating.preflight import describe_doubtful_settings, describe_ignored_settings
@@ -48,6 +49,7 @@ def check_machine(settings: Settings) -> tuple[HealthRow, ...]:
         _node(),
         *(HealthRow(name="settings", state="degraded", detail=each) for each in describe_ignored_settings()),
         *(HealthRow(name="values", state="degraded", detail=doubt) for doubt in describe_doubtful_settings(settings)),
+        *(HealthRow(name=name, state="ok", detail=detail) for name, detail in describe_network().items()),
         _port(settings),
         _data(settings.data_dir),
         _database(settings),

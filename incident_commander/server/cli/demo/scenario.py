@@ -17,6 +17,7 @@ from incident_commander.core.fixes.ballot import Voter
 from incident_commander.core.fixes.voter_faults import VoterFault
 from incident_commander.core.settings import MemoryMode, Settings, read_settings
 from incident_commander.core.terminal.exits import exit_on_error, exit_with_message
+from incident_commander.core.utilities.http import RoutingTransport, describe_http_failure
 from incident_commander.demo.replay.case_export import simulate_demo_case
 from incident_commander.demo.replay.recording import Recording, write_recording
 from incident_commander.demo.replay.run_report import RunReport
@@ -69,7 +70,9 @@ def run(
             _on_server(server, name, seed, made_to_fail) if server else _in_process(name, seed, made_to_fail)
         )
     except (httpx.HTTPError, httpx.InvalidURL, NotACommander, TimeoutError, ValidationError) as error:
-        exit_with_message(f"the run did not finish: {type(error).__name__}: {error}", 1)
+        exit_with_message(
+            "the run did not finish: " + describe_http_failure(error, f"{type(error).__name__}: {error}"), 1
+        )
     typer.echo(report.model_dump_json(exclude={"run_id"}) if json else _readable(report))
 
 
@@ -215,7 +218,7 @@ async def _commander_for_one_run(
 async def _on_server(server: str, name: str, seed: int, faults: Mapping[Voter, VoterFault]) -> RunReport:
     token = read_settings().api_token
     headers = {"Authorization": f"Bearer {token.get_secret_value()}", NAME_HEADER: "scenario run"} if token else {}
-    async with httpx.AsyncClient(base_url=server, timeout=30, headers=headers) as client:
+    async with httpx.AsyncClient(transport=RoutingTransport(), base_url=server, timeout=30, headers=headers) as client:
         return await run_and_report(client, name, seed, faults)
 
 

@@ -10,6 +10,7 @@ from pydantic import BaseModel
 
 from incident_commander.core.access.identity import NAME_HEADER
 from incident_commander.core.release import RELEASE
+from incident_commander.core.utilities.http import create_http_client, describe_http_failure
 
 R = TypeVar("R", bound=BaseModel)
 
@@ -23,7 +24,7 @@ async def serve_mcp_bridge(url: str, token: str) -> None:
     Each request is independent, so the server can restart between requests.
     """
     headers = _HEADERS | ({"Authorization": f"Bearer {token}"} if token else {})
-    async with httpx.AsyncClient(headers=headers, timeout=_TIMEOUT) as http, stdio_server() as (read, write):
+    async with create_http_client(_TIMEOUT, headers=headers) as http, stdio_server() as (read, write):
 
         async def list_tools(context: object, params: object) -> types.ListToolsResult:
             return await _ask(http, url, types.ListToolsResult, "tools/list", {})
@@ -41,7 +42,7 @@ async def _ask(http: httpx.AsyncClient, url: str, result: type[R], method: str, 
     try:
         answer = await http.post(url, json={"jsonrpc": "2.0", "id": 1, "method": method, "params": params})
     except httpx.HTTPError as error:
-        problem = f"{url} did not answer ({type(error).__name__}); start the server, or correct --server"
+        problem = f"{url} did not answer ({describe_http_failure(error)}); start the server, or correct --server"
         raise MCPError(types.INTERNAL_ERROR, problem) from error
     try:
         return result.model_validate(types.JSONRPCResponse.model_validate_json(answer.content).result)

@@ -12,6 +12,7 @@ from reflex.config import get_config
 from reflex.plugins import CommonContext, Plugin, PreCompileContext
 
 from incident_commander.core.settings import PROJECT, Settings, read_valid_settings
+from incident_commander.core.utilities.network import read_network_defaults
 
 from ..reflex_internals import EVENT_NAMESPACE, PostBuildContext, adapt_client, is_prod_mode
 from .cache import get_cache_folder
@@ -33,6 +34,7 @@ def enter_project_folder() -> contextlib.AbstractContextManager[None]:
     The settings are not affected.
     """
     _settings()
+    read_network_defaults()
     return contextlib.chdir(PROJECT)
 
 

@@ -13,6 +13,7 @@ import time
 from pathlib import Path
 
 from incident_commander.core.settings import read_settings
+from incident_commander.core.utilities.network import build_network_variables
 
 from .cache import BuildFailed, get_cache_folder, hold_file_lock
 from .children import run_child
@@ -35,6 +36,7 @@ def prepare_node_environment(cache: Path) -> dict[str, str]:
     if not _has_node(path):
         path = os.pathsep.join([str(_install_node(cache / "tools")), path])
     variables = {
+        **build_network_variables(),
         "PATH": path,
         "REFLEX_USE_NPM": "1",
         # With registry URLs in it, the lock file would change with each machine's registry.
@@ -68,7 +70,7 @@ def _install_node(tools: Path) -> Path:
             if download.exists():
                 shutil.rmtree(download)
             with open_install_command(_PINNED, download) as command:
-                done = run_child(command, pass_fds=[lock])
+                done = run_child(command, env=os.environ | build_network_variables(), pass_fds=[lock])
             if done.returncode:
                 raise BuildFailed(
                     f"{done.stderr}pip could not install Node.js to build the pages; check PIP_INDEX_URL, "
