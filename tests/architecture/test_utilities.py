@@ -43,7 +43,7 @@ def sources():
         (
             r"(create_default_context|create_ssl_context|getproxies|proxy_bypass)\(|import certifi",
             NETWORK,
-            ("platforms/kubernetes/",),
+            (),
         ),
         (r"(?i)[\"']((https?|all|no)_proxy|SSL_CERT_(FILE|DIR)|(REQUESTS|CURL)_CA_BUNDLE)[\"']", NETWORK, ()),
         (r"\bboto3\.(client|resource|(session\.)?Session)\(|botocore\.session", "core/aws/sdk/client.py", ()),

@@ -1,16 +1,21 @@
 """A real API server accepts what a kubeconfig says: impersonation, and a login plugin's certificate."""
 
 import asyncio
+import base64
 import json
 import subprocess
 
 import pytest
 
+from incident_commander.platforms.kubernetes.client.clusters_file import ClusterSettings
 from incident_commander.platforms.kubernetes.doctor import check_cluster_actions
+from tests.company_network import create_authority, write_env_file  # noqa: F401
 
 from .cluster import ADMIN
 from .team import Team
 from .test_reading import reading
+
+# ruff: noqa: F811 - the fixture is imported
 
 
 async def check(team: Team, user: dict, **cluster: str) -> tuple[str, str]:
@@ -53,3 +58,24 @@ async def test_a_plugin_may_return_a_certificate_and_the_server_name_is_verified
     assert (await check(stranger, user))[0] == "ok"
     state, detail = await check(stranger, user, **{"tls-server-name": "other.test"})
     assert (state, "set tls-server-name" in detail) == ("down", True), detail
+
+
+@pytest.mark.parametrize("source", ["kubeconfig", "server"])
+async def test_a_private_authority_counts_only_if_the_cluster_has_none(stranger: Team, write_env_file, source) -> None:
+    config = json.loads(stranger.kubeconfig.read_text())
+    server = config["clusters"][0]["cluster"]["server"]
+    config["users"][0]["user"] = {"token": ADMIN}
+
+    async def connect(authority: str | None) -> str:
+        config["clusters"][0]["cluster"] = {"server": server, "certificate-authority-data": authority}
+        stranger.kubeconfig.write_text(json.dumps(config))
+        direct = ClusterSettings(server=server, token=ADMIN, certificate_authority_data=authority)
+        async with reading(direct if source == "server" else stranger.cluster()) as cluster:
+            found = await cluster.check()
+        return found.state if found.state == "ok" else found.detail
+
+    assert "CERTIFICATE_VERIFY_FAILED" in await connect(None)
+    write_env_file(SSL_CERT_FILE=stranger.plane.folder / "tls.crt")
+    assert await connect(None) == "ok"
+    create_authority(other := stranger.folder / "other.pem")
+    assert "CERTIFICATE_VERIFY_FAILED" in await connect(base64.b64encode(other.read_bytes()).decode())

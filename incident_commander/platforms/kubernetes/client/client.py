@@ -50,7 +50,7 @@ class Kube:
     @property
     def source(self) -> str:
         """The name that is recorded as the source of this cluster's data."""
-        local = self._transport is not None and urlsplit(self._transport.host).hostname in ("127.0.0.1", "localhost")
+        local = self._transport and urlsplit(self._transport.connection.host).hostname in ("127.0.0.1", "localhost")
         return f"{'loopback ' if local else ''}Kubernetes {self.name}"
 
     @property

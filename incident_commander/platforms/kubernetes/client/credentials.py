@@ -17,7 +17,7 @@ from .clusters_file import ClusterSettings
 from .connection import ClusterConnection
 from .errors import KubeError
 from .kubeconfig import read_kubeconfig
-from .tls import add_client_certificate, create_tls_context
+from .tls import add_client_certificate, decode_certificates
 
 
 async def load_cluster_connection(cluster: ClusterSettings) -> ClusterConnection:
@@ -45,9 +45,10 @@ def _build_direct_connection(server: str, cluster: ClusterSettings) -> ClusterCo
     """Return the connection that the cluster's own keys define. No kubeconfig is read."""
     if any(map(is_metadata_host, _resolve_host(urlsplit(server).hostname or ""))):
         raise KubeError(METADATA_REFUSAL, ADDRESS_REMEDY)
-    connection = ClusterConnection(host=server)
-    connection.tls_server_name = cluster.tls_server_name
-    connection.tls_context = create_tls_context(cluster.certificate_authority_data)
+    connection = ClusterConnection(host=server, tls_server_name=cluster.tls_server_name)
+    connection.tls_context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    if cluster.certificate_authority_data:
+        connection.ca_cert_data = decode_certificates(cluster.certificate_authority_data).decode()
     connection.if_rejected = "connect the cluster again in Setup, or replace its credentials in the clusters file"
     if cluster.token:
         connection.api_key = {"BearerToken": f"Bearer {cluster.token.get_secret_value()}"}

@@ -5,23 +5,21 @@ obtains the credentials itself and passes them to the client.
 """
 
 import base64
-import ssl
 from collections.abc import Iterator
 from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
-from urllib.parse import quote, unquote, urlsplit
+from urllib.parse import quote, urlsplit
 
-import certifi
 import yaml  # type: ignore[import-untyped]
 from kubernetes.config.config_exception import ConfigException
 from kubernetes.config.kube_config import KubeConfigLoader
 from pydantic import ConfigDict, Field, ValidationError
-from urllib3.util import make_headers
 
 from incident_commander.core.base import JsonObject, get_utc_now
 from incident_commander.core.files.text import decode_text
 from incident_commander.core.files.toml_text import suggest_similar_word
+from incident_commander.core.utilities.network import find_trusted_bundle
 
 from .connection import RENEW_SECONDS, ClusterConnection
 from .errors import KubeError
@@ -120,9 +118,10 @@ def _select_cluster_and_user(document: _Document, context: str | None) -> tuple[
 
 def _connection(cluster: _Cluster, user: _User, folder: Path, login_seconds: float) -> ClusterConnection:
     connection = ClusterConnection(host="")
+    connection.proxy_url = cluster.proxy_url
     connection.ignored = tuple(_list_ignored_fields(cluster, user))
     connection.headers = tuple(_impersonation(user))
-    connection.compresses = not cluster.disable_compression
+    connection.encoding = "identity" if cluster.disable_compression else "gzip"
     if "://" not in cluster.server:
         cluster.server = f"https://{cluster.server}"
     method = next(iter(_login_methods(user)), "")
@@ -148,8 +147,7 @@ def _connection(cluster: _Cluster, user: _User, folder: Path, login_seconds: flo
     if not method and not has_certificate:
         connection.if_rejected = "no credentials were sent, so add a token, a certificate or exec to the user"
     _load(cluster, user, folder, connection)
-    if cluster.proxy_url:
-        _use_proxy(cluster.proxy_url, connection)
+    _require_usable_proxy(cluster.proxy_url)
     return connection
 
 
@@ -208,8 +206,7 @@ def _load(cluster: _Cluster, user: _User, folder: Path, connection: ClusterConne
     if provider == "oidc":
         remedy = "run kubectl once to renew its id-token, or replace it with a login plugin in `exec`"
         # Without an authority, the client would send the refresh token without verifying the provider's certificate.
-        authorities = ssl.get_default_verify_paths().cafile or certifi.where()
-        user.auth_provider.setdefault("config", {}).setdefault("idp-certificate-authority", authorities)
+        user.auth_provider.setdefault("config", {}).setdefault("idp-certificate-authority", find_trusted_bundle())
     credentials = user.model_dump(by_alias=True, exclude_defaults=True, exclude={"exec", "token_file"})
     document = {
         "contexts": [{"name": "it", "context": {"cluster": "it", "user": "it"}}],
@@ -229,15 +226,9 @@ def _load(cluster: _Cluster, user: _User, folder: Path, connection: ClusterConne
             raise KubeError(failed, remedy)
 
 
-def _use_proxy(url: str, connection: ClusterConnection) -> None:
-    parts = urlsplit(url)
-    if parts.scheme not in ("http", "https", "socks5", "socks5h"):
+def _require_usable_proxy(url: str) -> None:
+    scheme = urlsplit(url).scheme
+    if url and scheme not in ("http", "https", "socks5", "socks5h"):
         raise ValueError("its proxy-url must begin with http://, https:// or socks5://")
-    connection.no_proxy = ""  # as in kubectl, NO_PROXY applies only to a proxy of the environment
-    if parts.scheme.startswith("socks"):
-        if find_spec("socks") is None:
-            raise KubeError("the kubeconfig's proxy-url is a SOCKS proxy, which needs PySocks", "install that package")
-    elif parts.username:
-        login = f"{unquote(parts.username)}:{unquote(parts.password or '')}"
-        connection.proxy_headers = make_headers(proxy_basic_auth=login)
-        connection.proxy = parts._replace(netloc=parts.netloc.rpartition("@")[2]).geturl()
+    if scheme.startswith("socks") and find_spec("socks") is None:
+        raise KubeError("the kubeconfig's proxy-url is a SOCKS proxy, which needs PySocks", "install that package")

@@ -10,6 +10,7 @@ from pydantic import AwareDatetime, BaseModel, ConfigDict, Field, ValidationErro
 from pydantic.alias_generators import to_camel
 
 from incident_commander.core.base import JsonObject
+from incident_commander.core.utilities.network import build_network_variables
 
 from .errors import KubeError
 
@@ -85,7 +86,11 @@ def run_login_plugin(plugin: LoginPlugin, cluster: JsonObject, folder: Path, sec
         raise KubeError(f"{name} needs a terminal, because its interactiveMode is Always", unattended)
     spec: JsonObject = {"interactive": False, **({"cluster": cluster} if plugin.provide_cluster_info else {})}
     request = json.dumps({"apiVersion": plugin.api_version, "kind": "ExecCredential", "spec": spec}, default=str)
-    env = {**os.environ, **{each.name: each.value for each in plugin.env}, "KUBERNETES_EXEC_INFO": request}
+    env = {
+        **os.environ,
+        **build_network_variables({variable.name: variable.value for variable in plugin.env}),
+        "KUBERNETES_EXEC_INFO": request,
+    }
     command = [plugin.command, *plugin.args]
     try:
         done = subprocess.run(

@@ -30,16 +30,6 @@ def decode_private_key(data: str) -> PrivateKeyTypes:
         raise ValueError("it is not an unencrypted PEM key in base64; copy the whole value from a kubeconfig") from None
 
 
-def create_tls_context(authority_data: str | None) -> ssl.SSLContext:
-    """Return a context that trusts only the given authority, or the system's authorities if there is none."""
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    if authority_data:
-        context.load_verify_locations(cadata=decode_certificates(authority_data).decode())
-    else:
-        context.load_default_certs()
-    return context
-
-
 def add_client_certificate(context: ssl.SSLContext, certificate_data: str, key_data: str) -> None:
     """Make a context present a certificate. Raises ssl.SSLError if the key belongs to another certificate."""
     # Python loads keys only from files. The password stays in memory, so the file is useless even after a crash.

@@ -1,12 +1,15 @@
 """Sends single requests with the official Kubernetes client, without retries."""
 
 from collections.abc import Mapping
+from urllib.parse import unquote, urlsplit
 
 from kubernetes.client import ApiClient
 from kubernetes.client.exceptions import ApiException
 from pydantic import JsonValue
-from urllib3 import HTTPHeaderDict, Retry
+from urllib3 import HTTPHeaderDict, Retry, make_headers
 from urllib3.exceptions import ConnectTimeoutError, HTTPError
+
+from incident_commander.core.utilities.network import find_proxy, find_trusted_bundle
 
 from .connection import ClusterConnection
 from .errors import KubeError
@@ -27,8 +30,11 @@ class KubernetesTransport:
     def __init__(self, configuration: ClusterConnection, connections: int) -> None:
         configuration.retries = Retry(total=False)  # This also keeps the credentials from following a redirect.
         configuration.connection_pool_maxsize = connections
+        if not (configuration.ssl_ca_cert or configuration.ca_cert_data):  # A cluster's own authority is the only one.
+            configuration.ssl_ca_cert = find_trusted_bundle()
+        proxy = _set_proxy(configuration)
+        self._route = f"{configuration.host} through the proxy {proxy}" if proxy else configuration.host
         self.connection = configuration
-        self.host = configuration.host
         self._client = ApiClient(configuration)
         self._client.user_agent = "incident-commander"
         if configuration.tls_context is not None:
@@ -42,7 +48,6 @@ class KubernetesTransport:
         Raises:
             KubeError: No complete response was received.
         """
-        encoding = "gzip" if self.connection.compresses else "identity"
         # API discovery refuses the type of a patch, even in a request without a body.
         method, content = "GET", "application/json"
         if path == ACCESS_REVIEW_PATH:
@@ -53,7 +58,7 @@ class KubernetesTransport:
             method,
             path,
             query_params=list(query.items()),
-            header_params={"Content-Type": content, "Accept-Encoding": encoding},
+            header_params={"Content-Type": content, "Accept-Encoding": self.connection.encoding},
             auth_settings=["BearerToken"],
         )
         # A token file usually ends with a newline.
@@ -66,7 +71,7 @@ class KubernetesTransport:
             said = " ".join(self._hide_token(str(error)).split())
             remedy = next((remedy for words, remedy in _REMEDIES.items() if words in said), _OTHER_REMEDY)
             raise KubeError(
-                f"no answer from {self.host}: {said}",
+                f"no answer from {self._route}: {said}",
                 remedy,
                 nothing_done=isinstance(error, ConnectTimeoutError),  # which a refused connection is too
             ) from error
@@ -82,3 +87,14 @@ class KubernetesTransport:
         """Remove the token from an error, because a proxy in front of the API server may quote the request."""
         token = self.connection.api_key.get("BearerToken", "").partition(" ")[2].strip()
         return text.replace(token, "[hidden]") if token else text
+
+
+def _set_proxy(connection: ClusterConnection) -> str:
+    """Replace the client's own choice of a proxy. Return the proxy's address without its login, or an empty string."""
+    url = urlsplit(connection.proxy_url or find_proxy(connection.host) or "")
+    address = url._replace(netloc=url.netloc.rpartition("@")[2]).geturl()
+    connection.no_proxy = ""
+    connection.proxy = url.geturl() if url.scheme.startswith("socks") else address
+    if url.username and url.scheme in ("http", "https"):  # urllib3 reads a login from the URL only for SOCKS.
+        connection.proxy_headers = make_headers(proxy_basic_auth=unquote(f"{url.username}:{url.password or ''}"))
+    return address

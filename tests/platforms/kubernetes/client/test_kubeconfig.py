@@ -2,7 +2,6 @@
 
 import base64
 import json
-import ssl
 from collections.abc import Iterator
 from pathlib import Path
 from urllib.parse import parse_qs
@@ -13,9 +12,11 @@ from incident_commander.platforms.kubernetes.client.client import Kube
 from incident_commander.platforms.kubernetes.client.clusters_file import ClusterSettings
 from incident_commander.platforms.kubernetes.telemetry import KubernetesSource
 from incident_commander.telemetry.source import SourceState
+from tests.company_network import create_authority, write_env_file  # noqa: F401
 from tests.http_server import QuietHandler, http_server
-from tests.loopback.secure_doors import write_certificate
+from tests.running import free_port
 
+# ruff: noqa: F811 - the fixture is imported
 VERSION = "client.authentication.k8s.io/v1"
 
 
@@ -152,7 +153,7 @@ async def test_the_remedy_for_a_rejection_fits_the_credentials(api: Api, monkeyp
 
 
 @pytest.fixture
-def identity_provider(tmp_path: Path, real_clock: None) -> Iterator[dict[str, str]]:
+def identity_provider(tmp_path: Path) -> Iterator[dict[str, str]]:
     """Serve an OpenID Connect provider, and yield the settings of an `oidc` auth-provider whose token has expired."""
 
     class Requests(QuietHandler):
@@ -168,20 +169,24 @@ def identity_provider(tmp_path: Path, real_clock: None) -> Iterator[dict[str, st
             self.end_headers()
             self.wfile.write(json.dumps(fields).encode())
 
-    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    tls.load_cert_chain(*write_certificate(tmp_path))
     claims = base64.urlsafe_b64encode(b'{"exp": 1}').decode().rstrip("=")
-    with http_server(Requests, tls) as url:
+    with http_server(Requests, create_authority(tmp_path / "company.pem")) as url:
         client = {"client-id": "shop", "client-secret": "hunter2"}
         yield {"idp-issuer-url": url, "id-token": f"e30.{claims}.e30", "refresh-token": "ana", **client}
 
 
-async def test_an_expired_oidc_token_is_renewed_only_at_a_trusted_provider(api: Api, identity_provider: dict) -> None:
+async def test_an_expired_oidc_token_is_renewed_only_at_a_trusted_provider(
+    api: Api, identity_provider: dict, write_env_file
+) -> None:
     user = {"auth-provider": {"name": "oidc", "config": identity_provider}}
     assert "'oidc' gave no token" in (await api.check(user)).detail
     assert api.headers == []
 
-    identity_provider["idp-certificate-authority"] = str(api.folder / "certificate.pem")
+    identity_provider["idp-certificate-authority"] = str(api.folder / "company.pem")
+    assert (await api.check(user)).state == "ok"
+
+    del identity_provider["idp-certificate-authority"]
+    write_env_file(SSL_CERT_FILE=api.folder / "company.pem")
     assert (await api.check(user)).state == "ok"
     assert api.sent("Authorization") == {("Bearer for-ana",)}
 
@@ -193,3 +198,31 @@ async def test_an_expired_gcp_token_is_renewed_by_its_command(api: Api) -> None:
     config = {"cmd-path": str(api.folder / "acme-login"), "access-token": "old", "expiry": "2000-01-01T00:00:00Z"}
     assert (await api.check({"auth-provider": {"name": "gcp", "config": config}})).state == "ok"
     assert api.sent("Authorization") == {("Bearer new",)}
+
+
+async def test_the_proxy_of_the_env_file_is_used_unless_the_cluster_is_exempt(api: Api, write_env_file) -> None:
+    proxy = api.url.replace("//", "//ana:p%40ss@")
+    write_env_file(HTTP_PROXY=proxy, NO_PROXY="fd00::/8")
+    assert (await api.check({"token": "t"})).state == "ok"
+    assert api.sent("Proxy-Authorization") == {(f"Basic {base64.b64encode(b'ana:p@ss').decode()}",)}
+
+    api.headers.clear()
+    write_env_file(HTTP_PROXY=proxy, NO_PROXY="fd00::/8,127.0.0.0/8")
+    assert (await api.check({"token": "t"})).state == "ok"
+    assert api.sent("Proxy-Authorization") == {()}
+
+
+async def test_a_failing_proxy_is_named_without_its_password_and_proxy_url_wins(api: Api, write_env_file) -> None:
+    address = f"127.0.0.1:{free_port()}"
+    write_env_file(HTTP_PROXY=f"http://ana:hunter2@{address}")
+    detail = (await api.check({"token": "t"})).detail
+    assert f"no answer from {api.url} through the proxy http://{address}: " in detail
+    assert "hunter2" not in detail
+    assert (await api.check({"token": "t"}, {"proxy-url": api.url})).state == "ok"
+
+
+@pytest.mark.usefixtures("processes")
+async def test_a_plugin_gets_the_proxy_of_the_env_file(api: Api, write_env_file) -> None:
+    write_env_file(HTTPS_PROXY=api.url)
+    assert (await api.check(api.plugin('echo "{\\"status\\": {\\"token\\": \\"$HTTPS_PROXY\\"}}"'))).state == "ok"
+    assert api.sent("Authorization") == {(f"Bearer {api.url}",)}
