@@ -3,10 +3,10 @@
 import ipaddress
 import json
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from decimal import Decimal
 from pathlib import Path
-from typing import Annotated, Any, Literal, Self
+from typing import Annotated, Any, Literal, NamedTuple, Self
 from urllib.parse import urlsplit
 
 from pydantic import (
@@ -63,6 +63,13 @@ recalled. Real and demo incidents are never mixed.
 """
 AppliedSettings = Mapping[str, JsonValue]
 """The values that `config apply` has saved, by the name of their setting."""
+
+
+class SavedEntry(NamedTuple):
+    """A value that admins have saved. If the stored one is unreadable, this is the earlier value or None."""
+
+    value: Any = None
+    is_unreadable: bool = False
 
 
 class BadSettings(Exception):
@@ -711,7 +718,8 @@ class Settings(BaseSettings):
     _saved: frozenset[str] = PrivateAttr(default=frozenset())
     _off: Mapping[str, SwitchedOff] = PrivateAttr(default={})
     _applied: AppliedSettings | None = PrivateAttr(default=None)
-    _files: Mapping[SectionName, FileCopy | None] = PrivateAttr(default={})
+    _files: Mapping[str, FileCopy | None] = PrivateAttr(default={})
+    _saved_values: Mapping[str, SavedEntry] = PrivateAttr(default={})
     _made_keys: Mapping[str, SecretStr] = PrivateAttr(default={})
 
     @classmethod
@@ -768,8 +776,40 @@ class Settings(BaseSettings):
 
     def with_files(self, copies: Mapping[SectionName, FileCopy | None]) -> Self:
         """Return a copy in which some sections have these texts, whatever is on the disk. None removes a section."""
+        return self.with_copies({SECTIONS[name].setting: copy for name, copy in copies.items()})
+
+    def with_copies(self, copies: Mapping[str, FileCopy | None]) -> Self:
+        """Return a copy in which the files that some settings name have these texts. None removes a file."""
         changed = self.model_copy()
         changed._files = {**self._files, **copies}
+        return changed
+
+    def find_copy(self, setting: str) -> FileCopy | None:
+        """Return the text that stands for the file that a setting names, if there is one."""
+        return self._files.get(setting)
+
+    def with_saved_value(self, name: str, value: object, *, is_unreadable: bool = False) -> Self:
+        """Return a copy with a value that admins have saved. Only `SavedValue` calls this."""
+        changed = self.model_copy()
+        changed._saved_values = {**self._saved_values, name: SavedEntry(value, is_unreadable)}
+        return changed
+
+    def find_saved_value(self, name: str) -> SavedEntry:
+        """Return a value that admins have saved. Only `SavedValue` calls this."""
+        return self._saved_values.get(name, SavedEntry())
+
+    def with_values_of(self, other: "Settings", names: Collection[str]) -> Self:
+        """Return a copy in which some settings and saved values, with all that is known of them, are as in `other`."""
+
+        def combine(own: Mapping[str, Any], others: Mapping[str, Any]) -> dict[str, Any]:
+            kept = {name: value for name, value in own.items() if name not in names}
+            return kept | {name: others[name] for name in names if name in others}
+
+        changed = self.model_copy(update={name: value for name, value in vars(other).items() if name in names})
+        changed.model_fields_set.difference_update(set(names) - other.model_fields_set)
+        changed._files, changed._off = combine(self._files, other._files), combine(self._off, other._off)
+        changed._saved_values = combine(self._saved_values, other._saved_values)
+        changed._applied = combine(self._applied or {}, other._applied or {})
         return changed
 
     def find_file(self, section: SectionName) -> FileSource | None:
@@ -777,9 +817,10 @@ class Settings(BaseSettings):
 
         The senders and the repositories can be given in other forms, so only their copies are returned.
         """
-        if section in self._files:
-            return self._files[section]
-        given = getattr(self, SECTIONS[section].setting)
+        setting = SECTIONS[section].setting
+        if setting in self._files:
+            return self._files[setting]
+        given = getattr(self, setting)
         return given if isinstance(given, Path) else None
 
     def find_senders(self) -> Sequence[FileSource]:

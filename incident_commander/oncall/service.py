@@ -10,8 +10,10 @@ from pathlib import Path
 from pydantic import BaseModel, StrictFloat
 
 from incident_commander.core.alert import URGENT, Severity
+from incident_commander.core.configuration.section_group import SectionGroup
 from incident_commander.core.health import HealthRow
 from incident_commander.core.oncall.message_text import MessageText
+from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.keys import KeyFamily, NoneIfDamaged
 from incident_commander.core.store.repositories.trial_mode import load_active_trial_mode
@@ -27,7 +29,7 @@ from .pager_testing import SUBJECT, Tested, send_test
 from .phone_health import PhoneHealth
 from .replies.sent_pages import SentPages
 from .routes.directory import select_step_rules
-from .routes.reloading import Reloader, compare_routes_with_leader
+from .routes.reloading import ROUTES, RoutesInUse, compare_routes_with_leader
 from .routes.route import Route
 from .routes.routing import RouteCriteria, Routing, list_first_channels
 from .tested_addresses import record_tests
@@ -59,8 +61,8 @@ class Notifications:
         page: The URL of /ops, for links.
         together: How long non-urgent messages wait to be sent together.
         api: The URL of the API, for acknowledgement links. If empty, it is derived from `page`.
-        routes_file: The file that `routing` was read from. It is reloaded when it changes. Without a file, the
-            routes that are saved in the database are used.
+        routes_file: The file that `routing` was read from. Without one, the saved routes are used.
+        routes: The group that follows the routes in a server. It replaces `routes_file`.
         message_text: Whether messages may contain a model's own words. By default they may not.
     """
 
@@ -74,6 +76,7 @@ class Notifications:
         *,
         api: str = "",
         routes_file: Path | None = None,
+        routes: SectionGroup | None = None,
         message_text: MessageText | None = None,
     ) -> None:
         self._database = database
@@ -87,14 +90,16 @@ class Notifications:
         self.courier: Courier = Courier(
             database, routing, page, self.links, self.sent_pages, self.watcher.wake, together
         )
-        self._reloader = Reloader(database, routing, routes_file)
-        self.has_routes_file = routes_file is not None
+        if routes is None:
+            routes = SectionGroup(ROUTES.name, [ROUTES], database, Settings.model_construct(notify_file=routes_file))
+        self.routes = RoutesInUse(database, routing, routes)
+        self.has_routes_file = self.routes.has_file
         self._running_since: float | None = None
 
     @property
     def routes_problem(self) -> str:
         """The reason why the routes file's current content is not in use, or an empty string if it is in use."""
-        return self._reloader.problem
+        return self.routes.problem
 
     async def routes_difference(self) -> str:
         """Describe how this worker's routes differ from the leader's. Return an empty string if they do not."""
@@ -131,13 +136,9 @@ class Notifications:
                 await self.routing.on_call.refresh()
             await asyncio.sleep(REFRESH_SECONDS)
 
-    async def reload(self, leads: Callable[[], bool]) -> None:
-        """Reload the routes file whenever it changes, until cancelled. Every worker runs this."""
-        await self._reloader.run(leads)
-
     async def load_saved_routes(self, *, read_calendars: bool = True) -> None:
-        """Apply the routes that are saved in the database now, unless a routes file takes precedence."""
-        await self._reloader.follow_database(read_calendars=read_calendars)
+        """Apply the present routes now, because another worker may just have saved a change."""
+        await self.routes.load(read_calendars=read_calendars)
 
     async def state(self) -> tuple[HealthRow, ...]:
         """Return health rows that show whether pages are delivered, who would be notified, and whether the routes file

@@ -29,11 +29,14 @@ from incident_commander.llm.models import load_models
 from incident_commander.oncall.channels import SlackOverHttps, create_channels
 from incident_commander.oncall.duty.roster import OnCall
 from incident_commander.oncall.routes.documents import parse_routes_document
+from incident_commander.oncall.routes.reloading import load_configured_routes
 from incident_commander.oncall.routes.routing import Routing
-from incident_commander.oncall.routes.routing_file import RoutingFile, load_routing
+from incident_commander.oncall.routes.routing_file import RoutingFile
+from incident_commander.oncall.routes.stored import find_usable_routes
 from incident_commander.platforms.platform import Platform, get_platform
 from incident_commander.telemetry.connected import create_configured_sources
 from incident_commander.telemetry.kept_sources import KeptSources
+from incident_commander.telemetry.prometheus import PrometheusSource
 from incident_commander.telemetry.repositories import EarlierDeploys
 from incident_commander.telemetry.sources import (
     Sources,
@@ -41,7 +44,7 @@ from incident_commander.telemetry.sources import (
 )
 from incident_commander.telemetry.unconfigured import WallClock
 from incident_commander.web.setup.corrections import add_saved_corrections
-from incident_commander.web.setup.saved import NOTHING_SAVED, Saved, SavedWithRoutes
+from incident_commander.web.setup.saved import SAVED_CORRECTIONS, SAVED_PROMETHEUS, create_saved_channels
 from incident_commander.web.views.usage import UsageReports
 
 if TYPE_CHECKING:
@@ -55,10 +58,9 @@ def create_telemetry_sources(
     settings: Settings,
     changes: ChangesPort,
     earlier: EarlierDeploys | None = None,
-    saved: Saved = NOTHING_SAVED,
     kept: KeptSources | None = None,
 ) -> Sources:
-    """Create the configured telemetry sources, including what was saved on the Setup page.
+    """Create the configured telemetry sources, including the saved ones that the settings contain.
 
     Args:
         changes: The changes that were reported through the API.
@@ -68,8 +70,12 @@ def create_telemetry_sources(
     Raises:
         SourceMisconfigured, PlatformFileError: A setting, or a file that it refers to, is invalid.
     """
-    sources = add_saved_corrections(create_configured_sources(settings, changes, earlier, kept), saved.services)
-    return add_prometheus_source(sources, saved.prometheus.source(settings)) if saved.prometheus else sources
+    sources = create_configured_sources(settings, changes, earlier, kept)
+    if saved := SAVED_PROMETHEUS.find(settings):
+        at = saved.locate(settings)
+        sources = add_prometheus_source(sources, sources.kept.obtain("prometheus", at, lambda: PrometheusSource(at)))
+    corrections = SAVED_CORRECTIONS.find(settings)
+    return add_saved_corrections(sources, corrections) if corrections else sources
 
 
 def create_live_environment(
@@ -145,22 +151,20 @@ def _are_saved(settings: Settings, *names: SectionName) -> bool:
     return not any(explain_file_precedence(settings, name) for name in names)
 
 
-def create_routing(settings: Settings, saved: SavedWithRoutes) -> Routing:
+def create_routing(settings: Settings) -> Routing:
     """Return the routing rules that decide who is notified of what.
 
     Raises:
         RoutingError: IC_NOTIFY_FILE is invalid.
         BadChannel: Apprise does not support one of the notification URLs.
     """
-    always = create_channels(settings.notify_urls, "correct IC_NOTIFY_URLS") or [
-        each.channel() for each in saved.channels
-    ]
+    always = create_channels(settings.notify_urls, "correct IC_NOTIFY_URLS") or create_saved_channels(settings)
     folder, token = settings.data_dir / "on-call", settings.pagerduty_api_token
     routing = Routing(always, None, OnCall({}, {}, folder, settings.pagerduty_api_url, token))
     if off := settings.switched_off("notify_file"):
         file: RoutingFile | None = parse_routes_document(off.last_good)
     else:
-        file = load_routing(settings.notify_file) if settings.notify_file else saved.routes
+        file = load_configured_routes(settings) if settings.notify_file else find_usable_routes(settings)
     if file:
         routing.is_saved = settings.notify_file is None
         routing.switch_to(file)

@@ -64,7 +64,6 @@ async def build_health_rows(
         *notifying,
         _slack(settings, asking),
         *build_telemetry_rows(sources.list_states()),
-        *sources.problems().values(),
         *build_plugin_health_rows(settings),
         *(build_queue_rows(queues.list_states()) if queues is not None else ()),
         *_model_rows(model),
@@ -113,7 +112,7 @@ def build_queue_rows(states: "Sequence[QueueState]") -> tuple[HealthRow, ...]:
 
 def _model_rows(model: LiveModel) -> tuple[HealthRow, ...]:
     if model.services is None:
-        return (model.problem,) if model.problem else ()
+        return ()
     if not model.end_of_life:
         return (_build_ai_row(model.services),)
     ending = model.end_of_life.state

@@ -8,6 +8,7 @@ import re
 import sqlite3
 import subprocess
 import sys
+import tomllib
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
@@ -153,6 +154,57 @@ def test_a_running_worker_of_the_previous_release_keeps_paging_during_a_rolling_
         team.wait_for_page("ben", name)
     for incident in team.incidents_of(old).values():
         assert site.client.get(f"{old.url}/api/incidents/{incident}").status_code == 200
+
+
+SAVED_CONFIGURATION = """
+settings.prometheus_url = "http://127.0.0.1:1/{name}"
+settings.ai_text_in_messages = {is_allowed}
+channels.Team = "json://127.0.0.1:{channel}"
+routes.people.{name}.notify = "json://127.0.0.1:{person}"
+routes.routes = [{{ notify = "{name}" }}]
+corrections.services.{name}.kind = "edge"
+policy.name = "{name}"
+status = {{ title = "{name}", environments = "*", components.Shop = "*" }}
+"""
+
+
+def test_each_release_uses_the_configuration_that_the_other_one_saves(team, previous):
+    site = team.site
+    del site.settings["IC_NOTIFY_FILE"]
+    site.settings["IC_BROWSER_EDITING"] = "all"
+    new = site.start()
+    downgrade_schema(site.database_url, PREVIOUS_DATA_VERSION)
+    old = site.start(variables=previous)
+    upgrade_schema(site.database_url)
+
+    def read(worker, path):
+        return site.client.get(worker.url + path).text
+
+    def save_and_use(saving, using, name):
+        person, channel = (site.stack.enter_context(open_http_receiver(team.inboxes[key])) for key in (name, "cho"))
+        text = SAVED_CONFIGURATION.format(
+            name=name, is_allowed=str(name == "ana").lower(), person=person, channel=channel
+        )
+        request, url = {"text": text, "prune": True}, f"{saving.url}/api/configuration"
+        revision = site.client.post(url, json=request | {"dry_run": True}).raise_for_status().json()["revision"]
+        assert site.client.post(url, json=request | {"revision": revision}).raise_for_status().json()["is_applied"]
+
+        wait_until(lambda: f'"{name}"' in read(using, "/status/status.json"), 120, "the saved status page")
+        wait_until(lambda: f'"{name}"' in read(using, "/api/on-call"), 120, "the saved routes")
+        wait_until(lambda: "Prometheus" in read(using, "/health"), 120, "the saved Prometheus")
+        assert "the saved policy" in read(using, "/health")
+        assert tomllib.loads(read(using, "/api/configuration")) == tomllib.loads(read(saving, "/api/configuration"))
+
+    save_and_use(old, new, "ana")
+    team.fire(new, "savedbyold")
+    team.wait_for_page("ana", "savedbyold")
+    team.wait_for_page("cho", "savedbyold")
+
+    save_and_use(new, old, "ben")
+    new.group.kill()
+    team.fire(old, "savedbynew")
+    team.wait_for_page("ben", "savedbynew")
+    team.wait_for_page("cho", "savedbynew")
 
 
 def test_what_the_previous_release_stored_is_read_whole_after_an_upgrade(team, previous):

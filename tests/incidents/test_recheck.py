@@ -311,8 +311,8 @@ async def test_an_edited_policy_offers_a_blocked_fix_and_withdraws_it_without_a_
     watched.set_up_fixes()
     monkeypatch.setattr(lifecycle, "_LISTEN", timedelta(milliseconds=50))
     monkeypatch.setattr(follow_up, "APART", timedelta(0))
-    monkeypatch.setattr("incident_commander.server.composition.lifetime.RELOAD_SECONDS", 0.05)
-    monkeypatch.setattr("incident_commander.server.operating.section_files.SETTLE_SECONDS", 0.05)
+    monkeypatch.setattr("incident_commander.core.configuration.watcher.LOOK_SECONDS", 0.05)
+    monkeypatch.setattr("incident_commander.core.configuration.section_files.SETTLE_SECONDS", 0.05)
 
     async def asked() -> IncidentRecord | None:
         return record if (record := await watched.record()).request else None

@@ -210,9 +210,7 @@ class _Server:
 
     def __init__(self, scene: Scene, base: Foundation, diagnose: bool, keep_cases: bool, errors: LoggedErrors) -> None:
         self.environments = build_environments(base, None, None, frozenset())
-        response = build_response(
-            base, self.environments, build_models(base, self.environments.reloader), base.settings.memory
-        )
+        response = build_response(base, self.environments, build_models(base), base.settings.memory)
         stages = response.stages
         parts = {each.name: getattr(stages, each.name) for each in fields(stages)}
         if not diagnose:

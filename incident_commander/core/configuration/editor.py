@@ -50,7 +50,7 @@ class SectionChange:
     also: Callable[[Unit], Awaitable[None]] | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class SectionEditor:
     """Saves changes of the sections. Its methods raise NotSaved, and nothing has changed then.
 

@@ -43,7 +43,7 @@ def read_installed_settings() -> Settings:
 
 def load_saved_variables(settings: Settings) -> dict[str, JsonValue]:
     """Return the settings that `config apply` has saved. Raises DatabaseUnusable, LedgerKeyUnusable or BadSettings."""
-    saved = _load_value(settings, SAVED_VARIABLES)
+    saved = _load_value(settings, SAVED_VARIABLES.key)
     return {name: value for name, value in (saved or {}).items() if name not in UNSAVED_SETTINGS}
 
 

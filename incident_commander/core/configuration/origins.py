@@ -28,6 +28,11 @@ def is_set_by_variable(setting: str, settings: Settings) -> bool:
     return settings.is_given(setting) and not is_applied
 
 
+def is_fixed_until_restart(setting: str, settings: Settings) -> bool:
+    """Return whether a setting comes from the process itself, unlike one in `.env` or in an applied file."""
+    return is_set_by_variable(setting, settings) and not _is_in_env_file(get_setting_variable(setting).split(" or "))
+
+
 def _is_in_environment(names: list[str]) -> bool:
     return any(name.upper() in names and value for name, value in os.environ.items())
 

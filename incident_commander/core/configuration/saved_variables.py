@@ -1,12 +1,10 @@
-"""Stores the settings that `config apply` has saved. They apply at the next start, unless a variable sets them."""
-
-from collections.abc import Mapping
+"""Stores the settings that `config apply` has saved. A variable takes precedence over each of them."""
 
 from pydantic import JsonValue
 
 from ..files.sections import SECTIONS
-from ..store import Database, Unit
-from ..store.encrypted import EncryptedKey, EncryptedValues
+from ..store.encrypted import EncryptedKey
+from .saved_value import SavedValue
 
 UNSAVED_SETTINGS = frozenset(
     {
@@ -18,15 +16,11 @@ UNSAVED_SETTINGS = frozenset(
 )
 """The settings that are needed before the database can be read, and those that name the file of a section."""
 
-SAVED_VARIABLES = EncryptedKey("saved/variables", dict[str, JsonValue])
-
-
-async def read_saved_variables(database: Database, unit: Unit) -> dict[str, JsonValue]:
-    """Return the saved settings by their names, with secrets as plain text. Raises Unreadable."""
-    values = await EncryptedValues(database, unit).get(SAVED_VARIABLES)
-    return values or {}
-
-
-async def write_saved_variables(database: Database, unit: Unit, values: Mapping[str, JsonValue]) -> None:
-    """Replace the saved settings."""
-    await EncryptedValues(database, unit).put(SAVED_VARIABLES, dict(values) or None)
+SAVED_VARIABLES = SavedValue(
+    "saved settings",
+    EncryptedKey("saved/variables", dict[str, JsonValue]),
+    "settings",
+    "The settings from the configuration file cannot be decrypted. Restore the installation's key before a restart.",
+    keeps_last_good=True,
+)
+"""The saved settings by their names, with secrets as plain text."""

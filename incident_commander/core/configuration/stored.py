@@ -1,5 +1,6 @@
 """Stores the saved sections, and the keys that the server made, encrypted with the installation's key."""
 
+import hashlib
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
@@ -15,6 +16,7 @@ from ..store import Database, Unit
 from ..store.encrypted import EncryptedKey, EncryptedValues
 from ..store.keys import ValueKey
 from ..store.upkeep.omitted import KEYS_FOR_ACTIONS_NAME
+from .saved_value import SavedValue
 
 SectionDocument = dict[str, Any]
 """The content of a section, with the keys of its file."""
@@ -45,6 +47,11 @@ class SavedSections:
     texts: Mapping[SectionName, str] = field(default_factory=dict, repr=False)
     keys: Mapping[str, str] = field(default_factory=dict, repr=False)
     keys_for_actions: Mapping[str, str] = field(default_factory=dict, repr=False)
+
+    @property
+    def keys_digest(self) -> str:
+        """A value that changes with the keys."""
+        return hashlib.sha256(repr((self.keys, self.keys_for_actions)).encode()).hexdigest()
 
     def parse(self, name: SectionName) -> SectionDocument:
         """Return the content of a section in TOML. It is empty if the section is not saved."""
@@ -87,3 +94,16 @@ async def write_sections(database: Database, unit: Unit, saved: SavedSections) -
     await values.put(KEYS_FOR_READING, dict(saved.keys) or None)
     await values.put(KEYS_FOR_ACTIONS, dict(saved.keys_for_actions) or None)
     await unit.values.put(_REVISION, _Revision(number=await read_sections_revision(unit) + 1))
+
+
+SAVED_SECTIONS = SavedValue[Any](
+    "configuration",
+    SECTION_TEXTS,
+    "configuration",
+    "The saved configuration cannot be decrypted. Restore the key with which it was saved, in IC_SECRET_KEY or in the "
+    "data folder.",
+    keeps_last_good=True,
+    guards_actions=True,
+    revision=_REVISION,
+    load=read_sections,
+)

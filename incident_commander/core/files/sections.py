@@ -1,4 +1,4 @@
-"""Lists the sections of the configuration. Each one comes from a file of its own, or is saved in the database."""
+"""Lists the files that the server reads. The text of each one can be saved in the database instead."""
 
 from dataclasses import dataclass
 from typing import Literal
@@ -21,8 +21,8 @@ SectionName = Literal[
 
 
 @dataclass(frozen=True, slots=True)
-class ConfigurationSection:
-    """A part of the configuration that has the format of one file.
+class SectionFile:
+    """The file of a section of the configuration.
 
     Attributes:
         setting: The setting that names the file. If it is set, the saved section is not used.
@@ -35,6 +35,11 @@ class ConfigurationSection:
     title: str
     grants_access: bool = False
     file_keys: tuple[str, ...] = ()
+
+    @property
+    def uses_made_keys(self) -> bool:
+        """Whether it lists systems, which the server may reach with the keys that it has made."""
+        return any(SECTIONS[name] is self for name in SYSTEM_SECTIONS)
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,23 +57,21 @@ class SectionProblem:
     is_saved: bool = False
 
 
-SECTIONS: dict[SectionName, ConfigurationSection] = {
-    "policy": ConfigurationSection("policy_file", "policy", grants_access=True),
-    "resources": ConfigurationSection("resources_file", "list of AWS accounts and resources", grants_access=True),
-    "clusters": ConfigurationSection(
-        "kubernetes_file", "list of clusters", grants_access=True, file_keys=("kubeconfig",)
-    ),
-    "hosts": ConfigurationSection("hosts_file", "list of hosts", grants_access=True, file_keys=("read_key", "act_key")),
+SECTIONS: dict[SectionName, SectionFile] = {
+    "policy": SectionFile("policy_file", "policy", grants_access=True),
+    "resources": SectionFile("resources_file", "list of AWS accounts and resources", grants_access=True),
+    "clusters": SectionFile("kubernetes_file", "list of clusters", grants_access=True, file_keys=("kubeconfig",)),
+    "hosts": SectionFile("hosts_file", "list of hosts", grants_access=True, file_keys=("read_key", "act_key")),
     # A policy's rules can depend on the names, kinds and tiers in the topology.
-    "topology": ConfigurationSection("topology_file", "topology", grants_access=True),
-    "costs": ConfigurationSection("cost_file", "list of costs"),
-    "status": ConfigurationSection("status_file", "definition of the status page"),
-    "senders": ConfigurationSection("alert_senders", "list of senders"),
-    "mcp": ConfigurationSection("mcp_servers_file", "list of MCP servers", grants_access=True),
-    "repositories": ConfigurationSection("repositories", "list of repositories", grants_access=True),
-    "prometheus_queries": ConfigurationSection("prometheus_queries", "list of Prometheus queries"),
-    "cloudwatch_metrics": ConfigurationSection("cloudwatch_metrics", "list of CloudWatch metrics"),
-    "datadog_metrics": ConfigurationSection("datadog_metrics", "list of Datadog metrics"),
+    "topology": SectionFile("topology_file", "topology", grants_access=True),
+    "costs": SectionFile("cost_file", "list of costs"),
+    "status": SectionFile("status_file", "definition of the status page"),
+    "senders": SectionFile("alert_senders", "list of senders"),
+    "mcp": SectionFile("mcp_servers_file", "list of MCP servers", grants_access=True),
+    "repositories": SectionFile("repositories", "list of repositories", grants_access=True),
+    "prometheus_queries": SectionFile("prometheus_queries", "list of Prometheus queries"),
+    "cloudwatch_metrics": SectionFile("cloudwatch_metrics", "list of CloudWatch metrics"),
+    "datadog_metrics": SectionFile("datadog_metrics", "list of Datadog metrics"),
 }
 SYSTEM_SECTIONS: tuple[SectionName, ...] = ("resources", "clusters", "hosts")
 """The sections that list the systems on which actions can run."""

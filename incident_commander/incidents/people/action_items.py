@@ -90,17 +90,20 @@ class ActionItems:
 
     Args:
         page: The URL of /ops.
+
+    Attributes:
+        client: The tracker that is configured now, if any.
     """
 
     def __init__(self, database: Database, tracker: Tracker | None, page: str) -> None:
         self._database = database
-        self._tracker = tracker
+        self.client = tracker
         self._page = page
 
     @property
     def tracker(self) -> str:
         """The name of the configured tracker, `GitHub` or `Jira`, or an empty string if there is none."""
-        return self._tracker.name if self._tracker else ""
+        return self.client.name if self.client else ""
 
     async def create(self, incident_id: IncidentId, item_id: str, by: str) -> ActionItem:
         """Create an issue for an item if none exists, and return the item. Raises UnknownIncident or NotPossible."""
@@ -111,7 +114,7 @@ class ActionItems:
             raise NotPossible(f"the postmortem has no open action item {item_id[:40]!r}; reload it")
         if item.url:
             return item
-        if self._tracker is None:
+        if (tracker := self.client) is None:
             raise NotPossible("no issue tracker is configured; set IC_GITHUB_ISSUES_REPOSITORY or IC_JIRA_URL")
         issue = NewIssue(
             title=format_as_one_line(item.text, MAX_TITLE_LENGTH),
@@ -123,13 +126,13 @@ class ActionItems:
             reference=f"ic{_short_hash(f'{incident_id}/{item.id}')}",
         )
         last = _last_attempt(record, item)
-        url = await _created_earlier(self._tracker, issue, last)
+        url = await _created_earlier(tracker, issue, last)
         if not url:
             async with self._database.write() as unit:
                 if _last_attempt(await _record(unit, incident_id), item) != last:
                     raise NotPossible("an issue is already being created for this item; reload in a moment")
                 await record_manual_change(unit, incident_id, "action_item.requested", by, self._payload(item))
-            url = await self._send(self._tracker, issue, incident_id, item, by)
+            url = await self._send(tracker, issue, incident_id, item, by)
         created = item.updated({"url": url})
         await self._note(incident_id, "action_item.created", by, self._payload(created))
         return created

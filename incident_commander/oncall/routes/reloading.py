@@ -1,27 +1,29 @@
-"""Reloads the routes file or the saved routes when they change. If they are invalid, the old routes are kept."""
+"""Declares the routes as a section, switches a worker to their changes, and records these in the ledger."""
 
 import asyncio
 import logging
 import operator
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from difflib import SequenceMatcher
-from pathlib import Path
 
 from pydantic import BaseModel, JsonValue, StrictInt
 
 from incident_commander.core.base import JsonObject, Value
+from incident_commander.core.configuration.section import Section
+from incident_commander.core.configuration.section_group import ChosenVersions, SectionGroup
 from incident_commander.core.event import INSTALLATION, PAGER
+from incident_commander.core.files.sections import SectionFile
+from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.keys import NoneIfDamaged, ValueKey
 from incident_commander.core.store.manual_changes import record_manual_change
 
-from ..channels import BadChannel
 from .differences import Differences, compare_entries, format_differences
+from .documents import build_routes_document
 from .routing import Routing
-from .routing_file import RoutingError, RoutingFile, load_routing
-from .stored import read_routes, read_routes_revision
+from .routing_file import RoutingFile, load_routing
+from .stored import CURRENT_ROUTES, read_routes_revision
 
-LOOK_EVERY_SECONDS = 1.0
 RETURNED = (
     "IC_NOTIFY_FILE is no longer set, so the routes that were saved earlier in the editor apply again. They may be "
     "out of date. On the On call page, import the file, or check these routes and select Keep these routes."
@@ -53,97 +55,98 @@ _REPLACED = ValueKey("routes replaced", _RecordedEntries)
 """The entries of the routes file that `config apply` has replaced, until a leader runs without that file."""
 
 
-class Reloader:
-    """Keeps a worker's routing in sync with the last valid version of the routes file.
+def load_configured_routes(settings: Settings) -> RoutingFile | None:
+    """Return the routes of the file, or else the saved ones. Raises RoutingError."""
+    if settings.notify_file is not None:
+        return load_routing(settings.find_copy("notify_file") or settings.notify_file)
+    saved = CURRENT_ROUTES.find(settings)
+    return saved.routes() if saved else None
+
+
+def _build_routes(settings: Settings) -> RoutingFile | None:
+    file = load_configured_routes(settings)
+    if settings.notify_file is not None:  # Saved routes were checked when they were saved.
+        Routing([], file)
+    return file
+
+
+def _snapshot_routes(settings: Settings) -> JsonValue:
+    file = settings.notify_file and load_configured_routes(settings)
+    return build_routes_document(file) if file else None
+
+
+ROUTES = Section(
+    "routes",
+    ("notify_file",),
+    "The last valid routes apply.",
+    _build_routes,
+    file=SectionFile("notify_file", "people, schedules and routes"),
+    saved=CURRENT_ROUTES,
+    off=lambda _: {},
+    snapshot=_snapshot_routes,
+    group="notifications",
+)
+
+
+class RoutesInUse:
+    """Switches a worker's routing to each valid version of the routes.
 
     Args:
-        path: The routes file. If it is None, the routes that are saved in the database are used.
-
-    Attributes:
-        problem: Why the file's current content is not in use, or why the saved routes may be wrong. It may be empty.
+        group: The group that follows ROUTES.
     """
 
-    def __init__(self, database: Database, routing: Routing, path: Path | None) -> None:
-        self._database = database
-        self._routing = routing
-        self._path = path
-        self._seen: bytes | None = None
-        self._used: bytes | None = None
-        self._is_recorded = False
-        self._revision = 0
-        self._following = asyncio.Lock()  # so that a slow load cannot replace the result of a later one
-        self.problem = ""
+    def __init__(self, database: Database, routing: Routing, group: SectionGroup) -> None:
+        self._database, self._routing, self._group = database, routing, group
+        group.apply = self._apply
+        self.has_file = CURRENT_ROUTES.is_overridden(group.saved)
+        self._reads_calendars = True
+        self._returned_at: int | None = None
+        self._recorded: tuple[RoutingFile | None, str] | None = None
 
-    async def run(self, leads: Callable[[], bool]) -> None:
-        """Reload the routes file on every change, until cancelled. Only the leader writes to the ledger."""
-        async for _ in self._database.activity.repeat(LOOK_EVERY_SECONDS):
-            await self.look(record=leads())
+    @property
+    def problem(self) -> str:
+        """Why the present routes are not in use, or why the saved routes may be wrong. It may be empty."""
+        if problem := self._group.problems.get(ROUTES.name):
+            return problem.reason
+        return "" if self._returned_at is None else RETURNED
+
+    async def load(self, *, read_calendars: bool = True) -> None:
+        """Apply the routes now, if they have changed."""
+        self._reads_calendars = read_calendars
+        await self._group.reload()
 
     async def look(self, *, record: bool = True) -> None:
-        """Load the file if it has changed.
+        """Apply the routes if they have changed. If `record` is true, write that to the ledger, as the leader does."""
+        await self.load()
+        file, problem = _get_configured_routes(self._routing), self.problem if self.has_file else ""
+        if record and (self._recorded is None or self._recorded[0] is not file or self._recorded[1] != problem):
+            await self._record(file, problem)
+        self._recorded = (file, problem) if record else None  # another leader may record different routes
 
-        To avoid loading a partially written file, the content must be identical in two consecutive checks.
-        """
-        await self.follow_database()
-        before, self._seen = self._seen, await asyncio.to_thread(self._content)
-        if self._seen == before != self._used:
-            self._used, self._is_recorded = before, False
-            self.problem = await self._reload(self._path) if self._path else self.problem
-        if record and not self._is_recorded and self._used is not None:
-            await self._record()
-        self._is_recorded = record and self._used is not None  # another leader may record different routes
-
-    async def follow_database(self, *, read_calendars: bool = True) -> None:
-        """Load the saved routes if they have changed, unless a routes file takes precedence."""
-        if self._path is not None:
-            return
-        async with self._following:
-            async with self._database.read(urgent=True) as unit:
-                if await read_routes_revision(unit) == self._revision:
-                    return
-                stored = await read_routes(self._database, unit)
-            self._routing.is_saved = True
-            try:
-                if (file := await asyncio.to_thread(stored.routes)) is not None and read_calendars:
-                    await self._routing.replace(file)
-                else:
-                    self._routing.switch_to(file)
-                self.problem = await check_returned_routes(self._database) if file else ""
-                if self.problem:
-                    log.warning("revision=<%s> | %s", stored.revision, self.problem)
-            except (RoutingError, BadChannel) as error:
-                log.error("reason=<%s> | the saved routes cannot be used", error)
-                self.problem = str(error)
-            self._revision = stored.revision
-
-    def _content(self) -> bytes:
-        try:
-            return self._path.read_bytes() if self._path else b""
-        except OSError as error:
-            return str(error).encode()  # loading it then reports the reason
-
-    async def _reload(self, path: Path) -> str:
-        try:
-            file = await asyncio.to_thread(load_routing, path)
-            if await asyncio.to_thread(operator.ne, file, self._routing.file):
+    async def _apply(self, chosen: ChosenVersions) -> None:
+        version, saved = chosen.versions[ROUTES], CURRENT_ROUTES.find(chosen.settings)
+        if version.problem or not (self.has_file or saved):
+            return  # The routing keeps what it has, which after a start is the snapshot.
+        file, self._routing.is_saved = version.value, not self.has_file
+        if saved or await asyncio.to_thread(operator.ne, file, self._routing.file):
+            if file is not None and self._reads_calendars:
                 await self._routing.replace(file)
-                log.info("file=<%s> | the routes were reloaded", path)
-        except (RoutingError, BadChannel) as error:
-            log.error("reason=<%s> | the changed routes file is invalid, the previous routes still apply", error)
-            return str(error)
-        return ""
+            else:
+                self._routing.switch_to(file)
+        self._returned_at = saved.revision if saved and file and await check_returned_routes(self._database) else None
+        if self._returned_at is not None:
+            log.warning("revision=<%s> | %s", self._returned_at, RETURNED)
 
-    async def _record(self) -> None:
-        problem = self.problem if self._path else ""
-        entries = await asyncio.to_thread(_entries, self._database, _get_configured_routes(self._routing))
+    async def _record(self, file: RoutingFile | None, problem: str) -> None:
+        entries = await asyncio.to_thread(_entries, self._database, file)
         now = _Recorded(entries=entries, problem=problem)
         async with self._database.write() as unit:
             before = await unit.values.get(_RECORDED) or _Recorded()
             await unit.values.put(_RECORDED, now)
-            if self._path is None:
+            if not self.has_file:
                 await unit.values.delete(_REPLACED)
-            if self.problem == RETURNED:
-                await unit.values.put(_RETURNED_AT, _Returned(revision=self._revision))
+            if self._returned_at is not None:
+                await unit.values.put(_RETURNED_AT, _Returned(revision=self._returned_at))
             if now == before:
                 return
             if now.entries != before.entries or not now.problem:

@@ -4,7 +4,6 @@ from collections import Counter
 from datetime import timedelta
 from functools import cached_property
 from graphlib import CycleError, TopologicalSorter
-from pathlib import Path
 from typing import Annotated, Self
 
 from pydantic import AfterValidator, BeforeValidator, Field, ValidationError, model_validator
@@ -12,6 +11,7 @@ from pydantic_core import PydanticCustomError
 
 from incident_commander.core.base import Value
 from incident_commander.core.configuration.doubtful_values import list_doubtful_values
+from incident_commander.core.files.file_copy import FileSource
 from incident_commander.core.files.toml import TomlFile, explain_validation_error
 from incident_commander.core.files.toml_text import find_toml_line, suggest_similar_word
 
@@ -189,7 +189,7 @@ class RoutingFile(Value):
         return self
 
 
-def load_routing(path: Path) -> RoutingFile:
+def load_routing(path: FileSource) -> RoutingFile:
     """Read and validate the routes file.
 
     Raises:

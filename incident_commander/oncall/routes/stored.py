@@ -4,11 +4,14 @@ import asyncio
 import json
 from collections.abc import Sequence
 from dataclasses import dataclass, field
+from typing import Any
 
 from pydantic import BaseModel, StrictBool, StrictInt, TypeAdapter
 
+from incident_commander.core.configuration.saved_value import SavedValue
+from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database, Unit
-from incident_commander.core.store.encrypted import Ciphertext, EncryptedValues, Unreadable
+from incident_commander.core.store.encrypted import Ciphertext, EncryptedKey, EncryptedValues, Unreadable
 from incident_commander.core.store.keys import NoneIfDamaged, ValueKey
 
 from .documents import Document, parse_routes_document
@@ -18,7 +21,8 @@ MAX_VERSIONS = 21
 """The current version, and one for each of the 20 changes that can be undone."""
 UNREADABLE = "The saved on-call routes cannot be decrypted. Restore the installation's key, or enter the routes again."
 
-SAVED_ROUTES = ValueKey("saved/routes", Ciphertext)
+_VERSIONS = EncryptedKey[Any]("saved/routes", object)
+SAVED_ROUTES = _VERSIONS.stored
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,6 +75,36 @@ class _Revision(BaseModel):
 
 _REVISION = ValueKey("saved/routes revision", _Revision)
 _VERSION = TypeAdapter(RoutesVersion)
+
+
+async def _read_current_routes(database: Database, unit: Unit) -> StoredRoutes | None:
+    stored = await read_routes(database, unit)
+    if stored.is_unreadable:
+        raise Unreadable(UNREADABLE)
+    return StoredRoutes(stored.revision, stored.versions[-1:]) if stored.revision else None
+
+
+CURRENT_ROUTES = SavedValue[StoredRoutes](
+    "routes",
+    _VERSIONS,
+    "routes",
+    UNREADABLE,
+    setting="notify_file",
+    step="notifications",
+    keeps_last_good=True,
+    revision=_REVISION,
+    load=_read_current_routes,
+)
+"""The saved routes without their earlier versions."""
+
+
+def find_usable_routes(settings: Settings) -> RoutingFile | None:
+    """Return the saved routes that the settings contain, or None if there are none or they are invalid."""
+    saved = CURRENT_ROUTES.find(settings)
+    try:
+        return saved.routes() if saved else None
+    except RoutingError:
+        return None
 
 
 async def read_routes_revision(unit: Unit) -> int:

@@ -19,7 +19,7 @@ from incident_commander.web.setup.changes import SettingsEditor
 from incident_commander.web.setup.checks import SourceDiscovery, discover_services
 from incident_commander.web.setup.corrections import TopologyClaim, list_unconfirmed_claims
 from incident_commander.web.setup.model_entry import ModelForm
-from incident_commander.web.setup.saved import load_saved
+from incident_commander.web.setup.saved import SAVED_CHANNELS, SAVED_PROMETHEUS, load_saved
 from incident_commander.web.setup.snippets import NOTIFICATION_EXAMPLES, build_alertmanager_snippet
 from incident_commander.web.setup.starter_files import StarterFile, build_starter_files, build_starter_policy
 from incident_commander.web.views.setup.coverage import CONFIRMING, format_call_graph_lines
@@ -157,13 +157,13 @@ class _Steps:
 
     def __init__(self, settings: Settings, by: str, test: bool) -> None:
         self._settings, self._by, self._test = settings, by, test
-        self._taken = tuple(create_routing(settings, read_saved_settings(settings)).by_name)
+        self._taken = tuple(create_routing(read_saved_settings(settings)).by_name)
 
     def ask_for_prometheus(self) -> None:
         if self._settings.prometheus_url:
             typer.echo(f"Prometheus is set by {describe_setting_origin('prometheus_url')}.")
             return
-        if saved := read_saved_settings(self._settings).prometheus:
+        if saved := SAVED_PROMETHEUS.find(read_saved_settings(self._settings)):
             typer.echo(f"Prometheus is connected at {saved.url}.")
         while url := _ask("Prometheus URL, such as http://prometheus:9090 (Enter to skip)"):
             user = _ask("User (Enter for none)")
@@ -178,7 +178,7 @@ class _Steps:
         typer.echo("\nA notification URL looks like one of these:")
         for name, example in NOTIFICATION_EXAMPLES.items():
             typer.echo(f"  {name:8} {example}")
-        if saved := read_saved_settings(self._settings).channels:
+        if saved := SAVED_CHANNELS.find(read_saved_settings(self._settings)):
             typer.echo(f"These channels are saved: {', '.join(each.name for each in saved)}.")
         while url := _ask("Notification URL, hidden as you type (Enter to continue)", hidden=True):
             self.add_channel(url)
@@ -209,9 +209,7 @@ class _Steps:
 
     def discover(self) -> SourceDiscovery:
         async def search(database: Database) -> SourceDiscovery:
-            sources = create_telemetry_sources(
-                self._settings, NoTelemetry(), None, await load_saved(database, self._settings)
-            )
+            sources = create_telemetry_sources(await load_saved(database, self._settings), NoTelemetry())
             try:
                 return await discover_services(sources, SEARCH_SECONDS)
             finally:

@@ -12,7 +12,7 @@ from incident_commander.llm.endpoints.endpoint import describe_missing_package
 from incident_commander.web.setup import model_terms as terms
 from incident_commander.web.setup.changes import SettingsEditor
 from incident_commander.web.setup.model_entry import ModelForm
-from incident_commander.web.setup.saved import Provider
+from incident_commander.web.setup.saved import SAVED_MODEL, Provider
 
 from ..operating.saved_settings import apply_saved_model, read_saved_settings
 from .installed import is_interactive, run_on_database
@@ -37,7 +37,7 @@ class ModelStep:
         typer.echo(terms.describe_token_needs(self.settings))
         for name, title in terms.PROVIDERS.items():
             typer.echo(f"  {name:10} {title}")
-        if saved := read_saved_settings(self.settings).model:
+        if saved := SAVED_MODEL.find(read_saved_settings(self.settings)):
             typer.echo(f"A model is connected: {saved.name}.")
         while answer := _ask("Provider of the model (Enter to skip)").lower():
             provider = next((name for name in terms.PROVIDERS if name == answer), None)

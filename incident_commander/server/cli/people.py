@@ -18,7 +18,8 @@ from incident_commander.core.configuration.installed import read_installed_setti
 from incident_commander.core.terminal.exits import exit_on_error
 from incident_commander.oncall.duty.subscriptions import write_revocation_reminder
 from incident_commander.oncall.personal.losses import AccountChange, ChannelLoss, predict_channel_loss
-from incident_commander.oncall.routes.routing_file import RoutingError, RoutingFile, load_routing
+from incident_commander.oncall.routes.reloading import load_configured_routes
+from incident_commander.oncall.routes.routing_file import RoutingError, RoutingFile
 
 from ..operating.saved_settings import read_saved_settings
 from .installed import is_interactive, resolve_person_name, run_on_database
@@ -87,7 +88,7 @@ def _confirmed_loss(name: str, change: AccountChange, *, yes: bool) -> ChannelLo
 def _routes() -> RoutingFile | None:
     settings = read_installed_settings()
     try:
-        return load_routing(settings.notify_file) if settings.notify_file else read_saved_settings(settings).routes
+        return load_configured_routes(read_saved_settings(settings))
     except RoutingError as error:  # a mistake in the routes must not prevent a revocation
         _warn(f"The routes cannot be read, so check for yourself whether this person can still be paged: {error}")
         return None

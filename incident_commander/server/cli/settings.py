@@ -13,6 +13,7 @@ from pydantic.fields import FieldInfo
 from incident_commander.core.configuration.installed import read_installed_settings
 from incident_commander.core.files.sections import SECTIONS
 from incident_commander.core.settings import RECORDINGS, Settings, get_setting_variable
+from incident_commander.web.setup.saved import SAVED_CHANNELS, list_setup_variables, list_unreadable_values
 
 from ..operating.preflight import describe_ignored_settings
 from ..operating.saved_settings import read_saved_settings
@@ -66,6 +67,7 @@ _SECTIONS = {
 
 Variables that match no other section are listed in the first section.
 """
+_SHOWN_IF_SAVED = ("ai", "ai_model", "ai_region", "ai_text_in_messages")
 
 
 @dataclass(frozen=True)
@@ -110,26 +112,16 @@ def format_settings_reference() -> str:
 def _describe_saved_settings(current: Settings) -> dict[str, str]:
     """Return the text to show for each variable whose value was saved on the Setup page or with `init`."""
     saved = read_saved_settings(current)
-    for problem in saved.problems():
+    for problem in list_unreadable_values(saved):
         typer.echo(problem.detail, err=True)
-    prometheus = saved.prometheus
-    values: dict[str, object] = {
-        "prometheus_url": prometheus,
-        "prometheus_token": prometheus and prometheus.token,
-        "prometheus_basic_auth": prometheus and prometheus.basic_auth,
-        "notify_urls": saved.channels,
-    }
+    values = list_setup_variables(saved) | {"notify_urls": SAVED_CHANNELS.find(saved) or None}
     values |= {section.setting: current.find_file(name) for name, section in SECTIONS.items()}
-    if (model := saved.model) is not None:
-        values |= {"ai_base_url": model.url, "ai_api_key": model.key}
-    shown = {"ai": model.provider, "ai_model": model.model, "ai_region": model.region} if model else {}
-    if saved.text_in_messages is not None:
-        shown["ai_text_in_messages"] = str(saved.text_in_messages).lower()
-    hidden = {
-        get_setting_variable(name): "(saved in the database, not shown)" for name, value in values.items() if value
-    }
-    return hidden | {
-        get_setting_variable(name): f"{value} (saved in the database)" for name, value in shown.items() if value
+    return {
+        get_setting_variable(name): f"{_shown(value)} (saved in the database)"
+        if name in _SHOWN_IF_SAVED
+        else "(saved in the database, not shown)"
+        for name, value in values.items()
+        if value is not None
     }
 
 

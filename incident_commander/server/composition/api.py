@@ -86,6 +86,7 @@ def _build_configuration(base: Foundation, operations: Operations) -> Configurat
         await operations.setup.connections.reload()
 
     installation = ConfiguredInstallation(base.database, base.settings, operations.notifications, base.ladder)
+    base.parts.follow(lambda: setattr(installation, "settings", base.parts.variables))
     return ConfigurationFile(installation, operations.setup.sections, refresh)
 
 

@@ -7,6 +7,7 @@ from fastapi import FastAPI
 
 from incident_commander.alerts import Intake
 from incident_commander.core.access import Authenticator, TokenSource
+from incident_commander.core.configuration.watcher import ConfigurationWatcher
 from incident_commander.core.health import HealthRow
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database
@@ -34,8 +35,7 @@ from incident_commander.web.views.recording.recorder import RunRecorder
 
 from ..operating.jobs import Job
 from ..operating.leadership import Leadership
-from ..operating.part_monitor import PartMonitor
-from .reloading import SectionReloader
+from .reloading import EnvironmentInUse
 
 if TYPE_CHECKING:
     from incident_commander.alerts.sqs import SqsConsumers
@@ -53,7 +53,7 @@ class Commander:
     settings: Settings
     database: Database
     leadership: Leadership
-    parts: PartMonitor
+    parts: ConfigurationWatcher
     company: DemoCompany
     intake: Intake
     stages: Stages
@@ -71,7 +71,7 @@ class Commander:
     token: TokenSource
     access: Authenticator
     api: FastAPI
-    reloader: SectionReloader
+    reloader: EnvironmentInUse
     asking: SlackAsking | None
     sources: LiveConnections
     queues: "SqsConsumers | None"

@@ -9,6 +9,7 @@ import httpx
 from fastapi import FastAPI
 
 from incident_commander.core.base import JsonObject, RunId
+from incident_commander.core.configuration.section_group import ChosenVersions
 from incident_commander.core.ports import Environment
 from incident_commander.core.store import Database
 from incident_commander.core.telemetry import Signal
@@ -17,18 +18,19 @@ from incident_commander.demo.simulator import POLICY_FILE, Assumptions, DemoComp
 from incident_commander.demo.simulator.topology import Company
 from incident_commander.fixes.policy.irreversible import PersonForIrreversible
 from incident_commander.fixes.policy.policy_file import load_policy
+from incident_commander.oncall.routes.reloading import ROUTES
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.telemetry.recorded_changes import RecordedChanges
 from incident_commander.telemetry.sources import Sources
 from incident_commander.telemetry.unconfigured import remove_telemetry
 from incident_commander.web.api.guards.gate import create_in_process_transport
 from incident_commander.web.setup.live import LiveConnections
-from incident_commander.web.setup.saved import NOTHING_SAVED
 from incident_commander.web.ui.hosting.cache import get_cache_folder
 
 from ..connections import create_routing, create_telemetry_sources
+from ..operating.parts import URLS
 from .foundation import Foundation
-from .reloading import SectionReloader
+from .reloading import EnvironmentInUse
 
 
 class OwnEndpoint:
@@ -60,7 +62,7 @@ class AllEnvironments:
     database: Database
     connections: LiveConnections
     connect: Callable[[], Sources]
-    reloader: SectionReloader
+    reloader: EnvironmentInUse
     routing: Routing
     company: DemoCompany
     own_endpoint: OwnEndpoint
@@ -85,12 +87,18 @@ def build_environments(
     """Create the environments. The arguments are described in the docstring of `build`."""
     settings, database = base.settings, base.database
     reported = RecordedChanges(database)
-    routing = create_routing(settings, NOTHING_SAVED)  # `running` adds what is saved, once the database is open
-    reloader = SectionReloader(base, reported, routing)
+    routing = create_routing(base.parts.groups[ROUTES.name].settings)  # `open_worker` adds what is saved
+    reloader = EnvironmentInUse(base, reported)
+
+    async def use_channels(chosen: ChosenVersions) -> None:
+        if chosen.changed:
+            routing.replace_always(chosen.versions[URLS].value or ())
+
+    base.parts.groups[URLS.name].apply = use_channels
     connections = reloader.connections
 
     def connect() -> Sources:
-        return create_telemetry_sources(connections.settings, reported, reported.deploys_before, connections.saved)
+        return create_telemetry_sources(connections.settings, reported, reported.deploys_before)
 
     own_endpoint = OwnEndpoint()
     policy = PersonForIrreversible(load_policy(POLICY_FILE), base.catalogue)

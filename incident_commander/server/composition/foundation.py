@@ -5,6 +5,7 @@ from functools import cache, partial
 
 from incident_commander.core.access.alert_secret import AlertSecret
 from incident_commander.core.configuration.secret_key import build_database, derive_voter_keys
+from incident_commander.core.configuration.watcher import ConfigurationWatcher
 from incident_commander.core.extensions.loading import load_all
 from incident_commander.core.fixes.ballot import Certificate, QuorumRule
 from incident_commander.core.fixes.plan import Plan
@@ -23,9 +24,9 @@ from incident_commander.incidents.voting.ballots import Voters, VotersHere
 from incident_commander.incidents.voting.voter_processes import VoterProcesses, create_voter_command_builder
 from incident_commander.incidents.workers import Workers
 
+from ..operating.essential_files import ESSENTIAL_FILES
 from ..operating.leadership import Leadership
-from ..operating.part_monitor import PartMonitor
-from ..operating.section_versions import SectionVersions
+from ..operating.parts import PARTS
 
 ANALYSTS_REST_SECONDS = 600.0
 """How long the agents' processes stay alive after their last job. Most incidents are checked again within this time."""
@@ -38,7 +39,7 @@ class Foundation:
     """The services that depend on nothing but the settings.
 
     Attributes:
-        settings: The settings with which the server started. `sections` follows their files.
+        settings: The settings with which the server started. `parts` follows their changes.
         analysts: The worker processes in which the agents run.
         judges: The worker process that scores demo runs, repeats votes and forecasts risks.
         verifiers: The worker process that verifies the ledger. That can take minutes, so it has no other job.
@@ -48,8 +49,7 @@ class Foundation:
     settings: Settings
     database: Database
     leadership: Leadership
-    sections: SectionVersions
-    parts: PartMonitor
+    parts: ConfigurationWatcher
     catalogue: Catalogue
     ladder: Ladder
     quorum: QuorumRule
@@ -78,13 +78,11 @@ def build_foundation(settings: Settings, *, awaited: bool) -> Foundation:
     database, catalogue = build_database(settings), load_catalogue()
     analysts = Workers(settings.analysis_processes, idle_seconds=ANALYSTS_REST_SECONDS, bridges_start=True)
     load_all(settings)
-    sections = SectionVersions(settings)
     return Foundation(
         settings=settings,
         database=database,
         leadership=Leadership(database),
-        sections=sections,
-        parts=PartMonitor(settings, database, sections),
+        parts=ConfigurationWatcher((*PARTS, *ESSENTIAL_FILES), database, settings),
         catalogue=catalogue,
         ladder=load_installed_ladder(catalogue),
         quorum=load_quorum_rule(),

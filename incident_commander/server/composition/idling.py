@@ -58,7 +58,7 @@ class IdleWatch:
         """Wake the worker if a configured file has changed, or if a change has not been applied yet."""
         parts = self._commander.parts
         earlier, self._file_states = self._file_states, await asyncio.to_thread(parts.read_file_states)
-        if self._file_states != earlier or parts.is_file_settling:
+        if self._file_states != earlier or parts.is_settling:
             self._activity.wake()
 
     async def _rest(self) -> None:

@@ -5,6 +5,7 @@ import contextlib
 from collections.abc import AsyncIterator
 from functools import partial
 
+from incident_commander.core.configuration import watcher
 from incident_commander.core.store import upgrade_schema
 from incident_commander.incidents import expiry
 from incident_commander.incidents.backtest import shadow
@@ -20,9 +21,8 @@ from incident_commander.oncall.duty.overrides import LOAD_SECONDS
 from incident_commander.oncall.heartbeat import LeaderHeartbeat
 from incident_commander.oncall.trial_mode import switch
 from incident_commander.telemetry.log_parsing.helpers import use_log_processes
-from incident_commander.web.setup.live import RELOAD_SECONDS
 
-from ..operating import part_monitor, remasking, retention
+from ..operating import remasking, retention
 from ..operating.data_folder import prepare_data_folder
 from ..operating.jobs import (
     Job,
@@ -32,6 +32,7 @@ from ..operating.jobs import (
     run_background_jobs,
     skip_while,
 )
+from ..operating.last_good import SnapshotWriter
 from ..operating.leader import create_leader_lock, join_election
 from ..operating.leadership import REPORT_SECONDS
 from ..process import ensure_installation_id
@@ -70,7 +71,8 @@ async def open_worker(commander: Commander, *, wait: bool = True) -> AsyncIterat
         await commander.notifications.load_saved_routes(read_calendars=False)  # before anybody is paged
         await commander.overrides.load()
         await commander.sources.reload()
-        await commander.parts.take_snapshots()
+        snapshots = SnapshotWriter(database, commander.parts)
+        await snapshots.store()
         await commander.operations.personal_channels.load()
         for pool in (commander.analysts, commander.judges, commander.verifiers):
             pool.open()
@@ -78,25 +80,24 @@ async def open_worker(commander: Commander, *, wait: bool = True) -> AsyncIterat
         create_log_pool = partial(Workers, idle_seconds=LOG_HELPERS_REST_SECONDS, bridges_start=True)
         stack.enter_context(use_log_processes(create_log_pool))
         every, idle_watch = partial(create_resting_job, database.activity), IdleWatch(commander)
-        commander.reloader.follow(lambda _: database.activity.wake())
+        commander.parts.follow(database.activity.wake)
         commander.model.follow(database.activity.wake)
         jobs: list[Job] = [
             idle_watch.run,
-            create_periodic_job(part_monitor.LOOK_SECONDS, idle_watch.look_at_files),
+            create_periodic_job(watcher.LOOK_SECONDS, idle_watch.look_at_files),
             every(OTHERS_SECONDS, database.announce_others),
             every(TIDY_SECONDS, commander.company.tick),
             every(LOAD_SECONDS, commander.overrides.load),
-            every(RELOAD_SECONDS, commander.sources.reload_saved),
-            every(RELOAD_SECONDS, commander.reloader.reload),
-            every(RELOAD_SECONDS, commander.operations.personal_channels.load),
-            every(RELOAD_SECONDS, commander.model.prepare),
+            every(watcher.LOOK_SECONDS, commander.sources.tidy),
+            every(watcher.LOOK_SECONDS, snapshots.store),
+            every(watcher.LOOK_SECONDS, commander.operations.personal_channels.load),
+            every(watcher.LOOK_SECONDS, commander.model.prepare),
             *optional.create_part_watch_jobs(commander),
             partial(optional.check_new_sources, commander),
-            every(RELOAD_SECONDS, commander.operations.setup.senders.sync),
+            every(watcher.LOOK_SECONDS, commander.operations.setup.senders.sync),
             commander.lost_alerts.run,
             partial(prepare_first_page, database),
             lambda: commander.notifications.stand_by(lambda: leadership.leads),
-            lambda: commander.notifications.reload(lambda: leadership.leads),
         ]
         stack.callback(commander.model.close)
         if commander.summariser is not None:
@@ -153,7 +154,7 @@ async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[N
         create_periodic_job(
             shadow.LOOK_EVERY_SECONDS, partial(shadow.send_weekly, commander.database, commander.notifications)
         ),
-        every(RELOAD_SECONDS, commander.sources.investigate_again),
+        every(watcher.LOOK_SECONDS, commander.sources.investigate_again),
         every(TIDY_SECONDS, commander.operations.drills.advance),
         commander.scanner.run,
     ]

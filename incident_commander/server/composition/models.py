@@ -12,10 +12,11 @@ from incident_commander.incidents.model.models_in_use import ModelsInUse
 from incident_commander.incidents.model.queue import LOOK_SECONDS, ModelQueue
 from incident_commander.incidents.stages import Stages
 from incident_commander.web.setup.live_model import LiveModel
+from incident_commander.web.setup.saved import SAVED_TEXT_IN_MESSAGES
 
+from ..operating.parts import MCP_SERVERS, MODEL_TEXT, MODELS
 from .foundation import Foundation
 from .recorded_model import RecordedModel
-from .reloading import SectionReloader
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,10 +39,15 @@ class ConnectedModels:
         await queue.run(lambda: self.in_use.investigations is investigations)
 
 
-def build_models(base: Foundation, reloader: SectionReloader, recorded: RecordedModel | None = None) -> ConnectedModels:
+def build_models(base: Foundation, recorded: RecordedModel | None = None) -> ConnectedModels:
     """Create the services without calling a model."""
     without_servers = base.settings.with_files({"mcp": None})  # Each investigation asks for the present ones.
-    live, in_use = LiveModel(base.database, without_servers, base.message_text), ModelsInUse()
+    live, in_use = LiveModel(base.database, without_servers), ModelsInUse()
+    base.parts.groups[MODELS.name].apply = live.use
+
+    def choose_message_text() -> None:
+        is_saved_as_allowed = base.parts.find_saved(SAVED_TEXT_IN_MESSAGES) is True
+        base.message_text.may_quote_model = base.settings.ai_text_in_messages or is_saved_as_allowed
 
     def connect() -> None:
         settings, services = live.settings, live.services
@@ -51,7 +57,7 @@ def build_models(base: Foundation, reloader: SectionReloader, recorded: Recorded
         # No stage waits for a model of another endpoint.
         is_aws = settings.ai == "aws"
         in_use.advisor = AiAdvisor(services, settings.ai_practice, settings.memory != "off") if is_aws else None
-        knowledge = replace(services.investigator.knowledge, list_servers=lambda: reloader.loaded.mcp_servers)
+        knowledge = replace(services.investigator.knowledge, list_servers=lambda: base.parts.current(MCP_SERVERS) or ())
         investigator = replace(services.investigator, knowledge=knowledge)
         in_use.investigations = ModelInvestigations(
             base.database,
@@ -65,4 +71,5 @@ def build_models(base: Foundation, reloader: SectionReloader, recorded: Recorded
         )
 
     live.follow(connect)
+    base.parts.groups[MODEL_TEXT.name].listeners.append(choose_message_text)
     return ConnectedModels(live, in_use, base.database.activity)

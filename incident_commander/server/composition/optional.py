@@ -5,12 +5,14 @@ import secrets
 from collections.abc import Callable
 from functools import partial
 
+from incident_commander.core.configuration import watcher
 from incident_commander.core.extensions.status import build_unloaded_plugin_rows
 from incident_commander.core.store.upkeep.workflow_database import describe_workflow_failure
 from incident_commander.incidents.fixing.order_watch import OrderWatch
+from incident_commander.oncall.routes.reloading import ROUTES
 from incident_commander.telemetry.sources import REFRESH_SECONDS
 
-from ..operating import part_monitor, retention
+from ..operating import retention
 from ..operating.jobs import Job, create_following_job, create_periodic_job, create_resting_job, run_background_jobs
 from ..operating.optional_parts import keep_part_running
 from ..operating.part_notices import PartNotices, Problems
@@ -26,23 +28,25 @@ SERVICE_SETTLE_SECONDS = 60.0
 
 
 def create_part_watch_jobs(commander: Commander) -> list[Job]:
-    """Return the jobs that check the configured files, and notify the admins of broken parts."""
+    """Return the jobs that follow the configuration, and notify the admins of broken parts."""
     parts = commander.parts
     plugins = build_unloaded_plugin_rows(commander.settings)
 
     def find_in_configuration() -> Problems:
-        found = {row.name: (parts.problems[row.name], row) for row in parts.rows() if row.name in parts.problems}
-        return found | {row.name: (row.detail, row) for row in plugins}
+        broken = {name: (found.reason, found.row) for name, found in parts.list_problems().items() if found.reason}
+        return broken | {row.name: (row.detail, row) for row in plugins}
 
     def find_in_services() -> Problems:
         down = commander.leadership.problems
-        return {name: (name, row) for name, row in down.items() if name not in parts.problems}
+        return {name: (name, row) for name, row in down.items() if name not in find_in_configuration()}
 
     notices = partial(PartNotices, commander.database, commander.notifications)
     configuration = notices("configuration", find_in_configuration, FILE_SETTLE_SECONDS)
     services = notices("services", find_in_services, SERVICE_SETTLE_SECONDS)
-    every = partial(create_resting_job, commander.database.activity, part_monitor.LOOK_SECONDS)
-    return [every(parts.look), every(configuration.send, services.send)]
+    every = partial(create_resting_job, commander.database.activity, watcher.LOOK_SECONDS)
+    reloads: dict[str, Job] = {name: group.reload for name, group in parts.groups.items()}
+    reloads[ROUTES.name] = lambda: commander.notifications.routes.look(record=commander.leadership.leads)
+    return [*map(every, reloads.values()), every(configuration.send, services.send)]
 
 
 class Investigations:
@@ -118,7 +122,7 @@ async def check_new_sources(commander: Commander) -> None:
     """Test each source once, at the start or when it has been connected, until cancelled."""
     checked = commander.sources.sources.every
     await commander.sources.check()
-    async for _ in commander.database.activity.repeat(part_monitor.LOOK_SECONDS):
+    async for _ in commander.database.activity.repeat(watcher.LOOK_SECONDS):
         present = commander.reloader.loaded.sources.every
         await asyncio.gather(*(source.check() for source in present if source not in checked))
         checked = present

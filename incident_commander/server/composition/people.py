@@ -23,10 +23,10 @@ from incident_commander.incidents.slack.questions import SlackAsking
 from incident_commander.incidents.summaries.live_queries import LiveQueries
 from incident_commander.llm.services import build_endpoint_state, list_ai_service_states
 from incident_commander.oncall.channels import SlackOverHttps
-from incident_commander.oncall.channels.trackers import create_issue_tracker
 from incident_commander.oncall.duty.absences.service import Absences
 from incident_commander.oncall.duty.overrides import Overrides
 from incident_commander.oncall.personal.service import PersonalChannels
+from incident_commander.oncall.routes.reloading import ROUTES
 from incident_commander.oncall.service import Notifications
 from incident_commander.web.setup.allowed_fixes import AllowedFixes
 from incident_commander.web.setup.changes import SettingsEditor
@@ -39,7 +39,7 @@ from incident_commander.web.views.operations import Operations
 
 from ..connections import build_usage_limits, create_slack_client, create_usage_reports
 from ..health import build_health_rows
-from ..operating.parts import find_section_problem
+from ..operating.parts import ISSUE_TRACKER, STATUS_PAGE, find_section_problem
 from .environments import AllEnvironments
 from .foundation import Foundation
 from .models import ConnectedModels
@@ -68,7 +68,7 @@ def build_operations(
     )
     api = settings.backend_url.rstrip("/")
     notifications = Notifications(
-        database, routing, base.page, api=api, routes_file=settings.notify_file, message_text=base.message_text
+        database, routing, base.page, api=api, routes=base.parts.groups[ROUTES.name], message_text=base.message_text
     )
     slack = create_slack_client(settings)
     offers = bool(settings.slack_approvers)
@@ -104,7 +104,7 @@ def build_operations(
         assignees=Assignees(database, lambda: routing.file.people if routing.file else ()),
         orders=Orders(database, environments, base.catalogue, stages.gate, lifecycle.answer_approval),
         fix_ahead=FixAhead(database, environments, base.catalogue, stages.gate),
-        action_items=ActionItems(database, create_issue_tracker(settings), base.page),
+        action_items=ActionItems(database, None, base.page),
         stored_votes=StoredVotes(stages, environments, base.judges),
         faults=stages.faults,
         trust=stages.trust,
@@ -141,7 +141,13 @@ def build_operations(
         conversations=Conversations(database, None),
         live_queries=LiveQueries(stages, environments, environments.connect),
     )
-    environments.reloader.follow(lambda loaded: setattr(operations, "status_file", loaded.status_file))
+
+    def use_live_sections() -> None:
+        operations.status_file = base.parts.current(STATUS_PAGE)
+        operations.action_items.client = base.parts.current(ISSUE_TRACKER)
+        sections.settings = base.parts.variables
+
+    base.parts.follow(use_live_sections)
     model.follow(partial(_use_model, operations, environments, models, response))
     return operations, SlackServices(slack, asking, _threads(base, operations, slack))
 

@@ -73,7 +73,6 @@ def build_response(
     connections, loaded, exports = environments.connections, environments.reloader.loaded, dict[str, HealthRow]()
     intake = Intake(database, environments, opened, loaded.names, timedelta(hours=settings.alert_expiry_hours))
     assessor = Assessor(database, connections.environment, None, (), exports)
-    connections.listeners.append(assessor.use)
     memory, learning = LocalMemory(database, mode), Learning(database)
     workflows = build_workflow_database_url(settings.resolved_workflow_database_url(), with_limits=True)
     waiting = InvestigationQueue(settings.concurrent_investigations, lambda: intake.in_storm)
@@ -92,6 +91,7 @@ def build_response(
 
     def use_sections(loaded: LoadedSections) -> None:
         intake.names = loaded.names
+        assessor.use(connections.environment)
         problem = connections.section_problems.get("costs")
         unusable = problem.reason if problem and not problem.uses_last_good else ""
         assessor.use_file(loaded.settings.find_file("costs"), loaded.names.values(), unusable)

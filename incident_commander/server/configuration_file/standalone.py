@@ -8,7 +8,7 @@ from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.oncall.duty.overrides import load_overrides
 from incident_commander.oncall.personal.service import PersonalChannels
 from incident_commander.oncall.service import Notifications
-from incident_commander.web.setup.saved import NOTHING_SAVED, load_saved
+from incident_commander.web.setup.saved import create_saved_channels, load_saved
 
 from ..connections import create_routing
 from ..operating.parts import find_section_problem
@@ -18,14 +18,14 @@ from .service import ConfigurationFile
 
 def build_standalone_configuration(settings: Settings, database: Database) -> ConfigurationFile:
     """Return the service. Its announcements are queued in the database, from where a running server sends them."""
-    routing = create_routing(settings, NOTHING_SAVED)
+    routing = create_routing(settings)
     page = f"{settings.resolved_public_url()}/ops"
     notifications = Notifications(database, routing, page, routes_file=settings.notify_file)
     personal = PersonalChannels(database, routing, settings, removes_expired=False)
 
     async def refresh() -> None:
         if not settings.notify_urls:
-            routing.replace_always([saved.channel() for saved in (await load_saved(database, settings)).channels])
+            routing.replace_always(create_saved_channels(await load_saved(database, settings)))
         await notifications.load_saved_routes(read_calendars=False)
         if routing.on_call is not None:
             await load_overrides(database, routing.on_call)

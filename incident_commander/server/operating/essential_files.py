@@ -5,9 +5,8 @@ from pathlib import Path
 from incident_commander.core.access import find_token_source
 from incident_commander.core.access.token import FILE as TOKEN_FILE
 from incident_commander.core.configuration.secret_key import find_key_files, require_key_file
+from incident_commander.core.configuration.section import Section
 from incident_commander.core.settings import BadSettings, Settings, read_valid_settings
-
-from .parts import OptionalPart
 
 _NO_RESTART = "Correct it before the server is restarted."
 
@@ -20,9 +19,9 @@ def _check_env_file(settings: Settings) -> None:
 
 
 ESSENTIAL_FILES = (
-    OptionalPart("settings", (), _NO_RESTART, _check_env_file, files=lambda _: [Path(".env")]),
-    OptionalPart("secret key", (), _NO_RESTART, require_key_file, files=find_key_files),
-    OptionalPart(
+    Section("settings", (), _NO_RESTART, _check_env_file, files=lambda _: [Path(".env")]),
+    Section("secret key", (), _NO_RESTART, require_key_file, files=find_key_files),
+    Section(
         "operator token",
         (),
         _NO_RESTART,
@@ -30,4 +29,4 @@ ESSENTIAL_FILES = (
         files=lambda settings: [settings.keys_dir / TOKEN_FILE],
     ),
 )
-"""These parts are only watched. They are never switched off."""
+"""These sections are only watched. They are never switched off."""

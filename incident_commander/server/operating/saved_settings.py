@@ -3,7 +3,6 @@
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator
-from typing import TYPE_CHECKING
 
 from sqlalchemy.exc import SQLAlchemyError
 
@@ -16,9 +15,7 @@ from incident_commander.core.store import (
     SchemaMissing,
     UnsupportedDatabase,
 )
-
-if TYPE_CHECKING:
-    from incident_commander.web.setup.saved import SavedWithRoutes
+from incident_commander.web.setup.saved import WITH_ROUTES, load_saved, switch_to_saved_model
 
 
 @contextlib.asynccontextmanager
@@ -38,22 +35,21 @@ async def open_existing_database(settings: Settings) -> AsyncIterator[Database |
             await database.close()
 
 
-def read_saved_settings(settings: Settings) -> "SavedWithRoutes":
-    """Return the settings that were saved on the Setup page, on the On call page or with `init`.
+def read_saved_settings(settings: Settings) -> Settings:
+    """Return the settings with what was saved on the Setup page, on the On call page or with `init`.
 
-    If there is no usable database, the result is empty.
+    If there is no usable database, nothing is added.
     """
-    from incident_commander.web.setup.saved import NOTHING_SAVED, load_saved_with_routes  # Apprise loads slowly
 
-    async def read() -> "SavedWithRoutes":
+    async def read() -> Settings:
         async with open_existing_database(settings) as database:
             with contextlib.suppress(SQLAlchemyError):  # an older schema, which the next start migrates
-                return NOTHING_SAVED if database is None else await load_saved_with_routes(database, settings)
-        return NOTHING_SAVED
+                return settings if database is None else await load_saved(database, settings, WITH_ROUTES)
+        return settings
 
     return asyncio.run(read())
 
 
 def apply_saved_model(settings: Settings) -> Settings:
     """Return the settings with the saved language model, unless IC_AI is set or no model is saved."""
-    return settings if settings.is_given("ai") else read_saved_settings(settings).with_model(settings)
+    return settings if settings.is_given("ai") else switch_to_saved_model(read_saved_settings(settings))

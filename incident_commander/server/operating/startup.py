@@ -11,18 +11,21 @@ from pydantic import JsonValue
 
 from incident_commander.core.configuration.installed import load_saved_variables
 from incident_commander.core.configuration.secret_key import KeyUnavailable, derive_ledger_key
+from incident_commander.core.configuration.section import Section
 from incident_commander.core.settings import AppliedSettings, BadSettings, Settings, read_settings, read_valid_settings
 from incident_commander.core.store import DatabaseUnusable, NewerData, UnsupportedDatabase, check_data_version
 from incident_commander.core.store.upkeep.before_start import has_incidents, read_value_document
 from incident_commander.core.store.upkeep.outage import is_outage
 from incident_commander.core.switched_off import SwitchedOff
 from incident_commander.oncall.routes.documents import build_routes_document
-from incident_commander.oncall.routes.stored import SAVED_ROUTES
+from incident_commander.oncall.routes.reloading import ROUTES
+from incident_commander.oncall.routes.stored import SAVED_ROUTES, find_usable_routes
+from incident_commander.web.setup.saved import SAVED_CHANNELS
 
 from ..process import find_port_problem, has_installation_id
 from .last_good import NothingStored, read_snapshot
 from .leadership import STATUS
-from .parts import ESSENTIAL, PARTS, ROUTES, URLS, OptionalPart
+from .parts import ESSENTIAL, PARTS, URLS
 from .preflight import require_startable
 from .saved_settings import read_saved_settings
 
@@ -127,7 +130,7 @@ def _has_run(settings: Settings) -> bool:
     )
 
 
-def _switch_off(settings: Settings, part: OptionalPart, reason: str, *, is_parsed: bool) -> Settings | None:
+def _switch_off(settings: Settings, part: Section, reason: str, *, is_parsed: bool) -> Settings | None:
     """Return the settings without a part, or None if nobody could be paged then."""
     values = dict(part.off_values(settings))
     last_good = None if values.get("notify_urls") else _read_last_good(settings, part)
@@ -141,9 +144,9 @@ def _switch_off(settings: Settings, part: OptionalPart, reason: str, *, is_parse
     return settings.with_part_off(part.settings, values, SwitchedOff(part.name, reason, configured, last_good))
 
 
-def _read_last_good(settings: Settings, part: OptionalPart) -> JsonValue:
+def _read_last_good(settings: Settings, part: Section) -> JsonValue:
     """Return what applied when a part last worked, or None if that is unknown."""
-    if part.snapshot is None:
+    if part.snapshot is None and not part.restores_files:
         return None
     try:
         snapshot = _retry(lambda: read_snapshot(settings, part))
@@ -152,14 +155,14 @@ def _read_last_good(settings: Settings, part: OptionalPart) -> JsonValue:
     return _read_saved(settings, part) if snapshot is None and part in (ROUTES, URLS) else snapshot
 
 
-def _read_saved(settings: Settings, part: OptionalPart) -> JsonValue:
+def _read_saved(settings: Settings, part: Section) -> JsonValue:
     """Return the routes or the URLs that were saved in the browser, which apply while their setting is unset."""
     unset = settings.with_nothing_off().model_copy(update={"notify_file": None, "notify_urls": []})
     with ThreadPoolExecutor(1) as thread:  # the caller may run in an event loop
         saved = thread.submit(read_saved_settings, unset).result()
     if part is ROUTES:
-        return build_routes_document(saved.routes) if saved.routes else None
-    return [channel.url for channel in saved.channels] or None
+        return build_routes_document(routes) if (routes := find_usable_routes(saved)) else None
+    return [channel.url for channel in SAVED_CHANNELS.find(saved) or ()] or None
 
 
 def _has_saved_routes(settings: Settings) -> bool:

@@ -5,14 +5,13 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from incident_commander.core.health import HealthRow
-from incident_commander.core.oncall.message_text import MessageText
+from incident_commander.core.configuration.section_group import ChosenVersions
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database
 from incident_commander.incidents.stage_context import load_record
 
 from .investigations import request_investigations
-from .saved import Saved, SavedModel, build_setting_problem_row
+from .saved import SAVED_MODEL, SavedModel
 
 if TYPE_CHECKING:
     from incident_commander.llm.ai_services import AiServices
@@ -48,17 +47,15 @@ class LiveModel:
     Attributes:
         settings: The settings from the environment, combined with the saved model.
         saved: The saved model, if it is in effect.
-        problem: A health row that says why the saved model cannot be used, or None.
 
     Raises:
         BadSettings, ModelsError, PricesError: The model in the environment variables is invalid.
     """
 
-    def __init__(self, database: Database, settings: Settings, message_text: MessageText) -> None:
-        self._database, self._configured, self._message_text = database, settings, message_text
+    def __init__(self, database: Database, settings: Settings) -> None:
+        self._database, self._configured = database, settings
         self.settings = settings
         self.saved: SavedModel | None = None
-        self.problem: HealthRow | None = None
         self._clients = None if settings.ai == "off" else _Clients.of(database, settings)
         self._listeners: list[Callable[[], None]] = []
         self._prepared: _Clients | None = None
@@ -82,24 +79,21 @@ class LiveModel:
         """Return the services whose most recent call failed."""
         return self.services.reasoner.list_failing_services() if self.services else ()
 
-    async def use(self, saved: Saved) -> None:
-        """Apply the saved model, and the saved choice about message text. The previous model is sent nothing more."""
-        self._message_text.may_quote_model = self._configured.ai_text_in_messages or bool(saved.text_in_messages)
-        if saved.model == self.saved:
+    async def use(self, chosen: ChosenVersions) -> None:
+        """Switch to the saved model. The previous one is sent nothing more, even if this raises an error."""
+        if (saved := SAVED_MODEL.find(chosen.settings)) == self.saved:
             return
         if self._clients is not None:
             self._clients.services.reasoner.disconnect()
             asyncio.get_running_loop().call_later(RETIRED_SECONDS, self._clients.close)
-        settings, clients, problem = self._configured, None, None
-        if saved.model is not None:
-            settings = saved.model.apply_to(settings)
-            try:
+        settings, clients = saved.apply_to(self._configured) if saved else self._configured, None
+        try:
+            if saved is not None:
                 clients = await asyncio.to_thread(_Clients.of, self._database, settings)
-            except Exception as error:  # noqa: BLE001 - whatever is wrong with the model, alerts must still be paged
-                problem = build_setting_problem_row("ai", f"The saved model cannot be used. {error}")
-        self.settings, self.saved, self._clients, self.problem = settings, saved.model, clients, problem
-        for listener in self._listeners:
-            listener()
+        finally:
+            self.settings, self.saved, self._clients = settings, saved if clients else None, clients
+            for listener in self._listeners:
+                listener()
 
     async def prepare(self) -> None:
         """Load what a newly connected model needs, so that the first incident does not wait for it."""

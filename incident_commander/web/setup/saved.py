@@ -1,34 +1,26 @@
-"""Stores the settings that admins save, encrypted with the installation's key."""
+"""Declares the values that admins save on the Setup page, encrypted with the installation's key."""
 
-from dataclasses import dataclass, field, fields, replace
-from typing import Literal, TypeVar
+from collections.abc import Iterable
+from dataclasses import asdict, dataclass, field
+from typing import Any, Literal
 from urllib.parse import urlencode, urlsplit
 
 from pydantic import BaseModel, SecretStr, StrictBool
 
-from incident_commander.core.access.alert_secret import ALERT_SECRET
-from incident_commander.core.health import SETUP_PATH, HealthRow
+from incident_commander.core.configuration.saved_value import SavedValue
+from incident_commander.core.configuration.section import explain_failure
+from incident_commander.core.health import HealthRow
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database, Unit
-from incident_commander.core.store.encrypted import EncryptedKey, EncryptedValues, Unreadable
+from incident_commander.core.store.encrypted import EncryptedKey
 from incident_commander.core.store.keys import NoneIfDamaged, ValueKey
-from incident_commander.oncall.channels import Channel
-from incident_commander.oncall.routes.routing_file import RoutingError, RoutingFile
-from incident_commander.oncall.routes.stored import UNREADABLE, read_routes
-from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource
+from incident_commander.oncall.channels import BadChannel, Channel
+from incident_commander.oncall.routes.stored import CURRENT_ROUTES
+from incident_commander.telemetry.prometheus import PrometheusAt
 from incident_commander.telemetry.topology_file import Statements
 
-Part = Literal["metrics", "notifications", "services", "routes", "ai"]
 Provider = Literal["aws", "anthropic", "openai"]
-T = TypeVar("T")
-
-_UNREADABLE: dict[Part, str] = {
-    "metrics": "The saved Prometheus connection cannot be decrypted, so it is not used. Enter it again.",
-    "notifications": "The saved notification channels cannot be decrypted, so they are not notified. Add them again.",
-    "services": "The saved corrections to the services cannot be decrypted, so they are not used. Enter them again.",
-    "routes": UNREADABLE,
-    "ai": "The saved language model cannot be decrypted, so it is not used. Connect it again.",
-}
+MODEL_SETTINGS = ("ai", "ai_base_url", "ai_model", "ai_api_key", "ai_region", "model_ids")
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,14 +36,13 @@ class SavedPrometheus:
     headers: dict[str, str] = field(default_factory=dict, repr=False)
     sigv4: str = ""
 
-    def source(self, settings: Settings) -> PrometheusSource:
-        """Create the telemetry source. It never uses the credentials that are configured for IC_PROMETHEUS_URL."""
+    def locate(self, settings: Settings) -> PrometheusAt:
+        """Return how to reach it. It never uses the credentials that are configured for IC_PROMETHEUS_URL."""
         match, queries = settings.prometheus_match, settings.find_file("prometheus_queries")
         headers = tuple(self.headers.items())
-        at = PrometheusAt(
+        return PrometheusAt(
             self.url, self.token, self.basic_auth, headers, match, queries, sigv4=self.sigv4, is_saved=True
         )
-        return PrometheusSource(at)
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,7 +55,10 @@ class SavedChannel:
 
     def channel(self) -> Channel:
         """Create the notification channel. Raises BadChannel if Apprise does not support the URL."""
-        channel = Channel(self.url)
+        try:
+            channel = Channel(self.url)
+        except BadChannel:  # Apprise has dropped its service since it was saved
+            raise BadChannel(f"The URL of {self.name} is not supported. Remove that channel.") from None
         channel.name = self.name
         return channel
 
@@ -95,6 +89,11 @@ class SavedModel:
             return f"Amazon Bedrock in {self.region or 'the default region'}"
         return f"{self.model or 'the model'} at {urlsplit(self.url).netloc}"
 
+    @property
+    def address(self) -> str:
+        """The endpoint's base URL with its query parameters."""
+        return f"{self.url}?{urlencode(self.query)}" if self.query else self.url
+
     def apply_to(self, settings: Settings) -> Settings:
         """Return the settings with this model. The key in IC_AI_API_KEY is never used for it."""
         if self.model_ids:
@@ -102,7 +101,7 @@ class SavedModel:
         return settings.with_saved(
             {
                 "ai": self.provider,
-                "ai_base_url": f"{self.url}?{urlencode(self.query)}" if self.query else self.url,
+                "ai_base_url": self.address,
                 "ai_model": self.model,
                 "ai_api_key": SecretStr(self.key) if self.key else None,
                 "ai_region": settings.ai_region or self.region,
@@ -110,132 +109,107 @@ class SavedModel:
         )
 
 
-@dataclass(frozen=True, slots=True)
-class Saved:
-    """The saved settings that are in effect, and the settings that are stored but cannot be read.
-
-    Attributes:
-        text_in_messages: Whether messages may contain the model's own text, or None if no answer is in effect.
-    """
-
-    prometheus: SavedPrometheus | None = None
-    channels: tuple[SavedChannel, ...] = ()
-    unreadable: tuple[Part, ...] = ()
-    services: Statements = field(default_factory=Statements)
-    model: SavedModel | None = None
-    text_in_messages: bool | None = None
-
-    def with_model(self, settings: Settings) -> Settings:
-        """Return the settings with the saved model, if there is one."""
-        return self.model.apply_to(settings) if self.model else settings
-
-    def problems(self) -> tuple[HealthRow, ...]:
-        """A health row for each saved setting that cannot be read."""
-        return tuple(build_setting_problem_row(part, _UNREADABLE[part]) for part in self.unreadable)
-
-
-@dataclass(frozen=True, slots=True)
-class SavedWithRoutes(Saved):
-    """The saved settings with the on-call routes, which are slow to read. Routing cannot be built from less."""
-
-    routes: RoutingFile | None = field(default=None, repr=False)
-    requires_alert_secret: bool = False
-
-
-def build_setting_problem_row(part: Part, detail: str) -> HealthRow:
-    """Return the health row for a saved setting that cannot be used."""
-    return HealthRow(name=f"saved {part}", state="down", detail=detail, link=f"{SETUP_PATH}#{part}")
-
-
 class _TextInMessages(BaseModel):
     is_allowed: NoneIfDamaged[StrictBool] = None
 
 
-NOTHING_SAVED = SavedWithRoutes()
-_PROMETHEUS = EncryptedKey("saved/metrics", SavedPrometheus)
-_CHANNELS = EncryptedKey("saved/notifications", tuple[SavedChannel, ...])
-_SERVICES = EncryptedKey("saved/services", Statements)
-_MODEL = EncryptedKey("saved/ai", SavedModel)
-_TEXT_IN_MESSAGES = ValueKey("saved/model text in messages", _TextInMessages)
+class _SavedAnswer(SavedValue[bool]):
+    """Whether messages may contain the model's own text. It is no secret, so it is stored unencrypted."""
 
+    async def read(self, database: Database, unit: Unit) -> bool | None:
+        answer = await unit.values.get(_TEXT_IN_MESSAGES)
+        return None if answer is None else answer.is_allowed is True
 
-async def load_saved(database: Database, settings: Settings) -> Saved:
-    """Read the saved settings in a separate transaction."""
-    async with database.read(urgent=True) as unit:
-        return await SavedValues(database, unit).read(settings)
-
-
-async def load_saved_with_routes(database: Database, settings: Settings) -> SavedWithRoutes:
-    """Read the saved settings, and the saved on-call routes unless a routes file takes precedence."""
-    others = await load_saved(database, settings)
-    async with database.read(urgent=True) as unit:
-        secret = await unit.values.get(ALERT_SECRET)
-    saved = SavedWithRoutes(
-        **{each.name: getattr(others, each.name) for each in fields(others)},
-        requires_alert_secret=secret is not None and secret.is_required,
-    )
-    if settings.notify_file is not None:
-        return saved
-    async with database.read(urgent=True) as unit:
-        stored = await read_routes(database, unit)
-    try:
-        return replace(saved, routes=stored.routes())
-    except RoutingError:
-        return replace(saved, unreadable=(*saved.unreadable, "routes"))
-
-
-class SavedValues:
-    """Reads and writes the saved settings in one transaction. A URL and its credentials are encrypted as one value."""
-
-    def __init__(self, database: Database, unit: Unit) -> None:
-        self._values, self._plain = EncryptedValues(database, unit), unit.values
-
-    async def read(self, settings: Settings) -> Saved:
-        """Return the saved settings, except those that environment variables override."""
-        unreadable: list[Part] = []
-
-        async def part(name: Part, key: EncryptedKey[T], *, is_overridden: bool = False) -> T | None:
-            if is_overridden:
-                return None
-            try:
-                return await self._values.get(key)
-            except Unreadable:
-                unreadable.append(name)
-                return None
-
-        prometheus = await part("metrics", _PROMETHEUS, is_overridden=settings.is_set("prometheus_url"))
-        channels = await part("notifications", _CHANNELS, is_overridden=settings.is_set("notify_urls"))
-        services = await part("services", _SERVICES)
-        model = await part("ai", _MODEL, is_overridden=settings.is_given("ai"))
-        text = None if settings.is_given("ai_text_in_messages") else await self._plain.get(_TEXT_IN_MESSAGES)
-        return Saved(
-            prometheus,
-            channels or (),
-            tuple(unreadable),
-            services or Statements(),
-            model=model,
-            text_in_messages=None if text is None else text.is_allowed is True,
-        )
-
-    async def put_model(self, model: SavedModel | None) -> None:
-        """Replace or remove the language model."""
-        await self._values.put(_MODEL, model)
-
-    async def put_text_in_messages(self, is_allowed: bool | None) -> None:
-        """Store whether messages may contain the model's own text. None removes the answer."""
-        if is_allowed is None:
-            await self._plain.delete(_TEXT_IN_MESSAGES)
+    async def write(self, database: Database, unit: Unit, value: bool | None) -> None:
+        if value is None:
+            await unit.values.delete(_TEXT_IN_MESSAGES)
         else:
-            await self._plain.put(_TEXT_IN_MESSAGES, _TextInMessages(is_allowed=is_allowed))
+            await unit.values.put(_TEXT_IN_MESSAGES, _TextInMessages(is_allowed=value))
 
-    async def put_prometheus(self, prometheus: SavedPrometheus | None) -> None:
-        """Replace or remove the Prometheus connection."""
-        await self._values.put(_PROMETHEUS, prometheus)
 
-    async def put_channels(self, channels: tuple[SavedChannel, ...]) -> None:
-        """Replace all notification channels."""
-        await self._values.put(_CHANNELS, channels or None)
+SAVED_PROMETHEUS = SavedValue(
+    "saved metrics",
+    EncryptedKey("saved/metrics", SavedPrometheus),
+    "Prometheus connection",
+    "The saved Prometheus connection cannot be decrypted, so it is not used. Enter it again.",
+    setting="prometheus_url",
+    step="metrics",
+)
+SAVED_CHANNELS = SavedValue(
+    "saved notifications",
+    EncryptedKey("saved/notifications", tuple[SavedChannel, ...]),
+    "list of notification channels",
+    "The saved notification channels cannot be decrypted, so they are not notified. Add them again.",
+    setting="notify_urls",
+    step="notifications",
+    keep_usable=lambda channels: tuple(saved for saved in channels if not explain_failure(saved.channel)),
+)
+SAVED_CORRECTIONS = SavedValue(
+    "saved services",
+    EncryptedKey("saved/services", Statements),
+    "list of corrections to the services",
+    "The saved corrections to the services cannot be decrypted, so they are not used. Enter them again.",
+    step="services",
+)
+SAVED_MODEL = SavedValue(
+    "saved ai",
+    EncryptedKey("saved/ai", SavedModel),
+    "language model",
+    "The saved language model cannot be decrypted, so it is not used. Connect it again.",
+    setting="ai",
+    yields_to_off=True,
+    step="ai",
+)
+_TEXT_IN_MESSAGES = ValueKey("saved/model text in messages", _TextInMessages)
+SAVED_TEXT_IN_MESSAGES: SavedValue[bool] = _SavedAnswer(
+    "saved model text",
+    EncryptedKey(_TEXT_IN_MESSAGES.name, bool),
+    "choice about the model's text in messages",
+    "",
+    setting="ai_text_in_messages",
+    revision=_TEXT_IN_MESSAGES,
+    yields_to_off=True,
+)
+SETUP_VALUES: tuple[SavedValue[Any], ...] = (
+    *(SAVED_PROMETHEUS, SAVED_CHANNELS, SAVED_CORRECTIONS, SAVED_MODEL, SAVED_TEXT_IN_MESSAGES),
+)
+WITH_ROUTES = (*SETUP_VALUES, CURRENT_ROUTES)
+"""Everything that a command can need. The routes are slow to read."""
 
-    async def put_services(self, services: Statements) -> None:
-        """Replace what admins have stated about the services. Raises ValueError if it could not be read back."""
-        await self._values.put(_SERVICES, Statements.model_validate(services.model_dump()))
+
+async def load_saved(
+    database: Database, settings: Settings, values: Iterable[SavedValue[Any]] = SETUP_VALUES
+) -> Settings:
+    """Return the settings with the saved values that no variable overrides."""
+    async with database.read(urgent=True) as unit:
+        for saved in values:
+            settings = await saved.add_to(settings, database, unit)
+    return settings
+
+
+def list_unreadable_values(settings: Settings) -> list[HealthRow]:
+    """Return a health row for each value that `load_saved` could not decrypt."""
+    return [saved.build_row(saved.unreadable) for saved in WITH_ROUTES if saved.is_unreadable(settings)]
+
+
+def switch_to_saved_model(settings: Settings) -> Settings:
+    """Return the settings with the variables of the saved model that they contain, if there is one."""
+    model = SAVED_MODEL.find(settings)
+    return model.apply_to(settings) if model else settings
+
+
+def list_setup_variables(settings: Settings) -> dict[str, Any]:
+    """Return the saved Prometheus, model and choice of text that the settings contain, as the values of variables."""
+    values: dict[str, Any] = {}
+    if prometheus := SAVED_PROMETHEUS.find(settings):
+        values |= {f"prometheus_{name}": value for name, value in asdict(prometheus).items() if value}
+    if model := SAVED_MODEL.find(settings):
+        held = model.provider, model.address, model.model, model.key, model.region, model.model_ids
+        values |= {name: value for name, value in zip(MODEL_SETTINGS, held, strict=True) if value}
+    is_allowed = SAVED_TEXT_IN_MESSAGES.find(settings)
+    return values if is_allowed is None else values | {SAVED_TEXT_IN_MESSAGES.setting: is_allowed}
+
+
+def create_saved_channels(settings: Settings) -> list[Channel]:
+    """Create the saved channels that the settings contain. Raises BadChannel."""
+    return [saved.channel() for saved in SAVED_CHANNELS.find(settings) or ()]

@@ -5,11 +5,12 @@ import contextlib
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from itertools import chain
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar
 
 from incident_commander.alerts import Intake
 from incident_commander.core.base import IncidentId
 from incident_commander.core.configuration.editor import SectionEditor
+from incident_commander.core.configuration.saved_value import SavedValue
 from incident_commander.core.extensions.platforms import list_platforms
 from incident_commander.core.health import HealthRow
 from incident_commander.core.settings import Settings
@@ -39,6 +40,8 @@ from .trials import send_test_alert
 
 if TYPE_CHECKING:
     from .model_check import ModelCheck, Report
+
+T = TypeVar("T")
 
 CHECK_SECONDS = 15.0
 """How often Prometheus is queried while the Setup page is open."""
@@ -74,6 +77,10 @@ class Setup:
     def settings(self) -> Settings:
         """The settings in effect, with the version of each section that is in use."""
         return self.connections.settings
+
+    def find_saved(self, saved: SavedValue[T]) -> T | None:
+        """Return what this worker has read as a saved value, even if it cannot be used."""
+        return self.connections.configuration.find_saved(saved)
 
     async def metrics_rows(self) -> tuple[HealthRow, ...]:
         """Return the state of each metrics source, without waiting for a slow Prometheus server."""

@@ -12,7 +12,7 @@ from starlette.requests import HTTPConnection
 from incident_commander.core.access import Operator
 from incident_commander.core.configuration.editor import SectionChange
 from incident_commander.core.configuration.permission import SignInNotFresh, has_fresh_sign_in
-from incident_commander.core.configuration.saved_variables import write_saved_variables
+from incident_commander.core.configuration.saved_variables import SAVED_VARIABLES
 from incident_commander.core.entries import NotSaved
 from incident_commander.core.event import INSTALLATION
 from incident_commander.core.settings import Settings
@@ -170,7 +170,7 @@ async def test_a_section_that_a_file_defines_cannot_be_changed_and_settings_name
         with pytest.raises(NotSaved, match="set by IC_POLICY_FILE in the environment"):
             await team.commander.operations.setup.sections.save(signed_in(), allow("search"))
         async with team.commander.database.write() as unit:
-            await write_saved_variables(team.commander.database, unit, {"anonymous": "none"})
+            await SAVED_VARIABLES.write(team.commander.database, unit, {"anonymous": "none"})
         origins = {row.name: row for row in await list_value_origins(team.commander.operations)}
     assert (origins["Policy"].origin, origins["Policy"].value) == ("IC_POLICY_FILE in the environment", str(policy))
     assert "takes precedence" in origins["Policy"].note

@@ -82,7 +82,7 @@ class _Server:
 
     def __init__(self, account, base):
         environments = build_environments(base, None, None, frozenset())
-        self._models = build_models(base, environments.reloader)
+        self._models = build_models(base)
         response = build_response(base, environments, self._models, base.settings.memory)
         self._run_model_queue = partial(self._models.run_queue, response.stages, environments)
         self._account, self._database, self._intake = account, base.database, response.intake

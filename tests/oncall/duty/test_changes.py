@@ -13,10 +13,10 @@ from incident_commander.oncall.matching import RouteCriteria
 from incident_commander.oncall.routes import review as routes_review
 from incident_commander.oncall.routes.documents import parse_routes_document
 from incident_commander.oncall.routes.preview import preview_alert_routes, preview_escalations
-from incident_commander.oncall.routes.reloading import RETURNED, Reloader
+from incident_commander.oncall.routes.reloading import RETURNED
 from incident_commander.oncall.routes.routing_file import RoutingError
 from incident_commander.server.cli.checks.notifications import check_notifications as doctor
-from incident_commander.web.setup.saved import load_saved_with_routes
+from incident_commander.web.setup.saved import WITH_ROUTES, load_saved
 from incident_commander.web.ui.on_call.route_rows import build_route_row
 from incident_commander.web.views.on_call import overview
 from incident_commander.web.views.on_call.forms import FORMS
@@ -217,14 +217,12 @@ async def test_saved_routes_that_return_when_the_file_is_unset_warn_until_they_a
 
     async def started(notify_file):
         async with team_in(data, notify_file=notify_file) as team:
-            reloader = Reloader(database, team.commander.notifications.routing, notify_file)
-            await reloader.look()
-            await reloader.look()
-            return reloader.problem
+            await team.commander.notifications.routes.look()
+            return team.commander.notifications.routes_problem
 
-    saved = await load_saved_with_routes(database, page.team.commander.settings)
+    saved = await load_saved(database, page.team.commander.settings, WITH_ROUTES)
     assert [await started(each) for each in (None, routes_file(tmp_path), None, None)] == ["", "", RETURNED, RETURNED]
-    assert RETURNED in [row.detail for row in await asyncio.to_thread(doctor, page.team.commander.settings, saved)]
+    assert RETURNED in [row.detail for row in await asyncio.to_thread(doctor, saved)]
     await page.edit("keep")
     assert await started(None) == ""
 

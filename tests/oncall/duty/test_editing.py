@@ -13,7 +13,7 @@ from incident_commander.oncall.routes.routing_file import RoutingFile
 from incident_commander.oncall.routes.stored import UNREADABLE
 from incident_commander.oncall.service import Notifications
 from incident_commander.server.connections import create_routing
-from incident_commander.web.setup.saved import NOTHING_SAVED, load_saved_with_routes
+from incident_commander.web.setup.saved import WITH_ROUTES, load_saved
 from incident_commander.web.views.on_call.forms import FORMS
 from incident_commander.web.views.on_call.forms.fields import RoutesDraft
 from tests.core.access.team import team_in
@@ -81,9 +81,9 @@ def refusal(answer):
 
 async def test_saved_routes_reach_other_workers_and_commands_and_their_urls_stay_secret(team):
     commander, expected = team.commander, RoutingFile.model_validate(tomllib.loads(FILE))
-    other = Notifications(commander.database, create_routing(commander.settings, NOTHING_SAVED), "http://127.0.0.1/ops")
+    other = Notifications(commander.database, create_routing(commander.settings), "http://127.0.0.1/ops")
     await other.load_saved_routes(read_calendars=False)
-    command = create_routing(commander.settings, await load_saved_with_routes(commander.database, commander.settings))
+    command = create_routing(await load_saved(commander.database, commander.settings, WITH_ROUTES))
     assert commander.notifications.routing.file == other.routing.file == command.file == expected
     assert other.routing.person("Ana@example.com").name == "ana"
 

@@ -6,10 +6,12 @@ import sys
 
 import pytest
 
+from incident_commander.core.configuration import section_files
 from incident_commander.oncall.routes.differences import describe_differences, format_differences
 from incident_commander.oncall.routes.documents import parse_routes_document
-from incident_commander.oncall.routes.reloading import Reloader, compare_routes
+from incident_commander.oncall.routes.reloading import compare_routes
 from incident_commander.oncall.routes.routing_file import load_routing
+from incident_commander.oncall.service import Notifications
 
 from ..team import PEOPLE, team
 
@@ -24,6 +26,16 @@ async def recorded(shop):
         ]
 
 
+@pytest.fixture(autouse=True)
+def settled_at_the_second_look(monkeypatch):
+    monkeypatch.setattr(section_files, "SETTLE_SECONDS", 0)
+    monkeypatch.setattr(section_files, "CUT_SHORT_SETTLE_SECONDS", 0)
+
+
+def follow_routes(shop):
+    return Notifications(shop.database, shop.notifications.routing, "", routes_file=shop.file).routes
+
+
 async def reload(reloader):
     await reloader.look()
     await reloader.look()
@@ -32,7 +44,7 @@ async def reload(reloader):
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
 async def test_new_routes_page_for_the_alerts_that_fire_and_the_ledger_says_what_changed(tmp_path, encoding):
     async with team(tmp_path, TO_ANA) as shop:
-        reloader = Reloader(shop.database, shop.notifications.routing, shop.file)
+        reloader = follow_routes(shop)
         await reload(reloader)
         shop.down = {"ana"}
         await shop.fire("Errors")
@@ -42,7 +54,7 @@ async def test_new_routes_page_for_the_alerts_that_fire_and_the_ledger_says_what
         await reloader.look()
         assert await shop.settle() == ["ben: CRITICAL, needs you"]
         assert await shop.notifications.oldest_page_seconds() == 0
-        await reload(Reloader(shop.database, shop.notifications.routing, shop.file))
+        await reload(follow_routes(shop))
         assert (await recorded(shop))[1:] == ["added: person eva; changed: route 1; removed: person ana"]
 
 
@@ -58,7 +70,7 @@ async def test_new_routes_page_for_the_alerts_that_fire_and_the_ledger_says_what
 )
 async def test_the_old_routes_stay_while_the_file_is_invalid(tmp_path, content, says):
     async with team(tmp_path, TO_ANA) as shop:
-        reloader = Reloader(shop.database, shop.notifications.routing, shop.file)
+        reloader = follow_routes(shop)
         await reload(reloader)
         shop.file.unlink() if content is None else shop.file.write_text(content)
         await reload(reloader)

@@ -3,19 +3,19 @@
 import pytest
 
 from incident_commander.core.store.new_installation import NEW_INSTALLATION
-from incident_commander.oncall.routes.reloading import Reloader
+from incident_commander.oncall.service import Notifications
 from incident_commander.web.setup.changes import SettingsEditor
-from incident_commander.web.setup.saved import SavedPrometheus, load_saved
+from incident_commander.web.setup.saved import SAVED_PROMETHEUS, SavedPrometheus, load_saved
 
 from .installations import installed
 
 
 async def start_leader(site, routes_file=None):
     """Return the problem with the routes that a new leader reports."""
-    reloader = Reloader(site.database, site.configuration.installation.notifications.routing, routes_file)
-    await reloader.look()
-    await reloader.look()
-    return reloader.problem
+    routing = site.configuration.installation.notifications.routing
+    leader = Notifications(site.database, routing, "", routes_file=routes_file)
+    await leader.routes.look()
+    return leader.routes_problem
 
 
 @pytest.mark.parametrize("is_saved_before", [False, True])
@@ -62,9 +62,13 @@ async def test_prometheus_with_headers_needs_no_restart_and_setup_keeps_them_for
         text = f'[settings]\nprometheus_url = "{url}"\nprometheus_token = "one"\n'
         result = await site.apply(text + 'prometheus_headers = { X-Scope-OrgID = "shop" }')
         assert result.notes == ()
-        assert (await load_saved(site.database, settings)).prometheus == SavedPrometheus(url, "one", headers=headers)
+        assert SAVED_PROMETHEUS.find(await load_saved(site.database, settings)) == SavedPrometheus(
+            url, "one", headers=headers
+        )
 
         await editor.connect_prometheus("Ada", url, "two", test=False)
-        assert (await load_saved(site.database, settings)).prometheus == SavedPrometheus(url, "two", headers=headers)
+        assert SAVED_PROMETHEUS.find(await load_saved(site.database, settings)) == SavedPrometheus(
+            url, "two", headers=headers
+        )
         await editor.connect_prometheus("Ada", f"{url}/other", test=False)
-        assert (await load_saved(site.database, settings)).prometheus == SavedPrometheus(f"{url}/other")
+        assert SAVED_PROMETHEUS.find(await load_saved(site.database, settings)) == SavedPrometheus(f"{url}/other")

@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 import jsonschema
 import pytest
 
-from incident_commander.core.configuration.saved_variables import read_saved_variables
+from incident_commander.core.configuration.saved_variables import SAVED_VARIABLES
 from incident_commander.core.configuration.stored import read_sections
 from incident_commander.core.files.toml import parse_toml
 from incident_commander.core.settings import Settings
@@ -20,7 +20,7 @@ from incident_commander.platforms.kubernetes.client.clusters_file import load_cl
 from incident_commander.server.configuration_file.documents import format_toml_tables
 from incident_commander.server.configuration_file.schema import build_configuration_schema
 from incident_commander.server.configuration_file.tables import TABLES
-from incident_commander.web.setup.saved import load_saved
+from incident_commander.web.setup.saved import SAVED_MODEL, SAVED_PROMETHEUS, load_saved
 
 from .installations import CANARY, FILES, SAVED, VARIABLES, installed, write_files
 
@@ -65,13 +65,16 @@ async def test_a_rebuilt_installation_pages_the_same_people_and_allows_the_same_
         assert all(list_paged(new)[0])
         async with new.database.read() as unit:
             saved = (await read_sections(new.database, unit)).apply_to(Settings())
-            variables = await read_saved_variables(new.database, unit)
+            variables = await SAVED_VARIABLES.read(new.database, unit)
         loaders = {"policy": load_policy, "resources": load_resources, "hosts": load_hosts_file}
         for name, load in {**loaders, "clusters": load_clusters}.items():
             assert load(saved.find_file(name)) == load(Settings(**given).find_file(name)), name
         assert read_costs(saved.find_file("costs").text.encode()) == load_costs(given["cost_file"])
         on_setup_page = await load_saved(new.database, Settings())
-        assert (on_setup_page.prometheus.token, on_setup_page.model.key) == ("canary-prometheus", "canary-model")
+        assert (SAVED_PROMETHEUS.find(on_setup_page).token, SAVED_MODEL.find(on_setup_page).key) == (
+            "canary-prometheus",
+            "canary-model",
+        )
         assert set(variables) == {
             "ai_budget_day_usd",
             "anonymous",

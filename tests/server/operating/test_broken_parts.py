@@ -38,7 +38,7 @@ def quick_checks(monkeypatch):
         "server.operating.leadership.WATCH_SECONDS",
         "server.composition.lifetime.REPORT_SECONDS",
         "incidents.workflows.engine.CHECK_SECONDS",
-        "oncall.routes.reloading.LOOK_EVERY_SECONDS",
+        "core.configuration.watcher.LOOK_SECONDS",
     ):
         monkeypatch.setattr(f"incident_commander.{name}", 0.2)
 

@@ -47,9 +47,8 @@ def patch(monkeypatch):
         "server.composition.idling.AWAKE_SECONDS",
         "server.composition.idling.OTHERS_SECONDS",
         "server.composition.lifetime.TIDY_SECONDS",
-        "server.operating.part_monitor.LOOK_SECONDS",
+        "core.configuration.watcher.LOOK_SECONDS",
         "incidents.follow_up.LOOK_EVERY_SECONDS",
-        "oncall.routes.reloading.LOOK_EVERY_SECONDS",
         "oncall.decisions.watcher.TICK_SECONDS",
     ):
         patch(name, 0.05)

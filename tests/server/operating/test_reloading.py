@@ -6,6 +6,8 @@ import os
 
 import pytest
 
+from incident_commander.core.configuration import section_files
+from incident_commander.core.configuration.section_versions import VersionChooser
 from incident_commander.core.configuration.stored import SECTION_TEXTS, SavedSections, write_sections
 from incident_commander.core.files.sections import SECTIONS
 from incident_commander.core.settings import Settings
@@ -14,9 +16,7 @@ from incident_commander.core.store.encrypted import Ciphertext
 from incident_commander.fixes.policy.gate import Unauthorised
 from incident_commander.incidents.fixing.present_rights import apply_present_rights
 from incident_commander.server.composition import build_commander
-from incident_commander.server.operating import section_files
-from incident_commander.server.operating.parts import get_section_part
-from incident_commander.server.operating.section_versions import SectionVersions
+from incident_commander.server.operating.parts import MCP_SERVERS, get_section_part
 from tests.fixes import sites
 from tests.postgres import POSTGRESQL
 
@@ -50,7 +50,7 @@ def text_of(section, name):
 
 
 def text_in_use(serving, section):
-    copy = serving.sources.settings.find_file(section)
+    copy = serving.parts.versions[get_section_part(section)].settings.find_file(section)
     return copy and "".join(file.text for file in copy.members or [copy])
 
 
@@ -96,9 +96,9 @@ async def test_every_file_is_edited_broken_and_repaired_without_a_restart():
         assert serving.sources.section_problems == {}
         write_all(lambda section: text_of(section, "second"))
         await settle(serving, lambda: uses("second"))
-        loaded = serving.reloader.loaded
+        loaded, (mcp,) = serving.reloader.loaded, serving.parts.current(MCP_SERVERS)
         assert serving.sources.environment.policy.wrapped.name == serving.operations.status_file.title == "second"
-        assert (serving.intake.names["stack-1"], loaded.senders[0].name, loaded.mcp_servers[0].name) == ("second",) * 3
+        assert (serving.intake.names["stack-1"], loaded.senders[0].name, mcp.name) == ("second",) * 3
         assert any("second" in state.name for state in serving.sources.list_states())
 
         write_all(lambda _: NONSENSE)
@@ -150,28 +150,28 @@ async def test_a_policy_edit_keeps_the_sources_and_the_executor_and_changes_the_
 
 
 def test_a_half_written_missing_or_swapped_file_changes_nothing_until_it_has_settled(monkeypatch):
-    now, saved = [0.0], SavedSections()
+    now, saved = [0.0], Settings(policy_file="current/policy.toml")
     monkeypatch.setattr(section_files, "time", type("Clock", (), {"monotonic": lambda: now[0]}))
 
     def policy_after(seconds):
         versions.look(saved)
         now[0] += seconds
         in_use = versions.look(saved)
-        assert in_use.problems == {}
+        assert in_use.problem is None
         return in_use.settings.find_file("policy").text
 
     write("first/policy.toml", ALLOW + DENY)
     os.symlink("first", "current")
-    versions = SectionVersions(Settings(policy_file="current/policy.toml"))
+    versions = VersionChooser(get_section_part("policy"), saved)
     assert policy_after(5) == ALLOW + DENY
     for unfinished in ("", ALLOW, ALLOW.replace("shop", "store")):
         write("first/policy.toml", unfinished)
-        assert (policy_after(5), versions.is_access_settling) == (ALLOW + DENY, True)
+        assert (policy_after(5), versions.files.is_settling) == (ALLOW + DENY, True)
     os.remove("current")
     assert policy_after(5) == ALLOW + DENY
     write("second/policy.toml", ALLOW)
     os.symlink("second", "current")
-    assert (policy_after(11), versions.is_access_settling) == (ALLOW, False)
+    assert (policy_after(11), versions.files.is_settling) == (ALLOW, False)
     assert versions.look(saved) is versions.look(saved)
 
 
@@ -217,9 +217,9 @@ async def test_the_last_valid_version_outlasts_a_restart_only_if_it_grants_no_ac
         await reported(serving, "status page", "The last valid version applies")
         assert (await get(serving, "/status/status.json"))["title"] == "first"
         loaded = serving.reloader.loaded
-        assert ([sender.name for sender in loaded.senders], loaded.mcp_servers) == (["first"], ())
+        assert ([sender.name for sender in loaded.senders], serving.parts.current(MCP_SERVERS)) == (["first"], None)
         write("mcp", text_of("mcp", "second"))
-        await until(lambda: serving.reloader.loaded.mcp_servers)
+        await until(lambda: serving.parts.current(MCP_SERVERS))
 
 
 @pytest.mark.full

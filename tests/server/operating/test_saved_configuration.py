@@ -7,7 +7,7 @@ from zipfile import ZipFile
 import pytest
 
 from incident_commander.core.configuration.installed import read_installed_settings
-from incident_commander.core.configuration.saved_variables import write_saved_variables
+from incident_commander.core.configuration.saved_variables import SAVED_VARIABLES
 from incident_commander.core.configuration.secret_key import build_database
 from incident_commander.core.configuration.stored import SavedSections, write_sections
 from incident_commander.core.settings import Settings
@@ -27,7 +27,7 @@ def saved(command):
         await database.open()
         async with database.write() as unit:
             await write_sections(database, unit, SECTIONS)
-            await write_saved_variables(database, unit, {"anonymous": "none", "session_hours": 8, "port": 1})
+            await SAVED_VARIABLES.write(database, unit, {"anonymous": "none", "session_hours": 8, "port": 1})
         await database.close()
 
     asyncio.run(save())

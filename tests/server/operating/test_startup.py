@@ -73,11 +73,9 @@ def quick_looks(monkeypatch):
 
     monkeypatch.setattr("incident_commander.server.composition.optional.Investigations._run", idle)
     monkeypatch.setattr("incident_commander.incidents.workers.Workers.warm", lambda _: asyncio.sleep(0))
-    monkeypatch.setattr("incident_commander.server.operating.part_monitor.LOOK_SECONDS", 0.05)
-    monkeypatch.setattr("incident_commander.server.composition.lifetime.RELOAD_SECONDS", 0.05)
-    monkeypatch.setattr("incident_commander.server.operating.section_files.SETTLE_SECONDS", 0.05)
+    monkeypatch.setattr("incident_commander.core.configuration.watcher.LOOK_SECONDS", 0.05)
+    monkeypatch.setattr("incident_commander.core.configuration.section_files.SETTLE_SECONDS", 0.05)
     monkeypatch.setattr("incident_commander.server.composition.optional.FILE_SETTLE_SECONDS", 0)
-    monkeypatch.setattr("incident_commander.oncall.routes.reloading.LOOK_EVERY_SECONDS", 0.05)
 
 
 def write(name, text):
@@ -385,7 +383,7 @@ def test_up_gets_past_broken_parts_and_a_taken_port_lets_systemd_try_again(comma
 @pytest.mark.full
 @pytest.mark.usefixtures("has_run", "processes")
 def test_the_hosted_app_loads_without_its_broken_parts():
-    code = "from incident_commander.incident_commander import commander; print(*commander.parts.problems)"
+    code = "from incident_commander.incident_commander import commander; print(*commander.parts.list_problems())"
     environment = dict(os.environ, IC_POLICY_FILE="missing", IC_MEMORY="all")
     done = subprocess.run([sys.executable, "-c", code], env=environment, capture_output=True, text=True, check=False)
     assert done.stdout.split()[-2:] == ["policy", "memory"], done.stderr

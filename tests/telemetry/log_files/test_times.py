@@ -22,7 +22,6 @@ from incident_commander.telemetry.log_files.source import LogFilesSource
 from incident_commander.telemetry.log_files.time_formats import KnownFormat, compile_time_format, load_time_formats
 from incident_commander.telemetry.log_files.time_zones import ABBREVIATIONS
 from incident_commander.telemetry.topology_file import ServiceFacts
-from incident_commander.web.setup.saved import Saved
 
 from ..test_topology_file import file
 from .logs import AT, WINDOW, reasons
@@ -284,7 +283,7 @@ def test_doctor_shows_the_newest_entry_of_each_log_without_secrets(tmp_path: Pat
     write(tmp_path / "db.log", lines("%Y-%m-%d %H:%M:%S %Z FATAL: no postgres://shop:hunter22@db", "Europe/Berlin"))
     write(tmp_path / "web.log", lines(PLAIN))
     settings = Settings(topology_file=file(tmp_path, '[services.web]\nlogs = "*.log"'))
-    database, web = (row.detail for row in check_sources_and_queues(settings, Saved()) if row.name == "log")
+    database, web = (row.detail for row in check_sources_and_queues(settings) if row.name == "log")
     assert database.startswith(
         f"{tmp_path}/db.log (web): the newest entry is from 2024-03-07 09:30:05 UTC (written in CET), "
         "has the level FATAL, and says: FATAL: no postgres://"

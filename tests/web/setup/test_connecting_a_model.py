@@ -8,13 +8,12 @@ import pytest
 from typer.testing import CliRunner
 
 from incident_commander.core.entries import NotSaved
-from incident_commander.core.oncall.message_text import MessageText
 from incident_commander.core.settings import Settings
 from incident_commander.server.cli import build_command_line
+from incident_commander.server.composition import build_commander
 from incident_commander.web.setup import model_terms as terms
-from incident_commander.web.setup.live_model import LiveModel
 from incident_commander.web.setup.model_entry import ModelForm, validate_model_entry
-from incident_commander.web.setup.saved import Saved, SavedModel, load_saved
+from incident_commander.web.setup.saved import SAVED_MODEL, SAVED_TEXT_IN_MESSAGES, SavedModel, load_saved
 from incident_commander.web.views.setup.checklist import build_setup_view
 from tests.core.access.team import team_in
 from tests.llm.endpoints import turn
@@ -32,19 +31,22 @@ def keys_sent(server):
 
 async def test_a_model_is_tested_used_by_every_worker_and_disconnected_without_a_restart(tmp_path):
     (tmp_path / "errors.md").write_text("# HighErrorRate of orders\n\nOur private runbook.\n")
-    report, other_text = AsyncMock(), MessageText()
+    report = AsyncMock()
     with model_server(reading_the_changes()) as server:
         async with team_in(tmp_path / "data", runbooks_dir=tmp_path) as team:
             commander, operations = team.commander, team.commander.operations
-            other_worker = LiveModel(commander.database, commander.settings, other_text)
+            other_worker = build_commander(commander.settings)
             assert (await build_setup_view(operations)).ai.state == "todo"
 
             result = await operations.setup.connect_model(
                 "Ada", ModelForm("openai", server.url, MODEL, KEY), True, report
             )
-            await other_worker.use(await load_saved(commander.database, commander.settings))
+            await other_worker.database.open()
+            await other_worker.sources.reload()
+            await other_worker.database.close()
+            other_text = other_worker.notifications.message_text
             view, usage = await build_setup_view(operations), await operations.usage.report()
-            assert (other_worker.services.endpoint.endpoint.model, other_text.may_quote_model) == (MODEL, True)
+            assert (other_worker.model.services.endpoint.endpoint.model, other_text.may_quote_model) == (MODEL, True)
             assert None not in (operations.conversations.model, commander.stages.models.investigations)
             assert [row.result for row in await operations.health() if row.name == "models"] == ["ok"]
 
@@ -127,10 +129,10 @@ def test_a_mistake_in_the_form_says_what_to_enter(form, message):
 async def test_the_environment_takes_precedence_even_if_it_says_off(tmp_path):
     form = ModelForm("openai", "http://gpu/v1", MODEL)
     async with team_in(tmp_path) as team:
-        assert (await load_saved(team.commander.database, Settings())).text_in_messages is None
+        assert SAVED_TEXT_IN_MESSAGES.find(await load_saved(team.commander.database, Settings())) is None
         await team.commander.operations.setup.changes.connect_model("Ada", form, True, None)
         saved = await load_saved(team.commander.database, Settings(ai="off", ai_text_in_messages=False))
-    assert (saved.model, saved.text_in_messages) == (None, None)
+    assert (SAVED_MODEL.find(saved), SAVED_TEXT_IN_MESSAGES.find(saved)) == (None, None)
     async with team_in(tmp_path / "locked", ai="off") as team:
         assert (await build_setup_view(team.commander.operations)).model.is_locked
         with pytest.raises(NotSaved, match="set by IC_AI"):
@@ -140,7 +142,9 @@ async def test_the_environment_takes_precedence_even_if_it_says_off(tmp_path):
 async def test_a_missing_package_is_explained_and_does_not_stop_a_worker(tmp_path, monkeypatch):
     monkeypatch.setattr("incident_commander.llm.endpoints.endpoint.find_spec", lambda name: None)
     async with team_in(tmp_path) as team:
-        await team.commander.model.use(Saved(model=SavedModel("openai", "http://gpu/v1", MODEL)))
+        async with team.commander.database.write() as unit:
+            await SAVED_MODEL.write(team.commander.database, unit, SavedModel("openai", "http://gpu/v1", MODEL))
+        await team.commander.sources.reload()
         view = await build_setup_view(team.commander.operations)
     assert view.ai.state == "problem"
     assert all("scripts/setup server ai" in each for each in (view.ai.status, view.model.aws.missing))

@@ -9,19 +9,19 @@ from incident_commander.core.entries import NotSaved
 from incident_commander.core.event import INSTALLATION
 from incident_commander.core.settings import Settings
 from incident_commander.fixes.policy.policy import DenyAll
-from incident_commander.oncall.routes.routing import Routing
 from incident_commander.telemetry.sources import Sources
-from incident_commander.telemetry.topology_file import TopologyFile
+from incident_commander.telemetry.topology_file import Statements, TopologyFile
 from incident_commander.web.setup.changes import SettingsEditor
 from incident_commander.web.setup.corrections import (
     TopologyClaim,
+    add_saved_corrections,
     get_file_topology,
     hash_unconfirmed_claims,
     list_unconfirmed_claims,
 )
 from incident_commander.web.setup.coverage import LatestCoverage, read_coverage
 from incident_commander.web.setup.entries import validate_correction_entry
-from incident_commander.web.setup.live import LiveConnections
+from incident_commander.web.setup.saved import SAVED_CORRECTIONS, load_saved
 from tests.core.store.databases import opened, sqlite_home
 
 from .discovered import SHOP, Discovered
@@ -35,21 +35,18 @@ class Worker:
     """A worker that sees changes only through the database."""
 
     def __init__(self, database, *files):
-        sources = Sources(topology=(Discovered(), *files))
+        self.sources = Sources(topology=(Discovered(), *files))
         self.changes = SettingsEditor(database, Settings())
-        self.live = LiveConnections(database, Settings(), sources, sources.live(DenyAll()), Routing([]))
 
     async def coverage(self):
-        await self.live.reload()
-        return await read_coverage(self.live.environment)
+        saved = SAVED_CORRECTIONS.find(await load_saved(self.changes.database, Settings())) or Statements()
+        return await read_coverage(add_saved_corrections(self.sources, saved).live(DenyAll()))
 
     async def topology(self):
         return (await self.coverage()).topology
 
     async def correct(self, name, about, value=""):
-        claim = validate_correction_entry(
-            name, about, value, await self.coverage(), get_file_topology(self.live.sources)
-        )
+        claim = validate_correction_entry(name, about, value, await self.coverage(), get_file_topology(self.sources))
         await self.changes.state("Ada", [claim])
 
 

@@ -11,9 +11,9 @@ import pytest
 from incident_commander.alerts import MAX_BODY_BYTES
 from incident_commander.core.access.senders import DOCTOR_AGENT
 from incident_commander.core.entries import NotSaved
+from incident_commander.server.cli.checks.report import is_alert_secret_required
 from incident_commander.web.api.alerts.body import MAX_OWN_BYTES
 from incident_commander.web.setup import known_senders
-from incident_commander.web.setup.saved import load_saved_with_routes
 from incident_commander.web.views.setup.checklist import build_setup_view
 from incident_commander.web.views.setup.senders import build_senders_view
 from tests.core.access.team import team_in
@@ -70,7 +70,7 @@ async def test_the_secret_refuses_nobody_until_it_is_required_and_then_on_every_
     await second.senders.sync()
     for worker in (first, second, await start()):
         assert [await worker.send(), await worker.send(secret)] == [401, 200]
-    assert (await load_saved_with_routes(first.operations.database, first.setup.settings)).requires_alert_secret
+    assert await is_alert_secret_required(first.setup.settings)
     with pytest.raises(NotSaved, match="Stop requiring"):
         await first.senders.secret.revoke("Ada")
     await first.senders.secret.set_required("Ada", False)

@@ -12,7 +12,7 @@ from incident_commander.incidents.impact.periods import parse_reporting_period
 from incident_commander.incidents.postmortem import write_root_cause_section
 from incident_commander.server.composition import build_commander
 from incident_commander.web.setup.changes import SettingsEditor
-from incident_commander.web.setup.saved import load_saved
+from incident_commander.web.setup.saved import SAVED_CHANNELS, SAVED_PROMETHEUS, load_saved
 from incident_commander.web.setup.starter_files import ask_first_policy
 from incident_commander.web.views.incident.findings import build_gap_rows
 from incident_commander.web.views.pages.loading import Pages
@@ -70,10 +70,10 @@ async def test_credentials_are_only_ever_sent_to_their_own_url(home, prometheus)
         with pytest.raises(NotSaved, match="answered with status 500") as refusal:
             await changes.connect_prometheus("Ada", f"{prometheus.url}/other")
         assert "private" not in str(refusal.value)
-        assert (await load_saved(database, settings)).prometheus.token == "s3cret"
+        assert SAVED_PROMETHEUS.find(await load_saved(database, settings)).token == "s3cret"
         await changes.connect_prometheus("Ada", f"{prometheus.url}/new")
         await changes.connect_prometheus("Ada", f"{prometheus.url}/old", test=False)
-        assert not (await load_saved(database, settings)).prometheus.token
+        assert not SAVED_PROMETHEUS.find(await load_saved(database, settings)).token
     assert [prometheus.credentials(path) for path in ("/old", "/other", "/new")] == [{"Bearer s3cret"}, {None}, {None}]
 
 
@@ -83,7 +83,7 @@ async def test_the_environment_takes_precedence(tmp_path, prometheus, receiver):
         await SettingsEditor(database, Settings()).add_channel("Ada", receiver.webhook, test=False)
         settings = Settings(prometheus_url=prometheus.url, notify_urls=[receiver.webhook])
         saved = await load_saved(database, settings)
-        assert (saved.prometheus, saved.channels) == (None, ())
+        assert (SAVED_PROMETHEUS.find(saved), SAVED_CHANNELS.find(saved)) == (None, None)
         with pytest.raises(NotSaved, match="IC_PROMETHEUS_URL"):
             await SettingsEditor(database, settings).connect_prometheus("Ada", prometheus.url)
         with pytest.raises(NotSaved, match="IC_NOTIFY_URLS"):

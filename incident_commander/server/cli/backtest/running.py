@@ -91,9 +91,7 @@ async def _open_subject(settings: Settings, exported: Sequence[Alert] | None) ->
         await asyncio.to_thread(upgrade_schema, url)
     async with open_database(settings) as database, contextlib.AsyncExitStack() as stack:
         reported, patience = RecordedChanges(database), Patience()
-        sources = create_telemetry_sources(
-            settings, reported, reported.deploys_before, await load_saved(database, settings)
-        )
+        sources = create_telemetry_sources(await load_saved(database, settings), reported, reported.deploys_before)
         stack.push_async_callback(sources.close)
         environment, executor = create_live_environment(settings, sources, load_catalogue(), database, ASK_FIRST)
         if executor is not None:

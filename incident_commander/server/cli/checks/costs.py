@@ -12,16 +12,15 @@ from incident_commander.incidents.impact.impact import INDUSTRY_DEFAULT
 from incident_commander.server.connections import create_telemetry_sources, load_service_names
 from incident_commander.telemetry.sources import open_live_environment
 from incident_commander.telemetry.unconfigured import NoTelemetry
-from incident_commander.web.setup.saved import Saved
 
 
-def check_cost_file(settings: Settings, saved: Saved) -> HealthRow:
+def check_cost_file(settings: Settings) -> HealthRow:
     """Check that the cost file can be read, and that all of its services appear in the telemetry."""
     if (file := settings.find_file("costs")) is None:
         detail = f"a minute of outage is assumed to cost {INDUSTRY_DEFAULT.amount.text()}; set IC_COST_FILE"
         return HealthRow(name=ROW, state="off", detail=detail)
     try:
-        known = asyncio.run(_known(settings, saved))
+        known = asyncio.run(_known(settings))
     except ValueError:  # the rows of the telemetry and of the actions say what is wrong
         known = frozenset()
     try:
@@ -32,8 +31,6 @@ def check_cost_file(settings: Settings, saved: Saved) -> HealthRow:
     return HealthRow.valid(ROW, f"{file}: {format_count(len(prices), 'price')}{unchecked}")
 
 
-async def _known(settings: Settings, saved: Saved) -> frozenset[str]:
-    async with open_live_environment(
-        lambda: create_telemetry_sources(settings, NoTelemetry(), None, saved), DenyAll()
-    ) as live:
+async def _known(settings: Settings) -> frozenset[str]:
+    async with open_live_environment(lambda: create_telemetry_sources(settings, NoTelemetry()), DenyAll()) as live:
         return await collect_known_services(live, load_service_names(settings).values())

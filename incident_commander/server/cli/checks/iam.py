@@ -11,6 +11,7 @@ from incident_commander.core.aws.sdk import Aws, AwsCallLimits, AwsError
 from incident_commander.core.settings import Settings
 from incident_commander.platforms.platform import get_platform
 from incident_commander.server.operating.saved_settings import read_saved_settings
+from incident_commander.web.setup.saved import SAVED_PROMETHEUS, switch_to_saved_model
 
 from .permissions import build_identity_statements, list_lookup_statements
 
@@ -26,11 +27,10 @@ def print_policy(settings: Settings, account: str, *, model_lookups: bool = Fals
     Args:
         model_lookups: Whether to print the optional statement instead. With it, the policy could exceed IAM's limit.
     """
-    saved = read_saved_settings(settings)
-    settings = saved.with_model(settings)
+    settings = switch_to_saved_model(read_saved_settings(settings))
     where = asyncio.run(where_asked(settings))
-    if saved.prometheus:  # it may be Amazon Managed Prometheus
-        signed = {"prometheus_url": saved.prometheus.url, "prometheus_sigv4": saved.prometheus.sigv4}
+    if saved := SAVED_PROMETHEUS.find(settings):  # it may be Amazon Managed Prometheus
+        signed = {"prometheus_url": saved.url, "prometheus_sigv4": saved.sigv4}
         settings = settings.model_copy(update=signed)
     statements = build_identity_statements(settings, where, account)
     optional = list_lookup_statements(statements)

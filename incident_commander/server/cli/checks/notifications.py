@@ -39,7 +39,6 @@ from incident_commander.oncall.steps.wording import check_critical_holds
 from incident_commander.server.connections import create_routing
 from incident_commander.server.operating.leadership import SILENT, read_leader_status
 from incident_commander.server.operating.saved_settings import open_existing_database
-from incident_commander.web.setup.saved import NOTHING_SAVED, SavedWithRoutes
 
 _MAX_NAMES = 3
 _RECENT_ALERTS = 2000
@@ -51,16 +50,14 @@ _TEST_MESSAGE = Message(
 )
 
 
-def check_notifications(
-    settings: Settings, saved: SavedWithRoutes = NOTHING_SAVED, test: Literal["", "connect", "deliver"] = ""
-) -> tuple[HealthRow, ...]:
+def check_notifications(settings: Settings, test: Literal["", "connect", "deliver"] = "") -> tuple[HealthRow, ...]:
     """Return the rows for notifications. This reads the on-call schedules.
 
     Args:
         test: How the channels are tested. Only `deliver` sends a message.
     """
     try:
-        routing = create_routing(settings, saved)
+        routing = create_routing(settings)
     except (BadChannel, RoutingError) as error:
         return (HealthRow(name=NAME, state="down", detail=str(error)),)
 

@@ -1,8 +1,12 @@
 """Collects all rows of `incident-commander doctor`, in the order in which they are printed."""
 
 import asyncio
+import contextlib
 from collections.abc import Iterator
 
+from sqlalchemy.exc import SQLAlchemyError
+
+from incident_commander.core.access.alert_secret import ALERT_SECRET
 from incident_commander.core.access.open_reading import check_visitor_access
 from incident_commander.core.extensions.platforms import list_platforms
 from incident_commander.core.extensions.status import build_plugin_health_rows
@@ -11,8 +15,9 @@ from incident_commander.core.settings import Settings
 from incident_commander.platforms.platform import Platform
 from incident_commander.server.operating.parts import PARTS
 from incident_commander.server.operating.preflight import CHECKS
-from incident_commander.server.operating.saved_settings import read_saved_settings
+from incident_commander.server.operating.saved_settings import open_existing_database, read_saved_settings
 from incident_commander.web.setup.checks import check_policy_file
+from incident_commander.web.setup.saved import list_unreadable_values, switch_to_saved_model
 
 from .ai import check_ai_configuration
 from .costs import check_cost_file
@@ -32,26 +37,36 @@ def run_doctor_checks(settings: Settings, *, deliver: bool = False) -> tuple[Hea
     Args:
         deliver: Whether to send a test message to each channel and to Slack.
     """
+    settings = read_saved_settings(settings)
     refused = tuple(dict.fromkeys(_refusals(settings)))
-    saved = read_saved_settings(settings)
     rows = (
         *check_machine(settings),
-        *saved.problems(),
+        *list_unreadable_values(settings),
         check_policy_file(settings.find_file("policy")),
-        check_cost_file(settings, saved),
+        check_cost_file(settings),
         *_check_platforms(settings, listed_first=True),
         check_visitor_access(settings),
-        *check_alert_intake(settings, is_required_in_setup=saved.requires_alert_secret),
-        *check_notifications(settings, saved, "deliver" if deliver else "connect"),
+        *check_alert_intake(settings, is_required_in_setup=asyncio.run(is_alert_secret_required(settings))),
+        *check_notifications(settings, "deliver" if deliver else "connect"),
         *check_integrations(settings, deliver=deliver),
-        *check_sources_and_queues(settings, saved),
+        *check_sources_and_queues(settings),
         *_check_platforms(settings, listed_first=False),
-        *check_ai_configuration(saved.with_model(settings)),
-        *check_knowledge_sources(saved.with_model(settings)),
+        *check_ai_configuration(switch_to_saved_model(settings)),
+        *check_knowledge_sources(switch_to_saved_model(settings)),
         *build_plugin_health_rows(settings),
     )
     names = {row.name for row in refused}
     return (*(row for row in rows if row.name not in names), *refused)
+
+
+async def is_alert_secret_required(settings: Settings) -> bool:
+    """Return whether an admin has required the alert secret on the Setup page."""
+    async with open_existing_database(settings) as database:
+        with contextlib.suppress(SQLAlchemyError):  # an older schema, which the next start migrates
+            if database is not None:
+                async with database.read() as unit:
+                    return (secret := await unit.values.get(ALERT_SECRET)) is not None and secret.is_required
+    return False
 
 
 def _check_platforms(settings: Settings, *, listed_first: bool) -> Iterator[HealthRow]:

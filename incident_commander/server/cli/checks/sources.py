@@ -9,19 +9,18 @@ from incident_commander.server.health import build_queue_rows, build_telemetry_r
 from incident_commander.telemetry.log_files.source import LogFilesSource
 from incident_commander.telemetry.sources import Sources
 from incident_commander.telemetry.unconfigured import NoTelemetry
-from incident_commander.web.setup.saved import Saved
 
 
-def check_sources_and_queues(settings: Settings, saved: Saved) -> tuple[HealthRow, ...]:
+def check_sources_and_queues(settings: Settings) -> tuple[HealthRow, ...]:
     """Return a row for each telemetry source and each SQS queue."""
-    return (*_telemetry(settings, saved), *_queues(settings))
+    return (*_telemetry(settings), *_queues(settings))
 
 
-def _telemetry(settings: Settings, saved: Saved) -> tuple[HealthRow, ...]:
+def _telemetry(settings: Settings) -> tuple[HealthRow, ...]:
     """Query each live telemetry source, and return a row for it."""
     try:
         # Changes reported to the endpoints are in the database, which has its own row.
-        sources = create_telemetry_sources(settings, NoTelemetry(), None, saved)
+        sources = create_telemetry_sources(settings, NoTelemetry())
     except ValueError as error:  # a setting, or a file that it names, is invalid; the message says which
         return (HealthRow(name="telemetry", state="down", detail=str(error)),)
 

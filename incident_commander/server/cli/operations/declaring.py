@@ -28,7 +28,7 @@ from incident_commander.server.connections import create_routing, create_telemet
 from incident_commander.server.operating.logs import log_to_stderr
 from incident_commander.telemetry.recorded_changes import RecordedChanges
 from incident_commander.telemetry.sources import open_live_environment
-from incident_commander.web.setup.saved import load_saved, load_saved_with_routes
+from incident_commander.web.setup.saved import WITH_ROUTES, load_saved
 from incident_commander.web.views.terminal.case_text import make_line_printable
 
 from ..checks.notifications import has_leader, load_notification_state
@@ -86,9 +86,7 @@ class _OnlyLive:
 
 async def _declare(settings: Settings, by: str, asked: Declaration, database: Database) -> Declared:
     routing, reported = await _routing(settings, database), RecordedChanges(database)
-    connect = partial(
-        create_telemetry_sources, settings, reported, reported.deploys_before, await load_saved(database, settings)
-    )
+    connect = partial(create_telemetry_sources, await load_saved(database, settings), reported, reported.deploys_before)
     async with open_live_environment(connect, DenyAll()) as live:
         intake = Intake(database, _OnlyLive(live), _left_to_server, load_service_names(settings))
         declared = await record_declaration(database, intake, routing, by, asked)
@@ -106,7 +104,7 @@ async def _add_responder(
 
 async def _routing(settings: Settings, database: Database) -> Routing:
     """Return the routes with their calendars, overrides and personal channels, as the server sees them."""
-    routing = create_routing(settings, await load_saved_with_routes(database, settings))
+    routing = create_routing(await load_saved(database, settings, WITH_ROUTES))
     await load_notification_state(settings, routing)
     return routing
 

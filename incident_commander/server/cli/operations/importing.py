@@ -172,7 +172,7 @@ def _confirm(effects: Sequence[str], yes: bool) -> None:
 def _with_editor(refusal: str, work: Callable[[RoutesEditor], Awaitable[T]]) -> T:
     """Call `work` with an editor of the stored routes. Running servers apply its changes within a few seconds."""
     settings = read_settings()
-    routing = create_routing(settings, read_saved_settings(settings))
+    routing = create_routing(read_saved_settings(settings))
 
     async def opened(database: Database) -> T:
         if routing.on_call is not None:

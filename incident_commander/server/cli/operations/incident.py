@@ -101,9 +101,7 @@ async def _read(
         said = await read_stated_cause(unit, key)
         lookups = await load_lookups(unit, key)
     settings, reported = read_installed_settings(), RecordedChanges(database)
-    connect = partial(
-        create_telemetry_sources, settings, reported, reported.deploys_before, await load_saved(database, settings)
-    )
+    connect = partial(create_telemetry_sources, await load_saved(database, settings), reported, reported.deploys_before)
     async with open_live_environment(connect, DenyAll()) as live:
         return await collect_incident_case(record, live, when, lookups), said
 

@@ -53,7 +53,7 @@ def trial(
 ) -> None:
     """Send a real page with critical priority, and report its result on each channel. Exits with 1 on failure."""
     settings = read_installed_settings()
-    routing = create_routing(settings, read_saved_settings(settings))
+    routing = create_routing(read_saved_settings(settings))
     if name.lower() in map(str.lower, _needing_stored_state(routing)):
         asyncio.run(load_notification_state(settings, routing))
     try:
@@ -110,7 +110,7 @@ def explain_command(
 ) -> None:
     """Print who would be paged for an unacknowledged alert, when, and by which route. Nothing is sent."""
     settings, began_at = read_installed_settings(), _time(at)
-    routing = create_routing(settings, read_saved_settings(settings))
+    routing = create_routing(read_saved_settings(settings))
     alert = _alert(labels, settings, began_at)
     stored = asyncio.run(load_notification_state(settings, routing))
     condition, periods = simulate_alert_paging(alert, routing, stored.silences, began_at, stored.last_turns)

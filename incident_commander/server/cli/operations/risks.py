@@ -19,7 +19,6 @@ from incident_commander.incidents.risks.scan_progress import MAX_QUERIES_PER_SCA
 from incident_commander.server.connections import create_telemetry_sources
 from incident_commander.server.operating.saved_settings import open_existing_database, read_saved_settings
 from incident_commander.telemetry.unconfigured import NoTelemetry
-from incident_commander.web.setup.saved import Saved
 
 from ..options import AsJson
 
@@ -31,7 +30,7 @@ def risks(as_json: AsJson = False) -> None:
     read.
     """
     settings = read_installed_settings()
-    found, is_complete, scanned = asyncio.run(_scan(settings, read_saved_settings(settings)))
+    found, is_complete, scanned = asyncio.run(_scan(read_saved_settings(settings)))
     if as_json:
         typer.echo(json.dumps({"risks": [each.model_dump(mode="json") for each in found]}, indent=2))
     elif found or is_complete:
@@ -40,10 +39,10 @@ def risks(as_json: AsJson = False) -> None:
     raise typer.Exit(0 if is_complete else 2)
 
 
-async def _scan(settings: Settings, saved: Saved) -> tuple[list[Risk], bool, int]:
+async def _scan(settings: Settings) -> tuple[list[Risk], bool, int]:
     """Return the risks, the soonest first, whether every source could be read, and how many were scanned."""
     sources, found, is_complete = (
-        create_telemetry_sources(settings, NoTelemetry(), None, saved),
+        create_telemetry_sources(settings, NoTelemetry()),
         dict[str, Risk](),
         True,
     )

@@ -33,7 +33,7 @@ from incident_commander.oncall.routes.stored import (
 from incident_commander.oncall.template_failures import forget_failures
 from incident_commander.oncall.trial_mode.switch import BadEnd, TrialModeSwitch, compute_latest_end
 from incident_commander.web.setup.entries import MAX_NAME_LENGTH
-from incident_commander.web.setup.saved import SavedChannel, SavedValues
+from incident_commander.web.setup.saved import SAVED_CHANNELS, SavedChannel
 
 from ..documents import BadContent, Content
 from ..tables import load_table_adapter
@@ -46,7 +46,6 @@ from .part import (
     TableInEffect,
     TablePart,
 )
-from .settings import read_setup_values
 
 
 class ChannelsPart(TablePart):
@@ -55,9 +54,9 @@ class ChannelsPart(TablePart):
     name = "channels"
 
     async def read(self, unit: Unit) -> TableInEffect:
-        if not self.settings.is_set("notify_urls"):
+        if not SAVED_CHANNELS.is_overridden(self.settings):
             return TableInEffect(
-                {channel.name: channel.url for channel in (await read_setup_values(self, unit)).channels}
+                {channel.name: channel.url for channel in await self.read_saved(SAVED_CHANNELS, unit) or ()}
             )
         urls: dict[str, str] = {}
         for url in self.settings.notify_urls:
@@ -77,7 +76,7 @@ class ChannelsPart(TablePart):
             except BadChannel as error:
                 raise BadContent((self.name, name), redact_urls(str(error))) from None
         channels = tuple(SavedChannel(name, _name_service(url), url) for name, url in content.items())
-        return TableChange(lambda unit: SavedValues(self.database, unit).put_channels(channels))
+        return TableChange(lambda unit: SAVED_CHANNELS.write(self.database, unit, channels))
 
 
 class TemplatesPart(TablePart):

@@ -3,15 +3,18 @@
 from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypeVar
 
 from pydantic import ValidationError
 
 from incident_commander.core.base import Value
+from incident_commander.core.configuration.saved_value import SavedValue
+from incident_commander.core.entries import NotSaved
 from incident_commander.core.files.toml import explain_validation_error
 from incident_commander.core.files.toml_text import suggest_similar_word
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.encrypted import Unreadable
 from incident_commander.fixes.policy.ladder import Ladder
 from incident_commander.oncall.service import Notifications
 
@@ -19,13 +22,15 @@ from ..documents import BadContent, Content
 from ..schema import list_allowed_keys
 from ..tables import load_table_adapter
 
+T = TypeVar("T")
+
 MAX_HINT_CHARACTERS = 400
 """A longer list of allowed keys would hide the mistake."""
 MAX_FORMER_VALUES = 10_000
 """How many events of one kind are searched for a table's former values. That covers years of fixes."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class ConfiguredInstallation:
     """An installation whose configuration is exported or changed. `settings` has the variables of its server."""
 
@@ -88,6 +93,13 @@ class TablePart(ABC):
     @abstractmethod
     async def read(self, unit: Unit) -> TableInEffect:
         """Return the table as it is in effect, whether it comes from a file, a variable or the database."""
+
+    async def read_saved(self, saved: SavedValue[T], unit: Unit) -> T | None:
+        """Return a saved value. Raises NotSaved if it is unreadable."""
+        try:
+            return await saved.read(self.database, unit)
+        except Unreadable:
+            raise NotSaved(saved.unreadable) from None
 
     async def is_unchanged(self, unit: Unit, before: TableInEffect) -> bool:
         """Return whether the table is still as it was read. All other writers wait for this."""

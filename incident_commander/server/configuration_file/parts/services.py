@@ -3,11 +3,10 @@
 from incident_commander.core.store import Unit
 from incident_commander.incidents.risks.scan_progress import SWITCHES
 from incident_commander.telemetry.topology_file import Statements
-from incident_commander.web.setup.saved import SavedValues
+from incident_commander.web.setup.saved import SAVED_CORRECTIONS
 
 from ..documents import Content
 from .part import ConfigurationDraft, TableChange, TableInEffect, TablePart
-from .settings import read_setup_values
 
 
 class CorrectionsPart(TablePart):
@@ -16,14 +15,14 @@ class CorrectionsPart(TablePart):
     name = "corrections"
 
     async def read(self, unit: Unit) -> TableInEffect:
-        return TableInEffect(_dump((await read_setup_values(self, unit)).services))
+        return TableInEffect(_dump(await self.read_saved(SAVED_CORRECTIONS, unit) or Statements()))
 
     def normalise(self, before: TableInEffect, content: Content, draft: ConfigurationDraft) -> Content:
         return _dump(self.validate(content))
 
     def prepare(self, before: TableInEffect, content: Content, draft: ConfigurationDraft) -> TableChange:
-        statements = self.validate(content)
-        return TableChange(lambda unit: SavedValues(self.database, unit).put_services(statements))
+        statements = Statements.model_validate(self.validate(content).model_dump())  # as it will be read back
+        return TableChange(lambda unit: SAVED_CORRECTIONS.write(self.database, unit, statements))
 
 
 class RiskScansPart(TablePart):

@@ -2,19 +2,18 @@
 
 import json
 import secrets
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 from decimal import Decimal
 from pathlib import Path
+from typing import Any, NamedTuple
 from urllib.parse import parse_qsl
 
 from pydantic import SecretStr
 
 from incident_commander.core.configuration.origins import describe_setting_origin, is_set_by_variable
-from incident_commander.core.configuration.saved_variables import (
-    UNSAVED_SETTINGS,
-    read_saved_variables,
-    write_saved_variables,
-)
+from incident_commander.core.configuration.saved_value import SavedValue
+from incident_commander.core.configuration.saved_variables import SAVED_VARIABLES, UNSAVED_SETTINGS
 from incident_commander.core.entries import NotSaved
 from incident_commander.core.files.sections import SECTIONS
 from incident_commander.core.settings import Settings, get_setting_default, get_setting_variable
@@ -23,7 +22,15 @@ from incident_commander.core.store.new_installation import NEW_INSTALLATION
 from incident_commander.core.texts.wording import join_with_and
 from incident_commander.web.setup.changes import NEW_METRICS, NewMetrics
 from incident_commander.web.setup.entries import validate_prometheus_entry
-from incident_commander.web.setup.saved import Saved, SavedModel, SavedPrometheus, SavedValues
+from incident_commander.web.setup.saved import (
+    MODEL_SETTINGS,
+    SAVED_MODEL,
+    SAVED_PROMETHEUS,
+    SAVED_TEXT_IN_MESSAGES,
+    SavedModel,
+    SavedPrometheus,
+    list_setup_variables,
+)
 
 from ...operating.parts import ESSENTIAL, PARTS
 from ...operating.preflight import require_startable
@@ -34,13 +41,10 @@ from .part import ConfigurationDraft, TableChange, TableInEffect, TablePart
 Values = dict[str, Content]
 
 _PROMETHEUS = ("prometheus_url", "prometheus_token", "prometheus_basic_auth", "prometheus_headers", "prometheus_sigv4")
-_ENDPOINT = ("ai", "ai_base_url", "ai_model", "ai_api_key")
-_MODEL = (*_ENDPOINT, "ai_region", "model_ids")
-_TEXT_IN_MESSAGES = "ai_text_in_messages"
 _OWN_TABLES = {
     "notify_urls": "channels",
     "notify_file": "routes",
-    **{section.setting: name for name, section in SECTIONS.items()},
+    **{file.setting: name for name, file in SECTIONS.items()},
 }
 
 
@@ -50,13 +54,26 @@ class _Stored:
 
     Attributes:
         implied: The settings whose default differs from that of a new installation.
+        setup: Settings that contain those connections.
     """
 
     variables: Values
     implied: Values
-    prometheus: SavedPrometheus | None
-    model: SavedModel | None
-    text_in_messages: bool | None
+    setup: Settings
+
+
+class _Connection(NamedTuple):
+    """Settings that the Setup page saves as one value.
+
+    Attributes:
+        exclusive: Those of them whose variables the saved value never uses, because they hold credentials.
+        build: Returns the value for some settings, or None if the Setup page cannot hold it.
+    """
+
+    saved: SavedValue[Any]
+    names: tuple[str, ...]
+    exclusive: tuple[str, ...]
+    build: Callable[[Values], object]
 
 
 class SettingsPart(TablePart):
@@ -65,21 +82,19 @@ class SettingsPart(TablePart):
     name = "settings"
 
     async def read(self, unit: Unit) -> TableInEffect:
-        variables = await read_saved_variables(self.database, unit)
+        variables = await SAVED_VARIABLES.read(self.database, unit) or {}
         values = _convert_to_plain(variables) | self._read_environment()
-        saved = await read_setup_values(self, unit)
-        stored = _Stored(
-            variables,
-            {} if await unit.values.has(NEW_INSTALLATION) else {"browser_editing": "basic"},
-            None if values.get("prometheus_url") else saved.prometheus,
-            None if "ai" in values else saved.model,
-            None if _TEXT_IN_MESSAGES in values else saved.text_in_messages,
-        )
-        # A connection of the Setup page never uses the credentials in variables.
-        unused = (*(_PROMETHEUS if stored.prometheus else ()), *(_ENDPOINT if stored.model else ()))
-        in_effect = _list_setup_values(stored) | {name: value for name, value in values.items() if name not in unused}
-        if stored.model and stored.model.model_ids:
-            in_effect["model_ids"] = stored.model.model_ids | values.get("model_ids", {})
+        setup, unused = Settings.model_construct().model_copy(update=values), set[str]()
+        for connection in _CONNECTIONS:
+            if not connection.saved.is_overridden(setup):
+                value = await self.read_saved(connection.saved, unit)
+                setup = connection.saved.apply_to(setup, value)
+                unused.update(connection.exclusive if value else ())
+        implied = {} if await unit.values.has(NEW_INSTALLATION) else {"browser_editing": "basic"}
+        stored, held = _Stored(variables, implied, setup), list_setup_variables(setup)
+        in_effect = held | {name: value for name, value in values.items() if name not in unused}
+        if "model_ids" in held:
+            in_effect["model_ids"] = held["model_ids"] | values.get("model_ids", {})
         return TableInEffect(dict(sorted((stored.implied | in_effect).items())), stored=stored)
 
     def prune(self, before: TableInEffect, written: Content) -> Content:
@@ -103,7 +118,7 @@ class SettingsPart(TablePart):
         if overridden := sorted(changed & given.keys()):
             raise BadContent((self.name, overridden[0]), describe_precedence(overridden[0]))
         # This process may not use all saved values of a part yet, and they are checked together.
-        related = (part.settings for part in PARTS if changed.intersection(part.settings))
+        related = (part.read_settings for part in PARTS if changed.intersection(part.read_settings))
         checked = changed.union(*related) & SettingsTable.model_fields.keys()
         values = self._parse({name: content[name] for name in checked if name in content})
         draft.settings = draft.settings.model_copy(
@@ -115,13 +130,11 @@ class SettingsPart(TablePart):
             problem = f"{describe_setting_origin(unused[0])} would be used for this connection too, so unset it first"
             raise BadContent((self.name, min(changed)), problem)
 
-        async def write(unit: Unit) -> None:
-            await self._write(unit, before.stored, after)
-
         old, new = before.stored.variables, after.variables
-        waiting = sorted(name for name in old | new if old.get(name) != new.get(name))
+        live = {name for part in PARTS if part.live for name in part.settings}
+        waiting = sorted(name for name in (old | new).keys() - live if old.get(name) != new.get(name))
         notes = [f"Restart every worker to apply {join_with_and(waiting)}."] if waiting else []
-        return TableChange(write, widens=True, notes=notes)
+        return TableChange(lambda unit: self._write(unit, before.stored, after), widens=True, notes=notes)
 
     def _read_environment(self) -> Values:
         values = {}
@@ -143,23 +156,12 @@ class SettingsPart(TablePart):
         return {name: getattr(validated, name) for name in values}
 
     async def _write(self, unit: Unit, before: _Stored, after: _Stored) -> None:
-        values = SavedValues(self.database, unit)
-        await write_saved_variables(self.database, unit, after.variables)
-        if after.prometheus != before.prometheus:
-            await values.put_prometheus(after.prometheus)
+        await SAVED_VARIABLES.write(self.database, unit, after.variables)
+        for saved, *_ in _CONNECTIONS:
+            if saved.find(after.setup) != saved.find(before.setup):
+                await saved.write(self.database, unit, saved.find(after.setup))
+        if SAVED_PROMETHEUS.find(after.setup) != SAVED_PROMETHEUS.find(before.setup):
             await unit.values.put(NEW_METRICS, NewMetrics(id=secrets.token_hex(8)))
-        if after.model != before.model:
-            await values.put_model(after.model)
-        if after.text_in_messages != before.text_in_messages:
-            await values.put_text_in_messages(after.text_in_messages)
-
-
-async def read_setup_values(part: TablePart, unit: Unit) -> Saved:
-    """Return what the Setup page has saved, even if a variable overrides it. Raises NotSaved if it is unreadable."""
-    saved = await SavedValues(part.database, unit).read(Settings.model_construct())
-    if problems := saved.problems():
-        raise NotSaved(problems[0].detail)
-    return saved
 
 
 def describe_precedence(setting: str) -> str:
@@ -191,49 +193,31 @@ def _reveal(value: Content) -> Content:
     return float(value) if isinstance(value, Decimal) else value
 
 
-def _list_setup_values(stored: _Stored) -> Values:
-    values: Values = {}
-    if prometheus := stored.prometheus:
-        held = prometheus.url, prometheus.token, prometheus.basic_auth, prometheus.headers, prometheus.sigv4
-        values |= zip(_PROMETHEUS, held, strict=True)
-    if stored.model:
-        connected = stored.model.apply_to(Settings.model_construct())
-        values |= {name: _reveal(getattr(connected, name)) for name in _MODEL}
-    values = {name: value for name, value in values.items() if value}
-    return values if stored.text_in_messages is None else values | {_TEXT_IN_MESSAGES: stored.text_in_messages}
-
-
 def _store(before: _Stored, values: Values, changed: set[str], given: Values) -> _Stored:
     """Return how to store the values. A connection is stored for the Setup page if that page can hold it exactly."""
-    after, moved = before, set(changed)
-    if changed.intersection(_PROMETHEUS):
-        after = replace(after, prometheus=_build_prometheus(values))
-        if not _is_exact(after, values, _PROMETHEUS) or (given.keys() & _PROMETHEUS and not before.prometheus):
-            after = replace(after, prometheus=None)
-        moved.update(_PROMETHEUS)
-    if changed.intersection(_MODEL):
-        after = replace(after, model=_build_model(values))
-        if not _is_exact(after, values, _MODEL) or (given.keys() & _ENDPOINT and not before.model):
-            after = replace(after, model=None)
-        moved.update(_MODEL)
-    if _TEXT_IN_MESSAGES in changed:
-        after = replace(after, text_in_messages=values.get(_TEXT_IN_MESSAGES))
+    setup, moved = before.setup, set(changed)
+    for saved, names, exclusive, build in _CONNECTIONS:
+        if changed.intersection(names):
+            held = list_setup_variables(setup := saved.apply_to(setup, build(values)))
+            is_exact = all(held.get(name) == values.get(name) for name in names)
+            if not is_exact or (given.keys() & exclusive and not saved.find(before.setup)):
+                setup = saved.apply_to(setup, None)
+            moved.update(names)
     variables = {name: value for name, value in before.variables.items() if name not in moved}
-    variables |= {name: values[name] for name in sorted(moved - _list_setup_values(after).keys()) if name in values}
+    variables |= {name: values[name] for name in sorted(moved - list_setup_variables(setup).keys()) if name in values}
     if isinstance(variables.get("ai_parameters"), str):
         variables["ai_parameters"] = json.loads(variables["ai_parameters"])
-    return replace(after, variables=variables)
+    return replace(before, variables=variables, setup=setup)
 
 
 def _list_variable_groups(before: _Stored, after: _Stored) -> set[str]:
     """Return the settings of each connection that moves from the Setup page to the saved variables."""
-    prometheus = _PROMETHEUS if before.prometheus and "prometheus_url" in after.variables else ()
-    return {*prometheus, *(_ENDPOINT if before.model and "ai" in after.variables else ())}
-
-
-def _is_exact(stored: _Stored, values: Values, names: tuple[str, ...]) -> bool:
-    held = _list_setup_values(stored)
-    return all(held.get(name) == values.get(name) for name in names)
+    return {
+        name
+        for saved, _, exclusive, _ in _CONNECTIONS
+        if saved.find(before.setup) and saved.setting in after.variables
+        for name in exclusive
+    }
 
 
 def _build_prometheus(values: Values) -> SavedPrometheus | None:
@@ -256,10 +240,17 @@ def _build_model(values: Values) -> SavedModel | None:
     return SavedModel(values["ai"], url, model, key, dict(parse_qsl(query)), region, secrets.token_hex(8), model_ids)
 
 
+_CONNECTIONS = (
+    _Connection(SAVED_PROMETHEUS, _PROMETHEUS, _PROMETHEUS, _build_prometheus),
+    _Connection(SAVED_MODEL, MODEL_SETTINGS, ("ai", "ai_base_url", "ai_model", "ai_api_key"), _build_model),
+    _Connection(SAVED_TEXT_IN_MESSAGES, ("ai_text_in_messages",), (), lambda values: values.get("ai_text_in_messages")),
+)
+
+
 def _require_usable(settings: Settings, changed: set[str]) -> None:
     """Run the checks of a start that concern the changed settings."""
     for part in PARTS:
-        if (names := changed.intersection(part.settings)) and (problem := part.find_problem(settings)):
+        if (names := changed.intersection(part.read_settings)) and (problem := part.find_problem(settings)):
             raise BadContent(("settings", min(names)), problem)
     if names := changed.intersection(ESSENTIAL):
         try:

@@ -15,6 +15,7 @@ from incident_commander.web.setup.checks import build_gap_health_row, build_sour
 from incident_commander.web.setup.corrections import list_unconfirmed_claims
 from incident_commander.web.setup.coverage import HOW_TO_ADD_SERVICES, UNREADABLE
 
+from ...setup.saved import SAVED_CHANNELS, SAVED_PROMETHEUS
 from ..on_call.overview import parse_channel_service
 from ..operations import Operations
 from .fixes import build_fixes_step
@@ -89,7 +90,7 @@ class SetupView(Value):
 async def build_setup_view(operations: Operations, *, is_for_admin: bool = False) -> SetupView:
     """Read the status of each setup step. The result contains no secrets."""
     setup = operations.setup
-    settings, saved = setup.settings, setup.connections.saved
+    settings = setup.settings
     kinds = await list_system_kinds(setup)
     steps = await _read_parts(operations)
     sources = build_source_health_rows([source.get_state() for source in setup.connections.sources.infrastructure])
@@ -108,7 +109,7 @@ async def build_setup_view(operations: Operations, *, is_for_admin: bool = False
     steps["ai"] = steps["ai"].updated({"configured": given})
     unfinished = [name for name in STEP_NAMES if steps[name].state != "done"]
     unfinished += (name for name, step in steps.items() if step.state == "problem")
-    prometheus = saved.prometheus
+    prometheus = setup.find_saved(SAVED_PROMETHEUS)
     credentials = prometheus and ("bearer token" if prometheus.token else "password" if prometheus.basic_auth else "")
     return SetupView().updated(
         {
@@ -137,9 +138,9 @@ async def _read_parts(operations: Operations) -> dict[str, ChecklistStep]:
         "notifications": await _notifications(operations),
         "ai": _ai(operations),
     }
-    for name, row in operations.setup.connections.problems().items():
-        part = "notifications" if name == "routes" else name
-        parts[part] = parts[part].updated({"state": "problem", "status": row.detail})
+    for row in operations.setup.connections.configuration.rows():
+        if (step := row.link.partition("#")[2]) in parts:
+            parts[step] = parts[step].updated({"state": "problem", "status": row.detail})
     return parts
 
 
@@ -197,7 +198,7 @@ async def _notifications(operations: Operations) -> ChecklistStep:
 
 def _channels(operations: Operations) -> tuple[ChannelRow, ...]:
     routing = operations.notifications.routing
-    saved = {each.name: each.service for each in operations.setup.connections.saved.channels}
+    saved = {channel.name: channel.service for channel in operations.setup.find_saved(SAVED_CHANNELS) or ()}
     rows = [ChannelRow(name=name, detail=f"{kind}, saved on this page", is_saved=True) for name, kind in saved.items()]
     rows += (ChannelRow(name=name, detail="From IC_NOTIFY_URLS") for name in routing.always if name not in saved)
     origin = "the On call page" if routing.is_saved else "the routes file"
@@ -210,8 +211,6 @@ def _channels(operations: Operations) -> tuple[ChannelRow, ...]:
 
 def _ai(operations: Operations) -> ChecklistStep:
     model = operations.setup.model
-    if model.problem is not None:
-        return ChecklistStep(state="problem", status=model.problem.detail)
     if (services := model.services) is None:
         return ChecklistStep(status="No language model is connected. All analysis runs locally.")
     if failing := services.reasoner.list_failing_services():

@@ -3,7 +3,7 @@
 from incident_commander.core.base import Value
 from incident_commander.llm.endpoints.endpoint import ANTHROPIC_URL, describe_missing_package
 from incident_commander.web.setup import model_terms as terms
-from incident_commander.web.setup.saved import Provider, SavedModel
+from incident_commander.web.setup.saved import SAVED_MODEL, SAVED_TEXT_IN_MESSAGES, Provider, SavedModel
 from incident_commander.web.setup.service import Setup
 
 
@@ -50,20 +50,20 @@ class ModelView(Value):
 
 def build_model_step_view(setup: Setup) -> ModelView:
     """Return the data of the step without a network call. The first call blocks, so make it in a thread."""
-    settings, saved = setup.model.settings, setup.connections.saved
+    settings, saved = setup.model.settings, setup.find_saved(SAVED_MODEL)
 
     def provider(name: Provider, url: str = "", model: str = "") -> ProviderView:
-        shown = saved.model if saved.model and saved.model.provider == name else SavedModel(name, url, model)
+        shown = saved if saved and saved.provider == name else SavedModel(name, url, model)
         price, missing = terms.describe_default_price(name, settings), describe_missing_package(name)
         return ProviderView(url=shown.url, model=shown.model, has_key=bool(shown.key), price=price, missing=missing)
 
     return ModelView(
         is_connected=setup.model.services is not None,
         uses_bedrock=settings.ai == "aws",
-        is_saved=saved.model is not None or "ai" in saved.unreadable,
+        is_saved=saved is not None or SAVED_MODEL.name in setup.connections.configuration.list_problems(),
         is_locked=setup.settings.is_given("ai"),
         is_text_locked=setup.settings.is_given("ai_text_in_messages"),
-        text_answer={True: "yes", False: "no", None: ""}[saved.text_in_messages],
+        text_answer={True: "yes", False: "no", None: ""}[setup.find_saved(SAVED_TEXT_IN_MESSAGES)],
         usage=terms.describe_token_needs(settings),
         price=_price(setup),
         region=settings.ai_region or terms.DEFAULT_REGION,

@@ -7,7 +7,9 @@ from typing import Literal, get_origin
 
 from incident_commander.core.base import Value
 from incident_commander.core.configuration.origins import describe_setting_origin
-from incident_commander.core.configuration.saved_variables import read_saved_variables
+from incident_commander.core.configuration.saved_variables import SAVED_VARIABLES
+from incident_commander.core.configuration.section import Section
+from incident_commander.core.configuration.section_versions import SectionVersion
 from incident_commander.core.configuration.stored import SavedSections
 from incident_commander.core.files.sections import SECTIONS
 from incident_commander.core.settings import Settings, get_setting_variable
@@ -16,7 +18,6 @@ from incident_commander.core.texts.wording import capitalise_first_letter
 from ..operations import Operations
 
 SAVED = "Saved in the browser or with config apply"
-_FILE_SETTINGS = frozenset({"notify_file", *(section.setting for section in SECTIONS.values())})
 _SET_AT_START = {
     "host": "The option --host of the command up, or IC_HOST",
     "port": "The option --port of the command up, or IC_PORT",
@@ -41,54 +42,44 @@ class ValueOrigin(Value):
 
 async def list_value_origins(operations: Operations) -> list[ValueOrigin]:
     """Return the sections, what was saved on Setup, and the settings that do not have their default."""
-    setup = operations.setup
+    setup, configuration = operations.setup, operations.setup.connections.configuration
     async with operations.database.read() as unit:
-        applied = await read_saved_variables(operations.database, unit)
-    return [
-        *_list_sections(operations, await setup.sections.read()),
-        *_list_saved_connections(operations),
-        *_list_settings(setup.settings, applied),
-    ]
+        applied = await SAVED_VARIABLES.read(operations.database, unit) or {}
+    saved, settings, versions = await setup.sections.read(), configuration.variables, configuration.versions
+    sections = (_describe_section(version, settings, saved) for version in versions.values())
+    return [*filter(None, sections), *_list_settings(settings, applied, versions)]
 
 
-def _list_sections(operations: Operations, saved: SavedSections) -> Iterator[ValueOrigin]:
-    settings, problems = operations.setup.settings, operations.setup.connections.section_problems
-    for name, section in SECTIONS.items():
-        title, note = capitalise_first_letter(section.title), ""
-        if problem := problems.get(name):
-            note = "Its last valid version is in use" if problem.uses_last_good else "It is not in use"
-            note += f": {problem.reason}"
-        if settings.is_set(section.setting):
-            if name in saved.texts and not note:
-                note = "A saved version exists, but the file takes precedence."
-            yield _describe_setting(settings, section.setting).updated({"name": title, "note": note})
-        elif name in saved.texts:
-            yield ValueOrigin(name=title, origin=SAVED, note=note)
+def _describe_section(version: SectionVersion, settings: Settings, saved: SavedSections) -> ValueOrigin | None:
+    """Return the origin of a section that has a file or is saved. Its other settings have rows of their own."""
+    section, note = version.section, _describe_problem(version)
+    if (source := section.file or section.saved) is None:
+        return None
+    title, has_text = capitalise_first_letter(source.title), any(SECTIONS[name] is source for name in saved.texts)
+    if section.file and settings.is_set(source.setting):
+        note = note or ("A saved version exists, but the file takes precedence." if has_text else "")
+        return _describe_setting(settings, source.setting).updated({"name": title, "note": note})
+    is_saved = has_text or section.find_saved(version.settings) or (version.problem and version.problem.is_saved)
+    return ValueOrigin(name=title, origin=SAVED, note=note) if is_saved else None
 
 
-def _list_saved_connections(operations: Operations) -> Iterator[ValueOrigin]:
-    settings, saved = operations.setup.settings, operations.setup.connections.saved
-    routes = "People, schedules and routes"
-    if settings.is_set("notify_file"):
-        yield _describe_setting(settings, "notify_file").updated({"name": routes})
-    elif operations.notifications.routing.file is not None:
-        yield ValueOrigin(name=routes, origin=SAVED)
-    connections = {
-        "Prometheus": saved.prometheus,
-        "Language model": saved.model,
-        "Notification channels": saved.channels,
-    }
-    for name, connection in connections.items():
-        if connection:
-            yield ValueOrigin(name=name, origin=SAVED)
+def _describe_problem(version: SectionVersion) -> str:
+    if version.problem is None:
+        return ""
+    effect = "Its last valid version is in use" if version.problem.uses_last_good else "It is not in use"
+    return f"{effect}: {version.problem.reason}"
 
 
-def _list_settings(settings: Settings, applied_now: Mapping[str, object]) -> Iterator[ValueOrigin]:
-    applied_at_start = settings.applied or {}
+def _list_settings(
+    settings: Settings, applied_now: Mapping[str, object], versions: Mapping[Section, SectionVersion]
+) -> Iterator[ValueOrigin]:
+    applied_at_start, files = settings.applied or {}, {section.file.setting for section in versions if section.file}
+    live = {name: version for section, version in versions.items() if section.live for name in section.settings}
     for name in Settings.model_fields:
-        is_waiting = applied_now.get(name) != applied_at_start.get(name)
+        is_waiting = name not in live and applied_now.get(name) != applied_at_start.get(name)
         note = "A change from config apply waits for a restart." if is_waiting else ""
-        if name in settings.model_fields_set - _FILE_SETTINGS and not _is_filled_in_default(settings, name):
+        if name in settings.model_fields_set - files and not _is_filled_in_default(settings, name):
+            note = _describe_problem(live[name]) if name in live else note
             yield _describe_setting(settings, name).updated({"note": note})
         elif is_waiting:
             yield ValueOrigin(name=get_setting_variable(name), origin="The default", note=note)

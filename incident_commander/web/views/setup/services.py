@@ -3,6 +3,7 @@
 from incident_commander.core.base import Value
 from incident_commander.core.texts.wording import format_as_one_line
 from incident_commander.telemetry.connected import get_file_topology
+from incident_commander.telemetry.topology_file import Statements
 from incident_commander.web.setup.corrections import (
     hash_unconfirmed_claims,
     list_saved_claims,
@@ -10,6 +11,7 @@ from incident_commander.web.setup.corrections import (
     list_unconfirmed_claims,
 )
 from incident_commander.web.setup.coverage import MAX_SHOWN_ITEMS, MAX_SHOWN_SERVICES, ServiceCoverage
+from incident_commander.web.setup.saved import SAVED_CORRECTIONS
 from incident_commander.web.setup.service import Setup
 
 from ..pages.topology import TopologyView, lay_out_services
@@ -47,7 +49,7 @@ def build_services_step_view(setup: Setup) -> SetupServicesView:
     """Describe the services that were last read. This reads no telemetry."""
     coverage, saved, file = (
         setup.latest.coverage,
-        setup.connections.saved.services,
+        setup.find_saved(SAVED_CORRECTIONS) or Statements(),
         get_file_topology(setup.connections.sources),
     )
     origins = dict.fromkeys(list_saved_claims(saved), "An admin confirmed or entered this.")

@@ -1,15 +1,14 @@
 """Reads the files of one section when they change, and decides when they have been written completely."""
 
 import time
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from incident_commander.alerts.webhooks.sender_file import SenderFileError, find_sender_files
-from incident_commander.core.files.file_copy import FileCopy
-from incident_commander.core.files.sections import SECTIONS, SectionName
-from incident_commander.core.files.toml import TomlError, parse_toml, read_file_copy
-from incident_commander.core.settings import get_setting_variable
+from ..files.file_copy import FileCopy
+from ..files.sections import SECTIONS, SectionFile
+from ..files.toml import TomlError, parse_toml, read_file_copy
+from ..settings import get_setting_variable
 
 SETTLE_SECONDS = 1.5
 """How long a file must stay the same before it is used, because an editor may still be writing it."""
@@ -34,19 +33,36 @@ class SectionFiles:
 
     Args:
         paths: The files and folders in the section's setting. Without any, the section can be saved.
+        file: Their format. Without one, the files are not read, and their copies only say whether they have changed.
+        list_members: Returns the files for one of the paths. It raises ValueError if a folder cannot be read.
 
     Attributes:
         settled: The newest content that can be taken as complete.
     """
 
-    def __init__(self, name: SectionName, paths: Sequence[Path]) -> None:
-        self._name, self.paths = name, paths
+    def __init__(
+        self,
+        paths: Sequence[Path],
+        file: SectionFile | None = None,
+        list_members: Callable[[Path], Sequence[Path]] | None = None,
+    ) -> None:
+        self.paths, self._file, self._list_members = paths, file, list_members
         self._saved: FileCopy | None = None
         self._keys = ""
         self._states: dict[Path, Hashable] = {}
         self.settled = self._newest = self._read()
-        # The server may have started in the middle of a write.
-        self._settles_at = time.monotonic() + SETTLE_SECONDS if paths else None
+        # The server may have started in the middle of a write, and actions must wait for its end.
+        self._settles_at = time.monotonic() + SETTLE_SECONDS if paths and file and file.grants_access else None
+
+    @property
+    def copies(self) -> list[FileCopy]:
+        """The settled files that could be read."""
+        return [file for file in self.settled if isinstance(file, FileCopy)]
+
+    @property
+    def problem(self) -> str:
+        """Why one of the settled files could not be read, or an empty string if all could."""
+        return next((file.reason for file in self.settled if isinstance(file, UnreadableFile)), "")
 
     @property
     def is_settling(self) -> bool:
@@ -75,35 +91,38 @@ class SectionFiles:
             self.settled, self._settles_at = self._newest, None
 
     def _is_cut_short(self) -> bool:
-        before = {file.label: file.text for file in self.settled if isinstance(file, FileCopy)}
+        before = {file.label: file.text for file in self.copies}
         now = {file.label: file.text for file in self._newest if isinstance(file, FileCopy)}
         return any(self._may_lack_end(now.get(label, ""), text) for label, text in before.items())
 
     def _may_lack_end(self, text: str, before: str) -> bool:
         # Whatever else was edited in a policy, its missing lines could hold a denial.
-        has_lost_rules = self._name == "policy" and text.count("\n") < before.count("\n")
+        has_lost_rules = self._file is SECTIONS["policy"] and text.count("\n") < before.count("\n")
         return has_lost_rules or (text != before and before.startswith(text))
 
     def _read(self) -> Reading:
         # The states come first, so that a write during the reading is noticed at the next look.
         self._states = {path: read_file_state(path) for path in self.paths}
-        files = [self._saved] if self._saved else [file for path in self.paths for file in self._read_path(path)]
-        return tuple(self._add_references(file) if isinstance(file, FileCopy) else file for file in files)
+        if (kind := self._file) is None:
+            return tuple(FileCopy(str(path), "", references=state) for path, state in self._states.items())
+        files = [self._saved] if self._saved else [file for path in self.paths for file in self._read_path(path, kind)]
+        return tuple(
+            self._add_references(file, kind.file_keys) if isinstance(file, FileCopy) else file for file in files
+        )
 
-    def _read_path(self, path: Path) -> Iterator[FileCopy | UnreadableFile]:
+    def _read_path(self, path: Path, kind: SectionFile) -> Iterator[FileCopy | UnreadableFile]:
         try:
-            files = find_sender_files([path]) if self._name == "senders" else [path.expanduser()]
-        except (SenderFileError, RuntimeError) as error:
+            files = self._list_members(path) if self._list_members else [path.expanduser()]
+        except (ValueError, RuntimeError) as error:
             yield UnreadableFile(str(path), str(error))
             return
         for file in files:
             try:
-                yield read_file_copy(file, TomlError, get_setting_variable(SECTIONS[self._name].setting))
+                yield read_file_copy(file, TomlError, get_setting_variable(kind.setting))
             except TomlError as error:
                 yield UnreadableFile(str(file), str(error))
 
-    def _add_references(self, file: FileCopy) -> FileCopy:
-        keys = SECTIONS[self._name].file_keys
+    def _add_references(self, file: FileCopy, keys: Sequence[str]) -> FileCopy:
         try:
             named = list(_find_values(parse_toml(file.text), keys)) if keys else []
         except TomlError:
