@@ -163,6 +163,7 @@ def test_nothing_is_installed_when_nothing_is_missing(tmp_path: Path, bin_folder
         "haproxy",
         "redis-server",
         "faketime",
+        "tinyproxy",
         "sshd",
         "sudo",
         "ip",

@@ -137,7 +137,7 @@ def describe_network_problems() -> Iterator[str]:
 @cache
 def read_network_defaults() -> dict[str, str]:
     """Return the variables in `.env`, and the proxies of macOS. They are read once, from the current folder."""
-    system = getattr(urllib.request, "getproxies_macosx_sysconf", dict)()
+    system: dict[str, str] = getattr(urllib.request, "getproxies_macosx_sysconf", dict)()
     saved = read_env_file(Path(".env")) if os.path.isfile(".env") and os.access(".env", os.R_OK) else {}
     return {f"{scheme.upper()}_PROXY": url for scheme, url in system.items()} | saved
 

@@ -49,7 +49,7 @@ def check_machine(settings: Settings) -> tuple[HealthRow, ...]:
         _node(),
         *(HealthRow(name="settings", state="degraded", detail=each) for each in describe_ignored_settings()),
         *(HealthRow(name="values", state="degraded", detail=doubt) for doubt in describe_doubtful_settings(settings)),
-        *(HealthRow(name=name, state="ok", detail=detail) for name, detail in describe_network().items()),
+        *(HealthRow.valid(name, detail) for name, detail in describe_network().items()),
         _port(settings),
         _data(settings.data_dir),
         _database(settings),
