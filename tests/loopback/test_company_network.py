@@ -75,6 +75,14 @@ def network(tmp_path, write_env_file, monkeypatch):
         )
 
 
+class RefusingProxy(QuietHandler):
+    """Reads a request's body before it refuses. Tinyproxy does not, so its answer to a POST can be lost in a reset."""
+
+    def do_POST(self):
+        self.rfile.read(int(self.headers["Content-Length"]))
+        self.send_error(403)
+
+
 def is_listening(port):
     with socket.socket() as probe:
         return probe.connect_ex(("127.0.0.1", port)) == 0
@@ -154,9 +162,11 @@ async def test_a_failure_names_the_proxy_or_the_certificate(network, write_env_f
 
 
 async def test_without_tls_the_refusal_of_a_proxy_is_not_taken_for_that_of_the_server(network, write_env_file):
+    with http_server(RefusingProxy) as proxy:
+        write_env_file(HTTP_PROXY=proxy)
+        with pytest.raises(ConnectionError, match=f"{proxy} failed with status 403"):
+            await send_page(network.plain_url)
     write_env_file(HTTP_PROXY=network.address)
-    with pytest.raises(ConnectionError, match=f"{network.address} failed with status 407"):
-        await send_page(network.plain_url)
     with pytest.raises(HttpFailed, match=f"{network.address} failed with status 407") as failure:
         await send_request(network.plain_url)
     assert not failure.value.may_have_arrived
