@@ -161,6 +161,11 @@ class JournalExecutor(ABC):
         """Return how to make an action real, given the remedy in a file. Both are empty if it is real."""
         return advise_turning_on(action) if in_file and self.is_saved else in_file
 
+    def _describe_dry_run(self, action: Action, outcome: str, in_file: str) -> str:
+        """Say what an action would do, and how to make it real. It is empty if there is no remedy in a file."""
+        remedy = self._advise_live(action, in_file).removesuffix(".")
+        return remedy and f"dry run: {outcome}. To run it for real, {remedy[0].lower()}{remedy[1:]}"
+
     def list_places(self, plan: Plan) -> tuple[FixPlace, ...]:
         """Return the rows of the table of allowed fixes that a plan's action belongs to, without using the network."""
         return ()

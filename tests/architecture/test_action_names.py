@@ -1,6 +1,7 @@
 """General code asks an action's class what the action is. It never compares the action's name."""
 
 import ast
+import re
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -146,3 +147,12 @@ def test_describing_an_action_loads_neither_the_diagnosis_nor_boto3() -> None:
         [sys.executable, "-c", DESCRIBE], cwd=PACKAGE.parent, capture_output=True, text=True, check=False
     )
     assert ran.stdout.splitlines() == ["Fail over db", "Restart app on web1", ""], ran.stderr
+
+
+def test_only_the_catalogue_builds_a_plan_with_an_action() -> None:
+    builders = {
+        file.relative_to(PACKAGE).as_posix()
+        for file in PACKAGE.rglob("*.py")
+        if re.search(r"(?<!class )\bPlan\(", file.read_text())
+    }
+    assert builders == {"fixes/catalogue.py", "fixes/agents/resolution/proposal.py"}, "Call `Catalogue.build_plan`."

@@ -7,6 +7,11 @@ from .plan import Action, ActionName
 
 LiveOnlyFor = dict[ActionName, tuple[str, ...]]
 """For some of the actions in `live`, the only services on which they really run."""
+CLUSTER_KEYS_NOTE = (
+    "If `actions` is not there yet, also list rollback, restart and scale_out, which are its default. "
+    "A cluster with `kubeconfig` also needs `context`."
+)
+"""Follows a remedy that adds to `act_in` and `actions`. Without it, the edited file could be refused."""
 
 
 def explain_missing_live(

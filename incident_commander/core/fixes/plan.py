@@ -58,7 +58,7 @@ class FileVersions(Value):
     undone: tuple[str, ...] = ()
     is_undo: bool = False
 
-    def swap_versions(self) -> "FileVersions":
+    def reverse(self) -> "FileVersions":
         """Return the versions with which a restore is undone."""
         versions = {"version": self.current, "current": self.version}
         permissions = {"permissions": self.current_permissions, "current_permissions": self.permissions}
@@ -151,9 +151,8 @@ class HostStep(Value):
 
     def reverse(self) -> "HostStep":
         """Return the step that undoes this one."""
-        parts = {"subject": self.subject, "firewall": self.firewall, "limit": self.limit}
-        undone = {name: part.reverse() for name, part in parts.items() if part}
-        return self.updated({**undone, "file": self.file and self.file.swap_versions()})
+        parts = {"subject": self.subject, "firewall": self.firewall, "limit": self.limit, "file": self.file}
+        return self.updated({name: part.reverse() for name, part in parts.items() if part})
 
 
 class TouchedService(Value):

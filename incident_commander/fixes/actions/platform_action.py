@@ -15,9 +15,10 @@ from incident_commander.core.diagnosis.findings import Defect, DefectFix, FaultK
 from incident_commander.core.fixes.arguments import ArgumentSpec
 from incident_commander.core.fixes.plan import Action, ActionName, Argument, Check, Plan
 from incident_commander.core.telemetry import Change, Observations, Signal
+from incident_commander.core.texts.wording import join_with_and
 
 from ..agents.case import Case
-from ..agents.preference import Rating
+from ..agents.preference import DOUBTFUL, PLAUSIBLE, SHOWN, Rating
 from ..catalogue import Catalogue
 from ..journal import RunningOperation
 from .kind import ActionKind, get_action_kind
@@ -179,9 +180,30 @@ class PlatformAction(ActionKind, Generic[Use, Fix, Target]):
     def rate_feasibility(self, fix: Fix, case: Case) -> Rating:
         """Rate whether the fix can be applied safely, and would stay. This is the resolution agent's question."""
 
-    @abstractmethod
     def rate_relief(self, fix: Fix, case: Case) -> Rating:
         """Rate whether the fix would help the services that alert. This is the communication agent's question."""
+        from incident_commander.diagnosis.call_graph import build_call_graph  # Notifications must not load it.
+
+        use = cast(FixCandidate, fix)  # A platform whose fixes have no `service` and `defect` overrides this.
+        failing = {use.service, use.defect.service, *use.defect.affected} if use.defect else {use.service}
+        graph = build_call_graph(case.observations)
+        alerting = set(case.incident.services)
+        dependents = {dependent for service in failing for dependent in graph.dependents(service)}
+        if helped := sorted(alerting & (failing | dependents)):
+            return Rating(SHOWN, f"Fixing {use.service} would help the users of {join_with_and(helped)}.")
+        queues = (
+            service
+            for service in graph.callees.get(use.service, ())
+            if case.observations.topology.kind_of(service) == "queue"
+        )
+        if waiting := sorted(alerting.intersection(queues)):
+            return Rating(PLAUSIBLE, f"The messages in {join_with_and(waiting)} are waiting for {use.service}.")
+        if not any(service in graph.callees or service in graph.callers for service in alerting):
+            return Rating(
+                PLAUSIBLE,
+                f"The dependencies of the alerting services are unknown, so they may include {use.service}.",
+            )
+        return Rating(DOUBTFUL, f"None of the alerting services depends on {use.service}.")
 
     @abstractmethod
     def create_operation(self, action: Action, target: Target) -> RunningOperation:

@@ -56,6 +56,8 @@ class RunbookFix(FixCandidate):
     def list_examples(self, telemetry: Observations, closed: str) -> Iterator[Self]:
         """Yield the uses of the runbook. `closed` names the setting that would let it be proposed."""
         runbook, proof = self.runbook, _find_proof(self.runbook, self.service, telemetry)
+        if missing := [f"`{key}`" for key in ("purpose", "harm", "undo") if not getattr(runbook, key)]:
+            closed += f" Also set {join_with_and(missing)} there, which a runbook needs to be proposed."
         for fixed in _list_fixed_values(runbook):
             free = [parameter for parameter in runbook.parameters if parameter.name not in fixed]
             yield replace(

@@ -11,14 +11,13 @@ from incident_commander.core.base import ServiceName, Value
 from incident_commander.core.diagnosis.findings import Defect, DefectFix, Evidence
 from incident_commander.core.fixes.plan import ActionName, Argument, Plan
 from incident_commander.core.telemetry import Observations, Signal
-from incident_commander.core.texts.wording import join_with_and
 from incident_commander.diagnosis.call_graph import build_call_graph
 
 from ..actions.platform_action import AnyAction
 from ..actions.platform_fixes import list_defect_fixes, list_platform_fixes
 from .case import Case
 from .defect_fixes import choose_action_for_defect, fixes_defect, list_defects_with_impact
-from .preference import DOUBTFUL, EVEN_ODDS, PLAUSIBLE, SHOWN, Rating
+from .preference import DOUBTFUL, EVEN_ODDS, SHOWN, Rating
 
 _MAX_DEFECTS = 20
 """The maximum number of defects to assess. Defects in alerting services and their dependencies come first."""
@@ -167,21 +166,3 @@ def build_rating_evidence(
         weight=_WEIGHT_PER_SCORE * (rating.score - EVEN_ODDS),
         provenance=telemetry.provenance_of(signal, service),
     )
-
-
-def rate_alert_relief(name: ServiceName, defect: Defect | None, case: Case) -> Rating:
-    """Rate whether the alerting services are among, or depend on, those that the fix of a service's defect helps."""
-    failing = {name, defect.service, *defect.affected} if defect else {name}
-    graph = build_call_graph(case.observations)
-    alerting = set(case.incident.services)
-    dependents = {dependent for service in failing for dependent in graph.dependents(service)}
-    if helped := sorted(alerting & (failing | dependents)):
-        return Rating(SHOWN, f"Fixing {name} would help the users of {join_with_and(helped)}.")
-    queues = (
-        service for service in graph.callees.get(name, ()) if case.observations.topology.kind_of(service) == "queue"
-    )
-    if waiting := sorted(alerting.intersection(queues)):
-        return Rating(PLAUSIBLE, f"The messages in {join_with_and(waiting)} are waiting for {name}.")
-    if not any(service in graph.callees or service in graph.callers for service in alerting):
-        return Rating(PLAUSIBLE, f"The dependencies of the alerting services are unknown, so they may include {name}.")
-    return Rating(DOUBTFUL, f"None of the alerting services depends on {name}.")

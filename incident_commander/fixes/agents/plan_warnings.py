@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator
 
 from incident_commander.core.aws.account import Resource
 from incident_commander.core.diagnosis.findings import Defect, DefectFix
-from incident_commander.core.fixes.plan import Action, Plan
+from incident_commander.core.fixes.plan import Action
 from incident_commander.core.fixes.restore_diffs import CUT_NOTE
 from incident_commander.core.kubernetes.revisions import parse_rollback_reference
 from incident_commander.core.privacy.secret_patterns import HIDDEN
@@ -29,12 +29,6 @@ from .workloads import find_running_workload
 
 MAX_NAMED_FIELDS = 10
 _TEMPLATE_HUNK = "@@ template.yaml "
-
-
-def add_plan_warnings(plan: Plan, telemetry: Observations, defect: Defect | None = None) -> Plan:
-    """Return a plan with its warnings. `defect` is the one that the plan fixes, if there is one."""
-    warnings = list_plan_warnings(plan.action, plan.cure, telemetry, defect) if plan.action else ()
-    return plan.updated({"warnings": warnings}) if warnings else plan
 
 
 def list_plan_warnings(

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from incident_commander.core.diagnosis.findings import Defect
-from incident_commander.core.fixes.live_actions import advise_turning_on
+from incident_commander.core.fixes.live_actions import CLUSTER_KEYS_NOTE, advise_turning_on
 from incident_commander.core.fixes.plan import NOT_SET_UP_RULE, Action, Authorisation, Plan, is_same_fix
 from incident_commander.core.fixes.policy import Circumstances, PastAction
 from incident_commander.core.fixes.possible_fixes import PossibleFix, PossibleFixes
@@ -195,7 +195,10 @@ def _advise_hosts(action: Action, environment: Environment) -> str:
 def _advise_cluster(action: Action, namespace: str, environment: Environment) -> str:
     if "clusters" not in environment.file_sections:
         return _advise_connecting(f"the namespace {namespace}")
-    return f"Add {namespace} to `act_in`, and {action.name} to `actions` and `live`, in IC_KUBERNETES_FILE."
+    return (
+        f"Add {namespace} to `act_in`, and {action.name} to `actions` and `live`, in IC_KUBERNETES_FILE. "
+        f"{CLUSTER_KEYS_NOTE}"
+    )
 
 
 def _advise_resource(action: Action, environment: Environment) -> str:

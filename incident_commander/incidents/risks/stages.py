@@ -16,7 +16,7 @@ from incident_commander.core.store.repositories.risks import put_risk, read_open
 from incident_commander.fixes.actions.kind import get_named_kind
 from incident_commander.fixes.actions.touched_services import add_resource_sharers
 from incident_commander.fixes.agents.defect_fixes import choose_action_for_defect
-from incident_commander.fixes.agents.plan_warnings import add_plan_warnings
+from incident_commander.fixes.agents.plan_warnings import list_plan_warnings
 from incident_commander.fixes.agents.resolution import build_escalation_plan
 from incident_commander.fixes.catalogue import Catalogue, OutOfBounds
 from incident_commander.fixes.policy.former_targets import retarget_to_listed_name
@@ -50,7 +50,12 @@ class RiskStages(Stages):
             return "stop"
         seen = (await self._case(context)).observations
         checks = (*plan.checks, *build_risk_guards(plan.action.target, seen))
-        plan = add_plan_warnings(plan.updated({"checks": checks}), seen, risk.defect if risk else None)
+        plan = plan.updated(
+            {
+                "checks": checks,
+                "warnings": list_plan_warnings(plan.actions[0], plan.cure, seen, risk.defect if risk else None),
+            }
+        )
         plans = [add_resource_sharers(plan, context.environment.listing, seen), build_escalation_plan()]
         await context.note("plans.proposed", "resolution", {"plans": plans})
         return "go_on"

@@ -53,8 +53,9 @@ class FixableResources(FixableSystems):
 
     def explain_not_live(self, target: FixTarget, action: ActionName) -> str:
         own, unlisted = _list_resources(self._file, target), ""
-        if own and not target.uses[action].is_discovered and not any(action in resource.does for resource in own):
-            unlisted = f"Add {action} to the `actions` of the resource of {target.service} in IC_RESOURCES_FILE."
+        resource = next((resource for resource in own if action in resource.supports), None)
+        if resource and not target.uses[action].is_discovered and not any(action in other.does for other in own):
+            unlisted = f"Set `actions = {[*resource.does, action]}` for {resource.id} in IC_RESOURCES_FILE."
         return join_sentences(unlisted, self._file.explain_not_live(action, target.service))
 
     def make_live(self, document: SectionDocument, fixes: Sequence[tuple[FixTarget, ActionName]]) -> None:

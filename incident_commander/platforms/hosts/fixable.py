@@ -148,9 +148,14 @@ def _list_blockers(action: ActionName, subjects: Sequence[_Subject]) -> Iterator
         yield FixBlocker(label=_REFUSED, sentence=_explain_refusal(action, subjects))
     if not any(subject.host.can_act for subject in subjects):
         if subjects[0].host.account:
-            remedy = "Connect the account again with an acting role, or set `act` in IC_HOSTS_FILE."
+            remedy = (
+                "Connect the account again with an acting role, or set `act = true` under [[ec2]] in IC_HOSTS_FILE."
+            )
         else:
-            remedy = "Replace the keys under Setup and connect the host again, or set `act_key` in IC_HOSTS_FILE."
+            remedy = (
+                "Replace the keys under Setup and connect the host again, "
+                "or set `act_key` under [ssh] in IC_HOSTS_FILE."
+            )
         yield FixBlocker(label="No key", sentence=f"The server has no key with which to change this host. {remedy}")
 
 

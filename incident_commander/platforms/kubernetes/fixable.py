@@ -66,7 +66,9 @@ class FixableClusters(FixableSystems):
         if (name := self._find_cluster_name(target)) is None:
             return ""
         cluster = self._clusters[name]
-        unlisted = "" if action in cluster.actions else f"Add {action} to `actions` in IC_KUBERNETES_FILE."
+        unlisted = (
+            "" if action in cluster.actions else f"Set `actions = {[*cluster.actions, action]}` in IC_KUBERNETES_FILE."
+        )
         return join_sentences(unlisted, cluster.explain_not_live(action, target.service))
 
     def make_live(self, document: SectionDocument, fixes: Sequence[tuple[FixTarget, ActionName]]) -> None:
@@ -125,6 +127,7 @@ def _list_blockers(workload: Workload, cluster: ClusterSettings, *, has_namesake
         sentence = (
             f"The namespace {workload.namespace} is connected only for reading. Connect the cluster again and allow "
             f"fixes there, or add {workload.namespace} to `act_in` in IC_KUBERNETES_FILE."
+            + (" Also set `context` there." if cluster.kubeconfig and not cluster.context else "")
         )
         yield FixBlocker(label="Read-only", sentence=sentence)
     if has_namesake:

@@ -416,3 +416,10 @@ async def test_an_order_destroys_only_what_it_names(waiting, monkeypatch):
     moving = OrderAsked(action="move_file", target="app-1", reason="It can be moved back.")
     moved = await open_order_desk(scripted, monkeypatch, full_disk()).give(INCIDENT, "Ada", moving)
     assert moved.plan.action.arguments == {"path": LOG}
+
+
+async def test_an_order_to_restore_a_file_says_that_none_has_changed(waiting, monkeypatch):
+    scripted, _ = await waiting(host())
+    desk = open_order_desk(scripted, monkeypatch, observed(host()))
+    with pytest.raises(NotPossible, match="No file of app that its host can restore was changed"):
+        await desk.draft(INCIDENT, "Ada", OrderAsked(action="restore_file", target="app", reason="Try it."))

@@ -95,7 +95,7 @@ async def test_without_being_switched_on_it_is_a_dry_run_that_only_reads(
     receipt = await executor_for(prepared.resources, live=False).execute(action_of(case), KEY)
     assert (receipt.applied, receipt.ended) == (False, "dry_run")
     assert receipt.detail.startswith(f"dry run: {means.call} would be called on {prepared.resource['type']} ")
-    assert f"It needs {', '.join(means.permissions)}. To run it for real, add {case.action!r}" in receipt.detail
+    assert f"It needs {', '.join(means.permissions)}. To run it for real, add {case.action} to `live`" in receipt.detail
     assert set(world.front.calls) <= {IDENTITY, *means.reads}
     assert prepared.look() == before
 

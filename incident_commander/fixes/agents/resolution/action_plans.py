@@ -61,7 +61,7 @@ def plan_action(name: ActionName, target: ServiceName, cause: Hypothesis, contex
     use = _select_use(list_general_candidates(name, target, signs, telemetry), cause, signs)
     if reason := _why_no_restart(kind, cause, context) or (use and use.ruled_out):
         return kind.describe_ruled_out(target, reason)
-    if reason := _why_not_applicable(kind, target, context):
+    if reason := _why_not_applicable(kind, target, signs, context):
         return reason
     if use is None:
         return f"{kind.spec.noun} was ruled out. No change to the configuration of {target} is suspected."
@@ -174,14 +174,13 @@ def _targets(name: ActionName, cause: Hypothesis, telemetry: Observations) -> li
     return [*sorted(edges), cause.service]
 
 
-def _why_not_applicable(kind: ActionKind, target: ServiceName, context: PlanningContext) -> str:
+def _why_not_applicable(kind: ActionKind, target: ServiceName, signs: Signs | None, context: PlanningContext) -> str:
     """Explain why the agents lack the evidence for an action on a target, or return an empty string if they have it."""
     spec = context.catalogue[kind.name]
     unrelated = {note.object for note in context.diagnosis.side_notes}
     defects = [defect for defect in context.defects if defect.service == target or defect.object not in unrelated]
     if reason := explain_useless_action(kind.name, target, defects, context.graph):
         return f"{spec.noun} was ruled out for {target}. {reason}"
-    signs = context.signs.get(target)
     unmet = describe_unmet_precondition(signs, spec.preconditions) if signs else f"There is no data about {target}."
     reason = kind.explain_unknown_requirement(target, context.telemetry) or unmet
     return reason and f"{spec.noun} was ruled out. {reason}"

@@ -16,7 +16,6 @@ from incident_commander.diagnosis.call_graph import build_call_graph
 from incident_commander.fixes.actions.platform_action import FixCandidate, FixContext, PlatformAction
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.defect_fixes import MAX_DEFECT_AGE, find_fix_resource, list_defects_with_impact
-from incident_commander.fixes.agents.opinions import rate_alert_relief
 from incident_commander.fixes.agents.plan_warnings import list_plan_warnings
 from incident_commander.fixes.agents.preference import DOUBTFUL, PLAUSIBLE, SHOWN, Rating
 from incident_commander.fixes.catalogue import Catalogue, ResourceType
@@ -128,9 +127,6 @@ class AwsAction(PlatformAction[FixCandidate, AccountFix, AwsTarget]):
         if (self.adds_instances or self.restarts_processes) and resource.value(scaled_setting) == "0":
             return Rating(0.0, f"This action would have no effect, because {scaled_setting} of {resource.name} is 0.")
         return Rating(SHOWN, f"The current state of {resource.name} allows this action.")
-
-    def rate_relief(self, fix: AccountFix, case: Case) -> Rating:
-        return rate_alert_relief(fix.service, fix.defect, case)
 
 
 def _describe_late_change(fix: AccountFix, case: Case) -> str:

@@ -171,11 +171,12 @@ class AwsExecutor(JournalExecutor):
         if isinstance(resource, RunbookWebhook):
             start = {**start, _WEBHOOK_DIGEST: self._compute_digest(resource)}
         said = (
-            f"dry run: {call.permission} would be called on {resource.id} with "
-            f"{json.dumps(call.parameters, sort_keys=True)}. It needs {', '.join(task.permissions) or 'nothing'}. "
-            f"To run it for real, add {action.name!r} to 'live' in the resources file"
+            f"{call.permission} would be called on {resource.id} with "
+            f"{json.dumps(call.parameters, sort_keys=True)}. It needs {', '.join(task.permissions) or 'nothing'}"
         )
-        return Prepared(resource.id, task, start, goal, said if self._explain_dry_run(action) else "")
+        return Prepared(
+            resource.id, task, start, goal, self._describe_dry_run(action, said, self._explain_dry_run(action))
+        )
 
     async def _finish(self, execution: Execution, task: RunningOperation, ended: Ended, detail: str) -> Receipt:
         if isinstance(task, AwsOperation) and (refused := task.aws.refused_session_name):

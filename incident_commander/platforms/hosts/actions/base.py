@@ -73,9 +73,9 @@ class HostAction(PlatformAction[Fix, Fix, "Fleet"]):
     def describe_step(self, action: Action, step: HostStep) -> str:
         """Say what the action does, as an imperative such as `Restart nginx`. The hosts' names are added to it."""
 
-    @abstractmethod
     def build_request(self, action: Action, step: HostStep) -> JsonObject:
         """Return the fields that the probe needs for a step, besides those that every request has."""
+        return {}
 
     def build_undo(self, action: Action, catalogue: Catalogue) -> Action | None:
         """Return the action that reverses each step, beginning with the last one."""
@@ -108,7 +108,7 @@ class HostAction(PlatformAction[Fix, Fix, "Fleet"]):
         for fix in self.list_fixes(list(list_host_units(telemetry)), telemetry):
             if component in (fix.service, *fix.concerns) and (fix.service, fix.arguments) not in runnable:
                 steps = [unit.step for unit in fix.units]
-                fixes.append(fix if fix.refusal else block_fix(fix, describe_allow_setting(self.name, steps)))
+                fixes.append(fix if fix.refusal else mark_blocked(fix, describe_allow_setting(self.name, steps)))
         return fixes
 
     def find_candidate(self, defect: Defect, cure: DefectFix, telemetry: Observations) -> Fix | None:
@@ -190,11 +190,6 @@ class HostAction(PlatformAction[Fix, Fix, "Fleet"]):
         failed = find_failed_units(fix.service, case.observations)
         return Rating(SHOWN, failed[0].state_text) if failed else Rating(PLAUSIBLE, fix.sign)
 
-    def rate_relief(self, fix: Fix, case: Case) -> Rating:
-        from incident_commander.fixes.agents.opinions import rate_alert_relief
-
-        return rate_alert_relief(fix.service, fix.defect, case)
-
     def create_operation(self, action: Action, target: "Fleet") -> "HostRollout":
         from .operation import HostRollout
 
@@ -216,7 +211,7 @@ def apply_to_defect(fix: Fix, defect: Defect) -> Fix:
     return replace(fix, sign=defect.what, since=defect.since, defect=defect, cures=cures)
 
 
-def block_fix(fix: Fix, setting: str) -> Fix:
+def mark_blocked(fix: Fix, setting: str) -> Fix:
     """Return a use that its host refuses until a setting is changed."""
     return replace(fix, blocked_by=setting, refusal=f"The host does not allow this fix. {setting}")
 

@@ -14,7 +14,7 @@ from incident_commander.diagnosis.observations.observation import MIN_SIGNIFICAN
 from incident_commander.diagnosis.root_cause.host_defects import build_host_defect, gives_advice
 from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading, build_incident_reading
 
-from .units import HostFileEdit, HostUnit, list_undoable_edits
+from .units import HostFileEdit, HostUnit
 
 _MAX_BLOCKED_EDITS = 20
 """A package upgrade can change hundreds of files, and a plan is built for each one that is listed."""
@@ -40,11 +40,6 @@ def list_host_defects(reading: IncidentReading) -> Iterator[Defect]:
             )
 
 
-def list_edits_before_problem(units: Iterable[HostUnit], telemetry: Observations) -> list[HostFileEdit]:
-    """Return the last change of each of a service's files before the first symptoms, the latest one first."""
-    return _select_last_before_problem(list_undoable_edits(units), telemetry)
-
-
 def list_blocked_edits(units: Iterable[HostUnit], telemetry: Observations) -> list[HostFileEdit]:
     """Return the last changes before the symptoms that only a host's policy file keeps from being undone.
 
@@ -53,10 +48,11 @@ def list_blocked_edits(units: Iterable[HostUnit], telemetry: Observations) -> li
     edits: list[HostFileEdit] = []
     for unit in units:
         edits += (HostFileEdit(unit, change) for change in unit.report.file_changes if _is_blocked(change, unit))
-    return _select_last_before_problem(edits, telemetry)[:_MAX_BLOCKED_EDITS]
+    return select_edits_before_problem(edits, telemetry)[:_MAX_BLOCKED_EDITS]
 
 
-def _select_last_before_problem(edits: Iterable[HostFileEdit], telemetry: Observations) -> list[HostFileEdit]:
+def select_edits_before_problem(edits: Iterable[HostFileEdit], telemetry: Observations) -> list[HostFileEdit]:
+    """Return the last change of each file before the first symptoms, the latest one first."""
     earlier = sorted((edit for edit in edits if not _is_response(edit, telemetry)), key=lambda edit: edit.change.at)
     last_of_file = {edit.change.subject: edit for edit in earlier}
     return sorted(last_of_file.values(), key=lambda edit: edit.change.at, reverse=True)

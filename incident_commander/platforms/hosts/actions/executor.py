@@ -65,7 +65,10 @@ class HostExecutor(JournalExecutor):
         if any(host.has_lost_key for host in hosts):
             settings.append(f"This server has no key for actions, so {REPLACE_LOST_KEY}.")
         elif without_key := [host.name for host in hosts if not host.can_act]:
-            settings.append(f"Set `act_key`, or `act` in AWS, for {join_with_and(without_key)} in IC_HOSTS_FILE.")
+            settings.append(
+                f"To allow fixes on {join_with_and(without_key)}, "
+                "set `act_key` under [ssh], or `act = true` under [[ec2]], in IC_HOSTS_FILE."
+            )
         return join_sentences(*settings, self._advise_live(action, self._explain_dry_run(action, hosts)))
 
     def list_places(self, plan: Plan) -> tuple[FixPlace, ...]:
@@ -117,16 +120,13 @@ class HostExecutor(JournalExecutor):
         self._require_offered(action)
         task = self._create_rollout(action)
         try:
-            is_live = not self._explain_dry_run(action, await task.hosts())
+            not_live = self._explain_dry_run(action, await task.hosts())
             start = await task.observed(token, None)
             await task.rehearse(start, token)
         except CallFailed as error:
             raise ActionFailed.without_change(error) from error
-        dry_run = (
-            f"dry run: {describe_action(action)}. Each host allows this. "
-            f"To run it for real, add {action.name!r} to 'live' in IC_HOSTS_FILE"
-        )
-        return Prepared(_resource_of(action), task, start, {}, "" if is_live else dry_run)
+        dry_run = self._describe_dry_run(action, f"{describe_action(action)}. Each host allows this", not_live)
+        return Prepared(_resource_of(action), task, start, {}, dry_run)
 
     async def _find_outside_change(self, execution: Execution) -> OutsideChange | None:
         """Read the hosts' reports, because a probe's status of an action stays the same once the action is done."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import shlex
 from collections.abc import Iterator
 
 from .actions.restore import is_protected
@@ -118,7 +119,9 @@ def _why_content_is_unseen(path: str, files: Json) -> str:
         return f"It is over {MAX_FILE_BYTES // 1000} kB, holds a private key, or is reached through a link."
     target = os.path.realpath(path) if is_link(files[path]) else path
     is_expected = target in files or matches_pattern(target, (*PACKAGE_FILES, "/var/log/*", "/run/*", "/dev/*"))
-    return "" if is_expected or not os.path.exists(target) else f"It is a link, so add {target} to `files`."
+    return (
+        "" if is_expected or not os.path.exists(target) else f"It is a link, so add {shlex.quote(target)} to `files`."
+    )
 
 
 def _log_warnings(service: ServicePolicy, state: Json) -> Iterator[str]:

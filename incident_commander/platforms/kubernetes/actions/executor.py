@@ -102,16 +102,13 @@ class KubernetesExecutor(JournalExecutor):
             await task.rehearse(goal, token)
         except KubeError as error:
             raise ActionFailed.without_change(error) from error
-        dry_run = (
-            f"dry run: the API server would change {task.target.id} from {start['said']} to {goal['said']}. "
-            f"To run it for real, turn {action.name} on in Setup, or add it to 'live' in IC_KUBERNETES_FILE"
-        )
+        said = f"the API server would change {task.target.id} from {start['said']} to {goal['said']}"
         return Prepared(
             task.target.id,
             task,
             start,
             goal,
-            dry_run if task.target.kube.cluster.explain_not_live(action.name, action.target) else "",
+            self._describe_dry_run(action, said, task.target.kube.cluster.explain_not_live(action.name, action.target)),
         )
 
     def _task_of(self, execution: Execution) -> KubernetesOperation[Any]:

@@ -93,7 +93,7 @@ class AwsChangeResource(AwsAction, ChangeResourceKind):
         is_scaling = written in _INSTANCE_COUNTS and choice.current != "0" and not (choice.change or choice.measured)
         setting = (
             f"To allow changing the settings of the {resource.label}, list it in the resources file, and add "
-            f'"{self.name}" to its actions.'
+            f'"{self.name}" to its actions. If it has no `actions` yet, also list the others that it should keep.'
         )
         return replace(
             choice,

@@ -13,7 +13,6 @@ from incident_commander.fixes.actions.runbooks import (
     RunbookPlanner,
 )
 from incident_commander.fixes.agents.case import Case
-from incident_commander.fixes.agents.opinions import rate_alert_relief
 from incident_commander.fixes.agents.preference import SHOWN, Rating
 from incident_commander.fixes.verification import build_aws_fix_checks
 
@@ -55,9 +54,6 @@ class ListedRunbooks(RunbookPlanner, PlatformAction[RunbookFix, RunbookFix, AwsT
 
     def rate_problem(self, fix: RunbookFix, case: Case) -> Rating:
         return Rating(SHOWN, fix.sign)
-
-    def rate_relief(self, fix: RunbookFix, case: Case) -> Rating:
-        return rate_alert_relief(fix.service, None, case)
 
     def create_operation(self, action: Action, target: AwsTarget) -> Task:
         return target.resource.operations()[self.name](

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from incident_commander.core.base import JsonObject, ServiceName
+from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Defect, DefectFix, Hypothesis
 from incident_commander.core.fixes.plan import Action, HostStep
 from incident_commander.core.telemetry import Observations, ServiceKind, convert_epoch_to_utc
@@ -114,9 +114,6 @@ class HostRestart(HostAction[HostFix], RestartKind):
         if fix.defect is None and _stores_data(fix.service, case.observations):
             return Rating(DOUBTFUL, f"{fix.service} stores data and is still running, so a restart may do harm.")
         return Rating(PLAUSIBLE, f"The host of {fix.service} allows a restart, which interrupts it briefly.")
-
-    def build_request(self, action: Action, step: HostStep) -> JsonObject:
-        return {}
 
 
 def _explain_doubt(fix: HostFix, cause: Hypothesis, telemetry: Observations) -> str:

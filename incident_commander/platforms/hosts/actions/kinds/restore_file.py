@@ -1,5 +1,7 @@
 """Puts back the earlier version of a configuration file, on each host that has the same change."""
 
+import glob
+import shlex
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
@@ -24,7 +26,7 @@ from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.preference import DOUBTFUL, PLAUSIBLE, SHOWN, Rating
 from incident_commander.fixes.catalogue import Catalogue
 
-from ..base import HostAction, HostFix, block_fix, describe_allow_setting
+from ..base import HostAction, HostFix, describe_allow_setting, mark_blocked
 from ..units import MAX_CHANGE_DELAY, HostFileEdit, HostUnit, list_host_units, list_undoable_edits
 
 
@@ -41,19 +43,19 @@ class HostRestoreFile(HostAction[FileFix], RestoreFileKind):
 
     def list_fixes(self, units: Sequence[HostUnit], telemetry: Observations) -> Iterator[FileFix]:
         """Yield a restore for each change. Only the last one of a file before the problem is offered or ordered."""
-        from ..evidence import list_blocked_edits, list_edits_before_problem
+        from ..evidence import list_blocked_edits, select_edits_before_problem
 
         for own in group_by(units, lambda unit: unit.service).values():
-            suspects = list_edits_before_problem(own, telemetry)
+            edits = list(list_undoable_edits(own))
+            suspects = select_edits_before_problem(edits, telemetry)
             for rank, edit in enumerate(suspects):
                 partners = (_build_fix(other, telemetry) for other in self._list_rollout_edits(edit, telemetry))
                 fix = _build_fix(edit, telemetry, is_offered=rank < MAX_ROLLBACKS)
                 yield replace(fix, together_with=tuple(other for other in partners if other.change))
-            for edit in list_undoable_edits(own):
-                if not any(edit.unit is suspect.unit and edit.change is suspect.change for suspect in suspects):
-                    yield replace(_build_fix(edit, telemetry), can_be_ordered=False)
+            for edit in (edit for edit in edits if edit not in suspects):
+                yield replace(_build_fix(edit, telemetry), can_be_ordered=False)
             for edit in list_blocked_edits(own, telemetry):
-                yield block_fix(_build_fix(edit, telemetry, is_offered=True), _explain_blocked_edit(edit))
+                yield mark_blocked(_build_fix(edit, telemetry, is_offered=True), _explain_blocked_edit(edit))
 
     def select_for_cause(self, cause: Hypothesis, telemetry: Observations) -> list[FileFix]:
         """Return the restore of the blamed change, for the blamed service if several share the file."""
@@ -189,8 +191,9 @@ def _explain_blocked_edit(edit: HostFileEdit) -> str:
         return describe_allow_setting(HostRestoreFile.name, [unit.step])
     permission = "" if unit.reported.is_allowed("restore_file") else ", and restore_file to `allow`,"
     return (
-        f"Add {edit.change.subject} to `files`{permission} under [service {unit.reported.name}] in {PROBE_POLICY_FILE} "
-        f"on {unit.host.name}. That helps only the next time, because the probe has no earlier version of this file."
+        f"Add {shlex.quote(glob.escape(edit.change.subject))} to `files`{permission} under "
+        f"[service {unit.reported.name}] in {PROBE_POLICY_FILE} on {unit.host.name}. "
+        "That helps only the next time, because the probe has no earlier version of this file."
     )
 
 

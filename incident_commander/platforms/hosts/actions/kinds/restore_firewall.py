@@ -14,7 +14,7 @@ from incident_commander.core.utilities.shortening import shorten_text
 from incident_commander.fixes.actions.platform_action import FixContext
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.preference import SHOWN, Rating
-from incident_commander.fixes.catalogue import ActionSpec, Catalogue, TextArgument
+from incident_commander.fixes.catalogue import ActionSpec, TextArgument
 
 from ..base import HostAction, HostFix
 from ..units import HostUnit
@@ -126,9 +126,6 @@ class HostRestoreFirewall(HostAction[FirewallFix]):
     def build_request(self, action: Action, step: HostStep) -> JsonObject:
         edit = step.firewall
         return edit.model_dump(mode="json", include={"change", "elements", "is_undo"}) if edit else {}
-
-    def build_undo(self, action: Action, catalogue: Catalogue) -> Action | None:
-        return super().build_undo(catalogue.reverse_arguments(action).updated({"hosts": action.hosts}), catalogue)
 
 
 def _list_undos(units: Sequence[HostUnit], reading: "IncidentReading") -> Iterator[FirewallFix]:

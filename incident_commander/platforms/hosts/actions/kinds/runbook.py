@@ -16,7 +16,7 @@ from incident_commander.fixes.actions.runbooks import (
 )
 from incident_commander.fixes.catalogue import Catalogue, OutOfBounds
 
-from ..base import HostAction, apply_to_defect, block_fix
+from ..base import HostAction, apply_to_defect, mark_blocked
 from ..runbook_offers import RunbookOffer, list_missing_runbooks, list_runbook_offers
 from ..units import HostUnit, list_host_units
 
@@ -30,7 +30,7 @@ class HostRunbook(RunbookPlanner, HostAction[RunbookOffer]):
         for unit in units:
             for offer in list_missing_runbooks(unit):
                 place = f"[service {unit.reported.name}] in the host probe's policy file on {unit.host.name}"
-                yield block_fix(offer, f"Add {offer.runbook.name} to `runbooks` under {place}.")
+                yield mark_blocked(offer, f"Add {offer.runbook.name} to `runbooks` under {place}.")
         for offer in list_runbook_offers(units):
             hosts = join_with_and(list(dict.fromkeys(unit.host.name for unit in offer.units)))
             place = f"[runbook {offer.runbook.name}] in the host probe's policy file on {hosts}"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import shlex
 from collections.abc import Iterator
 from functools import partial
 
@@ -81,7 +82,7 @@ def _pin_deleted_file(link: str) -> Iterator[str]:
 def require_allowed_file(policy: Policy, action: str, path: str) -> None:
     changes = [] if action in policy.host.allow else [f"{action} to `allow`"]
     if not is_inside(path, policy.host.folders):
-        changes.append(f"{os.path.dirname(path)} to `folders`")
+        changes.append(f"{shlex.quote(os.path.dirname(path))} to `folders`")
     if action == "move_file" and not policy.host.move_to:
         changes.append("a folder on another file system as `move_to`")
     if changes:

@@ -7,6 +7,7 @@ from typing import cast
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Defect, DefectFix
 from incident_commander.core.fixes.arguments import ArgumentSpec, ChoiceArgument, NumberArgument
+from incident_commander.core.fixes.live_actions import CLUSTER_KEYS_NOTE
 from incident_commander.core.fixes.plan import Action, ActionName, Check, Plan, TouchedService
 from incident_commander.core.kubernetes import CronJob, Ingress, KubernetesService, ManagedObject, Workload
 from incident_commander.core.kubernetes.kinds import KNOWN_KINDS
@@ -52,13 +53,9 @@ class KubernetesChangeObject(KubernetesAction, ChangeObjectKind):
         return uses
 
     def select_for_cure(self, defect: Defect, cure: DefectFix, telemetry: Observations) -> FieldOffer:
-        try:
-            use = self._find_use(defect.service, cure.resource, cure.setting, telemetry)
-            return replace(use, patient=defect.service, measured=defect, sign=defect.what, cures=(cure,)).set_values(
-                {"value": cure.previous}
-            )
-        except OutOfBounds as error:
-            raise OutOfBounds(f"{self.spec.noun} was ruled out, because {error}.") from error
+        use = self._find_use(defect.service, cure.resource, cure.setting, telemetry)
+        use = replace(use, patient=defect.service, measured=defect, sign=defect.what, cures=(cure,))
+        return use.set_values({"value": cure.previous})
 
     def select_for_order(self, action: Action, telemetry: Observations) -> FieldOffer:
         arguments = action.arguments
@@ -165,8 +162,8 @@ def _explain_block(option: ChangeOption) -> str:
     if namespace in option.place.cluster.state.change_limits.namespaces:
         return ""
     return (
-        f"To allow changes of single fields, list change_object in `actions` and {namespace} in `act_in` "
-        "in IC_KUBERNETES_FILE."
+        f"To allow changes of single fields, add change_object to `actions` and {namespace} to `act_in` "
+        f"in IC_KUBERNETES_FILE. {CLUSTER_KEYS_NOTE}"
     )
 
 
