@@ -41,7 +41,9 @@ def test_an_export_with_its_secrets_rebuilds_an_installation_in_an_empty_folder(
     assert "Restart every worker to apply" in applied.stdout
     assert "SSH keys" in applied.stdout
     assert run(new, "config", "export").stdout == exported.stdout
-    assert run(new, "config", "apply", "ic.toml").stdout == "No changes.\n"
+    again = run(new, "config", "apply", "ic.toml")
+    assert again.stdout == "No changes.\n"
+    assert "Warning: settings.runbook_secrets.deployer contains a placeholder" in again.stderr
 
 
 def test_a_file_raises_lowered_trust_only_after_it_has_been_edited(tmp_path: Path):

@@ -138,7 +138,12 @@ def _print_plan(plan: ConfigurationResult) -> None:
     colours = {"+": "green", "-": "red", "~": "yellow"}
     for line in plan.changes:
         typer.secho(line, fg=colours[line[0]])
-    remarks = [*(f"Note: {note}" for note in plan.notes), *(f"Warning: {warning}" for warning in plan.warnings)]
+    remarks = [f"Note: {note}" for note in plan.notes]
+    warnings = [f"Warning: {warning}" for warning in plan.warnings]
+    if plan.changes:
+        remarks += warnings
+    elif warnings:  # Scripts compare the output of such a run with "No changes."
+        typer.echo("\n".join(warnings), err=True)
     if plan.widens:
         remarks.append("Note: This change can give more access, so it is announced to the admins.")
     if remarks:
