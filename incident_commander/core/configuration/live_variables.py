@@ -5,7 +5,7 @@ from pathlib import Path
 from ..settings import BadSettings, Settings, get_setting_default, read_valid_settings
 from .origins import is_fixed_until_restart
 from .saved_variables import SAVED_VARIABLES, UNSAVED_SETTINGS
-from .section import Section
+from .section import ConfigurationSection
 from .section_files import SectionFiles
 
 
@@ -17,7 +17,7 @@ class LiveVariables:
         problem: What is wrong with the invalid values, or an empty string.
     """
 
-    def __init__(self, section: Section, settings: Settings) -> None:
+    def __init__(self, section: ConfigurationSection, settings: Settings) -> None:
         self.settings, self.problem = settings, ""
         self.env_file = SectionFiles([Path(".env")])
         self._inputs: object = None

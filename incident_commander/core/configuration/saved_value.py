@@ -52,7 +52,9 @@ class SavedValue(Generic[T]):
 
     async def read(self, database: Database, unit: Unit) -> T | None:
         """Return the stored value, even if a variable overrides it. Raises Unreadable."""
-        return await (self.load(database, unit) if self.load else EncryptedValues(database, unit).get(self.key))
+        if self.load is not None:
+            return await self.load(database, unit)
+        return await EncryptedValues(database, unit).get(self.key)
 
     async def write(self, database: Database, unit: Unit, value: T | None) -> None:
         """Replace the stored value. An empty one removes it."""

@@ -16,7 +16,7 @@ from .saved_value import SavedValue
 
 
 @dataclass(frozen=True, eq=False)
-class Section:
+class ConfigurationSection:
     """A feature that the server can run without, and everything that configures it.
 
     A variable takes precedence over what is saved. A change applies without a restart if the section has a `file` or

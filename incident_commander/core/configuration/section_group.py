@@ -12,7 +12,7 @@ from ..settings import Settings
 from ..store import Database
 from .saved_value import SavedValue
 from .saved_variables import SAVED_VARIABLES
-from .section import Section, format_section_problem
+from .section import ConfigurationSection, format_section_problem
 from .section_problems import NO_NEW_ACTION, ReportedProblem, report_saved_value, report_section, report_unreadable
 from .section_versions import SectionVersion, VersionChooser
 from .stored import SAVED_SECTIONS, SavedSections
@@ -27,9 +27,9 @@ _log = logging.getLogger(__name__)
 class ChosenVersions(NamedTuple):
     """The version of each section of a group, the settings with all of them, and the sections that have changed."""
 
-    versions: dict[Section, SectionVersion]
+    versions: dict[ConfigurationSection, SectionVersion]
     settings: Settings
-    changed: list[Section]
+    changed: list[ConfigurationSection]
 
 
 class SectionGroup:
@@ -44,7 +44,9 @@ class SectionGroup:
         problems: What is wrong now, by the name of its health row.
     """
 
-    def __init__(self, name: str, sections: Sequence[Section], database: Database, settings: Settings) -> None:
+    def __init__(
+        self, name: str, sections: Sequence[ConfigurationSection], database: Database, settings: Settings
+    ) -> None:
         self.name, self._database = name, database
         self.choosers = [VersionChooser(section, settings) for section in sections]
         self.apply: Callable[[ChosenVersions], Awaitable[None]] = lambda _: asyncio.sleep(0)

@@ -13,7 +13,7 @@ from ..files.sections import SectionProblem
 from ..settings import Settings, get_setting_default
 from ..switched_off import SwitchedOff
 from .live_variables import LiveVariables
-from .section import Section, explain_failure, format_section_problem
+from .section import ConfigurationSection, explain_failure, format_section_problem
 from .section_files import SectionFiles, UnreadableFile
 from .stored import SAVED_SECTIONS, SavedSections
 
@@ -32,7 +32,9 @@ class SectionVersion:
         identity: A value that differs between any two versions of the section.
     """
 
-    def __init__(self, section: Section, settings: Settings, problem: SectionProblem | None = None) -> None:
+    def __init__(
+        self, section: ConfigurationSection, settings: Settings, problem: SectionProblem | None = None
+    ) -> None:
         self.section, self.settings, self.problem = section, settings, problem
         self.identity = section.identify_version(settings)
         # In Python 3.11, `cached_property` has one lock for all instances, so a slow build would delay the others.
@@ -60,7 +62,7 @@ class VersionChooser:
         version: What applies now. Until the first `look`, it has not been validated.
     """
 
-    def __init__(self, section: Section, settings: Settings) -> None:
+    def __init__(self, section: ConfigurationSection, settings: Settings) -> None:
         self.section, self._start = section, settings
         self.off = next(filter(None, map(settings.switched_off, section.settings)), None)
         given = self._switch_on(settings)

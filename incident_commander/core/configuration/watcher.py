@@ -9,7 +9,7 @@ from ..health import HealthRow
 from ..settings import Settings
 from ..store import Database
 from .saved_value import SavedValue
-from .section import Section
+from .section import ConfigurationSection
 from .section_files import SectionFiles, read_file_state
 from .section_group import SectionGroup
 from .section_problems import ReportedProblem
@@ -32,7 +32,7 @@ class ConfigurationWatcher:
         settings: The settings with which the server starts, in which the broken sections are switched off.
     """
 
-    def __init__(self, sections: Sequence[Section], database: Database, settings: Settings) -> None:
+    def __init__(self, sections: Sequence[ConfigurationSection], database: Database, settings: Settings) -> None:
         self._settings, members = settings, defaultdict(list)
         self._places = {section.name: place for place, section in enumerate(sections)}
         for section in sections:
@@ -40,7 +40,7 @@ class ConfigurationWatcher:
         self.groups = {name: SectionGroup(name, members[name], database, settings) for name in members}
 
     @property
-    def versions(self) -> dict[Section, SectionVersion]:
+    def versions(self) -> dict[ConfigurationSection, SectionVersion]:
         """The version of each section that is in use."""
         return {section: version for group in self.groups.values() for section, version in group.in_use.items()}
 
@@ -53,7 +53,7 @@ class ConfigurationWatcher:
                 settings = chooser.section.copy_version(chooser.variables.settings, settings)
         return settings
 
-    def current(self, section: Section) -> Any:  # noqa: ANN401 - each section has another type
+    def current(self, section: ConfigurationSection) -> Any:  # noqa: ANN401 - each section has another type
         """Return what `build` has made of the version in use, or None if the section is off or not configured."""
         return self.versions[section].value
 
@@ -68,7 +68,7 @@ class ConfigurationWatcher:
             group.listeners.append(listener)
         listener()
 
-    async def reload(self, *, without: Section | None = None) -> None:
+    async def reload(self, *, without: ConfigurationSection | None = None) -> None:
         """Apply at once what has changed, optionally without waiting for one section."""
         waited = (group for name, group in self.groups.items() if name != _NEXT_START and without not in group.in_use)
         await asyncio.gather(*(group.reload() for group in waited))
@@ -114,7 +114,7 @@ class ConfigurationWatcher:
                 yield chooser.variables.env_file
 
 
-def _name_group(section: Section) -> str:
+def _name_group(section: ConfigurationSection) -> str:
     if section.in_environment:
         return ENVIRONMENT
     return section.name if section.live or section.file or section.saved else _NEXT_START

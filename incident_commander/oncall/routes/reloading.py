@@ -9,7 +9,7 @@ from difflib import SequenceMatcher
 from pydantic import BaseModel, JsonValue, StrictInt
 
 from incident_commander.core.base import JsonObject, Value
-from incident_commander.core.configuration.section import Section
+from incident_commander.core.configuration.section import ConfigurationSection
 from incident_commander.core.configuration.section_group import ChosenVersions, SectionGroup
 from incident_commander.core.event import INSTALLATION, PAGER
 from incident_commander.core.files.sections import SectionFile
@@ -75,7 +75,7 @@ def _snapshot_routes(settings: Settings) -> JsonValue:
     return build_routes_document(file) if file else None
 
 
-ROUTES = Section(
+ROUTES = ConfigurationSection(
     "routes",
     ("notify_file",),
     "The last valid routes apply.",

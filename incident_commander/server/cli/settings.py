@@ -24,7 +24,7 @@ _PAGE = """\
 # Settings
 
 You configure Incident Commander with environment variables, or with lines such as `IC_PORT=8080` in a `.env` file in
-the folder where you start it. Restart the server after a change.
+the folder where you start it. Most changes need a restart of the server.
 
 - Write lists and objects as JSON, for example `IC_AWS_REGIONS='["eu-west-1"]'`.
 - An empty value is the same as an unset variable. A misspelt `IC_` variable causes a warning with the correct name.

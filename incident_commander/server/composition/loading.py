@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from incident_commander.alerts.webhooks.examples import load_custom_senders
 from incident_commander.alerts.webhooks.sender_file import Sender
 from incident_commander.core.base import ServiceName
-from incident_commander.core.configuration.section import Section
+from incident_commander.core.configuration.section import ConfigurationSection
 from incident_commander.core.files.sections import SECTIONS, SYSTEM_SECTIONS
 from incident_commander.core.ports import Environment
 from incident_commander.core.settings import Settings
@@ -53,7 +53,7 @@ def load_sections(
     reported: RecordedChanges,
     settings: Settings,
     earlier: LoadedSections | None = None,
-    changed: Sequence[Section] = (),
+    changed: Sequence[ConfigurationSection] = (),
 ) -> LoadedSections:
     """Load the sections without using the network. This blocks, and raises the error of any loader."""
     database, catalogue = base.database, base.catalogue

@@ -5,7 +5,7 @@ from pathlib import Path
 from incident_commander.core.access import find_token_source
 from incident_commander.core.access.token import FILE as TOKEN_FILE
 from incident_commander.core.configuration.secret_key import find_key_files, require_key_file
-from incident_commander.core.configuration.section import Section
+from incident_commander.core.configuration.section import ConfigurationSection
 from incident_commander.core.settings import BadSettings, Settings, read_valid_settings
 
 _NO_RESTART = "Correct it before the server is restarted."
@@ -19,9 +19,9 @@ def _check_env_file(settings: Settings) -> None:
 
 
 ESSENTIAL_FILES = (
-    Section("settings", (), _NO_RESTART, _check_env_file, files=lambda _: [Path(".env")]),
-    Section("secret key", (), _NO_RESTART, require_key_file, files=find_key_files),
-    Section(
+    ConfigurationSection("settings", (), _NO_RESTART, _check_env_file, files=lambda _: [Path(".env")]),
+    ConfigurationSection("secret key", (), _NO_RESTART, require_key_file, files=find_key_files),
+    ConfigurationSection(
         "operator token",
         (),
         _NO_RESTART,

@@ -8,7 +8,7 @@ from cryptography.fernet import InvalidToken
 from pydantic import JsonValue
 
 from incident_commander.core.configuration.secret_key import load_ledger_key
-from incident_commander.core.configuration.section import Section
+from incident_commander.core.configuration.section import ConfigurationSection
 from incident_commander.core.configuration.section_versions import SectionVersion
 from incident_commander.core.configuration.watcher import ConfigurationWatcher
 from incident_commander.core.settings import Settings
@@ -31,7 +31,7 @@ class SnapshotWriter:
 
     def __init__(self, database: Database, configuration: ConfigurationWatcher) -> None:
         self._database, self._configuration = database, configuration
-        self._stored: dict[Section, object] = {}
+        self._stored: dict[ConfigurationSection, object] = {}
 
     async def store(self) -> None:
         """Store the snapshots of the sections that have changed. `null` means that a section is not configured."""
@@ -61,7 +61,7 @@ def _dump(version: SectionVersion) -> bytes | None:
         return None
 
 
-def read_snapshot(settings: Settings, part: Section) -> JsonValue:
+def read_snapshot(settings: Settings, part: ConfigurationSection) -> JsonValue:
     """Return a part's last snapshot, which is None if it was not configured then. The database need not be migrated.
 
     Raises:

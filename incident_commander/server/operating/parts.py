@@ -13,7 +13,7 @@ from pydantic import JsonValue
 
 from incident_commander.alerts.queue_messages import SqsQueue
 from incident_commander.alerts.webhooks.sender_file import find_sender_files, load_senders
-from incident_commander.core.configuration.section import Section, explain_failure
+from incident_commander.core.configuration.section import ConfigurationSection, explain_failure
 from incident_commander.core.extensions.entry_points import (
     list_built_in_references,
     list_plugin_entry_points,
@@ -177,19 +177,27 @@ def _usable_sender_files(settings: Settings) -> Mapping[str, list[Path]]:
     return {"alert_senders": _keep_usable(find_sender_files(readable), lambda file: load_senders([file]))}
 
 
-def _file(name: str, table: SectionName, effect: str, build: Callable[[Settings], object], **options: Any) -> Section:  # noqa: ANN401 - the options of Section
+def _file(
+    name: str,
+    table: SectionName,
+    effect: str,
+    build: Callable[[Settings], object],
+    **options: Any,  # noqa: ANN401 - each option has another type
+) -> ConfigurationSection:
     """Return the section of a file that defines the live environment."""
     file = SECTIONS[table]
-    return Section(name, (file.setting,), effect, build, file=file, in_environment=True, **options)
+    return ConfigurationSection(name, (file.setting,), effect, build, file=file, in_environment=True, **options)
 
 
-def _source(name: str, settings: tuple[str, ...], build: Callable[[Settings], object]) -> Section:
-    saved = SAVED_PROMETHEUS if SAVED_PROMETHEUS.setting in settings else None
+def _source(name: str, settings: tuple[str, ...], build: Callable[[Settings], object]) -> ConfigurationSection:
+    saved = SAVED_PROMETHEUS if "prometheus_url" in settings else None
     effect = f"{name} is not read."
-    return Section(name, settings, effect, build, saved=saved, in_environment=saved is not None, group="telemetry")
+    return ConfigurationSection(
+        name, settings, effect, build, saved=saved, in_environment=saved is not None, group="telemetry"
+    )
 
 
-def _build_source_parts() -> Iterator[Section]:
+def _build_source_parts() -> Iterator[ConfigurationSection]:
     """Yield a section for each source in `telemetry/` whose settings begin with the name of its entry point."""
     for name, reference in list_built_in_references("telemetry_sources").items():
         settings = _select_setting_names(f"{name}_", without=("prometheus_queries", "datadog_metrics"))
@@ -198,7 +206,7 @@ def _build_source_parts() -> Iterator[Section]:
             yield _source(title, settings, partial(_check_source, name))
 
 
-def _queries(name: str, table: SectionName, build: Callable[[Settings], object]) -> Section:
+def _queries(name: str, table: SectionName, build: Callable[[Settings], object]) -> ConfigurationSection:
     return _file(name, table, "Only the built-in queries are used.", build, restores_files=True, group="telemetry")
 
 
@@ -209,7 +217,7 @@ _HARMLESS = (
     *("worker_slot", "demo_seconds", "cache_dir", "recordings_dir"),
 )
 
-URLS = Section(
+URLS = ConfigurationSection(
     "notification URLs",
     ("notify_urls",),
     "Only the valid URLs are notified.",
@@ -220,7 +228,7 @@ URLS = Section(
     last_good_effect="The last valid URLs are notified.",
     group="notifications",
 )
-ISSUE_TRACKER = Section(
+ISSUE_TRACKER = ConfigurationSection(
     "issue tracker",
     _select_setting_names("jira_", "github_issues_"),
     "No issues are created for action items.",
@@ -229,7 +237,7 @@ ISSUE_TRACKER = Section(
     also_reads=("github_url", "github_token"),
     group="notifications",
 )
-STATUS_PAGE = Section(
+STATUS_PAGE = ConfigurationSection(
     "status page",
     ("status_file",),
     "There is no status page.",
@@ -238,7 +246,7 @@ STATUS_PAGE = Section(
     file=SECTIONS["status"],
     restores_files=True,
 )
-MODELS = Section(
+MODELS = ConfigurationSection(
     "models",
     _select_setting_names(
         "ai", "model_ids", "knowledge_", "q_business_", "agentcore_", "diagnosis_", without=(_NO_AI_TEXT,)
@@ -247,21 +255,21 @@ MODELS = Section(
     _check_model,
     saved=SAVED_MODEL,
 )
-MODEL_TEXT = Section(
+MODEL_TEXT = ConfigurationSection(
     "model's text", (_NO_AI_TEXT,), "Messages do not contain the model's own text.", saved=SAVED_TEXT_IN_MESSAGES
 )
 MCP_SERVERS = _file("MCP servers", "mcp", "They are not used.", _load_mcp_servers, group="team knowledge")
 PARTS = (
     URLS,
     ROUTES,
-    Section(
+    ConfigurationSection(
         "retention",
         ("retention_days", "archive_dir"),
         "No incident is archived.",
         _check_retention,
         off=_set(retention_days=None),
     ),
-    Section(
+    ConfigurationSection(
         "summary expiry",
         ("summary_retention_days",),
         "Telemetry does not expire.",
@@ -274,7 +282,7 @@ PARTS = (
         lambda settings: (file := settings.find_file("policy")) and load_policy(file),
         guards_actions=True,
     ),
-    Section("approval timeout", ("approval_wait_hours",), _NO_ACTIONS, guards_actions=True),
+    ConfigurationSection("approval timeout", ("approval_wait_hours",), _NO_ACTIONS, guards_actions=True),
     _file(
         "costs",
         "costs",
@@ -282,7 +290,7 @@ PARTS = (
         lambda settings: load_costs(settings.find_file("costs")),
         off=_set(),  # Unsetting the file would replace the recorded prices with an industry average.
     ),
-    Section(
+    ConfigurationSection(
         "slack",
         _select_setting_names("slack_"),
         "Approval requests are not sent to Slack.",
@@ -299,7 +307,7 @@ PARTS = (
         snapshot=_read_resource_names,
         group="actions",
     ),
-    Section("webhook secrets", ("runbook_secrets",), "No action can call a webhook."),
+    ConfigurationSection("webhook secrets", ("runbook_secrets",), "No action can call a webhook."),
     _file(
         "hosts file",
         "hosts",
@@ -324,7 +332,7 @@ PARTS = (
         guards_actions=True,
         group="telemetry",
     ),
-    Section("corrections", (), "They are not used.", saved=SAVED_CORRECTIONS, in_environment=True),
+    ConfigurationSection("corrections", (), "They are not used.", saved=SAVED_CORRECTIONS, in_environment=True),
     # A file comes before the sources that read it, so that they stay on if only the file is broken.
     _queries(
         "Prometheus queries",
@@ -336,8 +344,10 @@ PARTS = (
     *_build_source_parts(),
     _source("Tempo", _select_setting_names("tempo_"), _check_tempo),
     _source("Jaeger", _select_setting_names("jaeger_"), _check_jaeger),
-    Section("AWS regions", ("aws_regions",), "They are not read.", partial(_check_source, "aws"), group="telemetry"),
-    Section(
+    ConfigurationSection(
+        "AWS regions", ("aws_regions",), "They are not read.", partial(_check_source, "aws"), group="telemetry"
+    ),
+    ConfigurationSection(
         "repositories",
         ("repositories", "github_url", "github_token", *_select_setting_names("gitlab_")),
         "The code changes of deployments are not read.",
@@ -357,7 +367,7 @@ PARTS = (
         list_members=lambda path: find_sender_files([path]),
         restores_files=True,
     ),
-    Section(
+    ConfigurationSection(
         "queues",
         ("sqs_queue_urls",),
         "Only the queues with a valid URL are read.",
@@ -366,8 +376,10 @@ PARTS = (
     ),
     MODELS,
     MODEL_TEXT,
-    Section("runbook folder", ("runbooks_dir",), "It is not searched.", _check_runbook_folder, group="team knowledge"),
-    Section(
+    ConfigurationSection(
+        "runbook folder", ("runbooks_dir",), "It is not searched.", _check_runbook_folder, group="team knowledge"
+    ),
+    ConfigurationSection(
         "runbook links",
         ("runbook_urls", "runbook_headers"),
         "Linked runbooks are not read.",
@@ -375,39 +387,49 @@ PARTS = (
         group="team knowledge",
     ),
     MCP_SERVERS,
-    Section(
+    ConfigurationSection(
         "plugin settings",
         ("disabled_plugins", "plugin_options"),
         "No plugin is loaded, and the senders of their alerts are asked to retry.",
         off=lambda _: {"disabled_plugins": [entry.name for entry in list_plugin_entry_points()]},
     ),
-    Section("plugin actions", ("plugin_live_actions",), "All actions of plugins are dry runs."),
-    Section("voters", ("voters", "voter_keys"), "Incidents are not investigated."),
-    Section("memory", ("memory",), "Past incidents are not recalled.", off=_set(memory="off")),
-    Section("risk scan", ("risk_scan_minutes",), "Nothing is scanned for risks.", off=_set(risk_scan_minutes=0)),
-    Section("alert expiry", ("alert_expiry_hours",), "Alerts do not expire.", off=_set(alert_expiry_hours=0)),
-    Section(
+    ConfigurationSection("plugin actions", ("plugin_live_actions",), "All actions of plugins are dry runs."),
+    ConfigurationSection("voters", ("voters", "voter_keys"), "Incidents are not investigated."),
+    ConfigurationSection("memory", ("memory",), "Past incidents are not recalled.", off=_set(memory="off")),
+    ConfigurationSection(
+        "risk scan", ("risk_scan_minutes",), "Nothing is scanned for risks.", off=_set(risk_scan_minutes=0)
+    ),
+    ConfigurationSection(
+        "alert expiry", ("alert_expiry_hours",), "Alerts do not expire.", off=_set(alert_expiry_hours=0)
+    ),
+    ConfigurationSection(
         "silence after closing",
         ("close_silence_minutes",),
         "Closing an incident silences its alerts for only one minute.",
         off=_set(close_silence_minutes=1),
     ),
-    Section("practice runs", ("practice_runs",), "Visitors can start one run at a time.", off=_set(practice_runs=1)),
-    Section("heartbeat", ("heartbeat_url",), "No heartbeat is sent."),
-    Section("push services", ("push_services",), "Only the push services of the common browsers are allowed."),
-    Section(
+    ConfigurationSection(
+        "practice runs", ("practice_runs",), "Visitors can start one run at a time.", off=_set(practice_runs=1)
+    ),
+    ConfigurationSection("heartbeat", ("heartbeat_url",), "No heartbeat is sent."),
+    ConfigurationSection(
+        "push services", ("push_services",), "Only the push services of the common browsers are allowed."
+    ),
+    ConfigurationSection(
         "PagerDuty's API", _select_setting_names("pagerduty_api_"), "PagerDuty's schedules and incidents are not read."
     ),
-    Section("PagerDuty's webhooks", ("pagerduty_webhook_secrets",), "They are refused."),
-    Section("tracing", ("otlp_endpoint",), "Traces are not exported."),
-    Section("own metrics", ("cloudwatch_installation",), "No metrics are published to CloudWatch."),
-    Section("ledger mirror", _select_setting_names("ledger_mirror_"), "The ledger is not copied to DynamoDB."),
-    *(Section(f"IC_{name.upper()}", (name,), "Its default value applies.") for name in _HARMLESS),
+    ConfigurationSection("PagerDuty's webhooks", ("pagerduty_webhook_secrets",), "They are refused."),
+    ConfigurationSection("tracing", ("otlp_endpoint",), "Traces are not exported."),
+    ConfigurationSection("own metrics", ("cloudwatch_installation",), "No metrics are published to CloudWatch."),
+    ConfigurationSection(
+        "ledger mirror", _select_setting_names("ledger_mirror_"), "The ledger is not copied to DynamoDB."
+    ),
+    *(ConfigurationSection(f"IC_{name.upper()}", (name,), "Its default value applies.") for name in _HARMLESS),
 )
 """The sections that do not prevent a start, in the order in which they are checked."""
 
 
-def get_section_part(name: SectionName) -> Section:
+def get_section_part(name: SectionName) -> ConfigurationSection:
     """Return the section that has a file or a saved text."""
     return next(part for part in PARTS if SECTIONS[name].setting in part.settings)
 

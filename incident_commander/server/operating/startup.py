@@ -11,7 +11,7 @@ from pydantic import JsonValue
 
 from incident_commander.core.configuration.installed import load_saved_variables
 from incident_commander.core.configuration.secret_key import KeyUnavailable, derive_ledger_key
-from incident_commander.core.configuration.section import Section
+from incident_commander.core.configuration.section import ConfigurationSection
 from incident_commander.core.settings import AppliedSettings, BadSettings, Settings, read_settings, read_valid_settings
 from incident_commander.core.store import DatabaseUnusable, NewerData, UnsupportedDatabase, check_data_version
 from incident_commander.core.store.upkeep.before_start import has_incidents, read_value_document
@@ -130,7 +130,7 @@ def _has_run(settings: Settings) -> bool:
     )
 
 
-def _switch_off(settings: Settings, part: Section, reason: str, *, is_parsed: bool) -> Settings | None:
+def _switch_off(settings: Settings, part: ConfigurationSection, reason: str, *, is_parsed: bool) -> Settings | None:
     """Return the settings without a part, or None if nobody could be paged then."""
     values = dict(part.off_values(settings))
     last_good = None if values.get("notify_urls") else _read_last_good(settings, part)
@@ -144,7 +144,7 @@ def _switch_off(settings: Settings, part: Section, reason: str, *, is_parsed: bo
     return settings.with_part_off(part.settings, values, SwitchedOff(part.name, reason, configured, last_good))
 
 
-def _read_last_good(settings: Settings, part: Section) -> JsonValue:
+def _read_last_good(settings: Settings, part: ConfigurationSection) -> JsonValue:
     """Return what applied when a part last worked, or None if that is unknown."""
     if part.snapshot is None and not part.restores_files:
         return None
@@ -155,7 +155,7 @@ def _read_last_good(settings: Settings, part: Section) -> JsonValue:
     return _read_saved(settings, part) if snapshot is None and part in (ROUTES, URLS) else snapshot
 
 
-def _read_saved(settings: Settings, part: Section) -> JsonValue:
+def _read_saved(settings: Settings, part: ConfigurationSection) -> JsonValue:
     """Return the routes or the URLs that were saved in the browser, which apply while their setting is unset."""
     unset = settings.with_nothing_off().model_copy(update={"notify_file": None, "notify_urls": []})
     with ThreadPoolExecutor(1) as thread:  # the caller may run in an event loop

@@ -10,7 +10,7 @@ import pytest
 
 from incident_commander.core.configuration.applying import ConfigurationRequest
 from incident_commander.core.configuration.saved_variables import SAVED_VARIABLES
-from incident_commander.core.configuration.section import Section
+from incident_commander.core.configuration.section import ConfigurationSection
 from incident_commander.core.entries import NotSaved
 from incident_commander.core.settings import BadSettings, get_setting_default
 from incident_commander.core.store.encrypted import Ciphertext
@@ -67,7 +67,7 @@ async def test_one_declaration_gives_a_setting_reloading_a_last_good_value_an_or
             raise BadSettings("7 runs are unlucky")
         return f"{settings.practice_runs} runs"
 
-    runs = Section("runs", ("practice_runs",), "There are no runs.", build, live=True)
+    runs = ConfigurationSection("runs", ("practice_runs",), "There are no runs.", build, live=True)
     declare(monkeypatch, runs)
     async with server() as serving:
         assert serving.parts.current(runs) is None
@@ -161,7 +161,7 @@ async def test_routes_and_channels_change_while_the_builds_of_all_other_sections
 
     # There are more of them than the event loop has threads on a small machine.
     names = ("practice_runs", "demo_seconds", "heartbeat_seconds", "close_silence_minutes", "risk_scan_minutes")
-    live = [Section(name, (name,), "", hang, live=True) for name in (*names, "alert_expiry_hours")]
+    live = [ConfigurationSection(name, (name,), "", hang, live=True) for name in (*names, "alert_expiry_hours")]
     declare(monkeypatch, *live, *(replace(part, build=hang) for part in PARTS if part.name == "policy"))
     write("policy.toml", ALLOW)
     async with server(policy_file="policy.toml", **({"notify_file": write_routes(1)} if has_file else {})) as serving:

@@ -60,7 +60,7 @@ def build_model_step_view(setup: Setup) -> ModelView:
     return ModelView(
         is_connected=setup.model.services is not None,
         uses_bedrock=settings.ai == "aws",
-        is_saved=saved is not None or SAVED_MODEL.name in setup.connections.configuration.list_problems(),
+        is_saved=saved is not None or bool(setup.connections.configuration.list_problems().get(SAVED_MODEL.name)),
         is_locked=setup.settings.is_given("ai"),
         is_text_locked=setup.settings.is_given("ai_text_in_messages"),
         text_answer={True: "yes", False: "no", None: ""}[setup.find_saved(SAVED_TEXT_IN_MESSAGES)],

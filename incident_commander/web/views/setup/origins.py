@@ -8,7 +8,7 @@ from typing import Literal, get_origin
 from incident_commander.core.base import Value
 from incident_commander.core.configuration.origins import describe_setting_origin
 from incident_commander.core.configuration.saved_variables import SAVED_VARIABLES
-from incident_commander.core.configuration.section import Section
+from incident_commander.core.configuration.section import ConfigurationSection
 from incident_commander.core.configuration.section_versions import SectionVersion
 from incident_commander.core.configuration.stored import SavedSections
 from incident_commander.core.files.sections import SECTIONS
@@ -71,7 +71,7 @@ def _describe_problem(version: SectionVersion) -> str:
 
 
 def _list_settings(
-    settings: Settings, applied_now: Mapping[str, object], versions: Mapping[Section, SectionVersion]
+    settings: Settings, applied_now: Mapping[str, object], versions: Mapping[ConfigurationSection, SectionVersion]
 ) -> Iterator[ValueOrigin]:
     applied_at_start, files = settings.applied or {}, {section.file.setting for section in versions if section.file}
     live = {name: version for section, version in versions.items() if section.live for name in section.settings}
