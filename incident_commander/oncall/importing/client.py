@@ -42,11 +42,7 @@ class _Request(NamedTuple):
 
 
 class ImportFailed(ValueError):
-    """The old tool could not be read. The message says why and what to do, and never contains the key."""
-
-
-class PartUnreadable(ImportFailed):
-    """One resource could not be read, while the key and the tool work. An import can go on without an optional one.
+    """The old tool could not be read. The message says why and what to do, and never contains the key.
 
     Attributes:
         reason: A clause that can follow "because". It has no path, so that the report can group equal reasons.
@@ -55,6 +51,10 @@ class PartUnreadable(ImportFailed):
     def __init__(self, message: str, reason: str = "the answer was not in the expected form") -> None:
         super().__init__(message)
         self.reason = reason
+
+
+class PartUnreadable(ImportFailed):
+    """One resource could not be read, while the key and the tool work. An import can go on without an optional one."""
 
 
 class ImportRefused(PartUnreadable):
@@ -67,10 +67,6 @@ class ImportRefused(PartUnreadable):
 
 class _UnclearFailure(ImportFailed):
     """A request failed in a way that may concern the key, the network or the whole tool, or only that request."""
-
-    def __init__(self, message: str, reason: str) -> None:
-        super().__init__(message)
-        self.reason = reason
 
 
 class Client:

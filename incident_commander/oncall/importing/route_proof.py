@@ -7,13 +7,13 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from itertools import chain
-from typing import Literal, NamedTuple
+from typing import Literal
 
 from incident_commander.core.alert import Severity
 from incident_commander.core.base import Value
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.texts.wording import format_count
-from incident_commander.core.utilities.grouping import group_pairs
+from incident_commander.core.utilities.grouping import group_by
 from incident_commander.core.utilities.shortening import flatten_text, shorten_text
 
 from ..matching import RouteCriteria
@@ -90,13 +90,6 @@ class RouteProof(Value):
         return [comparison.describe(tool) for comparison in self.comparisons if comparison.outcome in outcomes]
 
 
-class _Result(NamedTuple):
-    outcome: Outcome
-    there: tuple[str, ...]
-    here: tuple[str, ...]
-    routes: tuple[str, ...]
-
-
 def compare_recent_alerts(
     organisation: Organisation, routing: Routing, people: Mapping[str, str], schedules: Mapping[str, str]
 ) -> RouteProof:
@@ -109,16 +102,13 @@ def compare_recent_alerts(
     routes = routing.file.routes if routing.file else ()
     labels = {id(route): route.format_label(number) for number, route in enumerate(routes, 1)}
     replay = _Replay(organisation, routing, people, schedules, labels)
-    titles = group_pairs(
-        (result, shorten_text(flatten_text(recent.title), MAX_TITLE_CHARACTERS))
-        for recent in organisation.history.alerts
-        if (result := replay.compare(recent))
-    )
-    if not titles:
+    results = filter(None, map(replay.compare, organisation.history.alerts))
+    alike = group_by(results, lambda result: (result.outcome, result.there, result.here, result.routes))
+    if not alike:
         return RouteProof(verdict=f"The routes are unproven, because {_explain_missing_alerts(organisation)}.")
-    comparisons = [AlertComparison(title=same[0], alerts=len(same), **key._asdict()) for key, same in titles.items()]
+    comparisons = [same[0].updated({"alerts": len(same)}) for same in alike.values()]
     comparisons.sort(key=lambda one: (_OUTCOMES.index(one.outcome), bool(one.here), -one.alerts))
-    taken = {label for result in titles for label in result.routes}
+    taken = {label for comparison in comparisons for label in comparison.routes}
     unproven = tuple(label for label in labels.values() if label not in taken)
     unchecked = len(organisation.history.alerts) - sum(comparison.alerts for comparison in comparisons)
     sentences = [_describe_outcomes(comparisons)]
@@ -142,11 +132,19 @@ class _Replay:
     schedules: Mapping[str, str]
     labels: Mapping[int, str]
 
-    def compare(self, recent: RecentAlert) -> _Result | None:
+    def compare(self, recent: RecentAlert) -> AlertComparison | None:
         """Return the result for an alert, or None if its content or its old escalation is not known."""
         there = self._find_people_there(recent)
+        title = shorten_text(flatten_text(recent.title), MAX_TITLE_CHARACTERS)
         if there is not None and not recent.can_arrive:
-            return _Result("lost" if there else "same", tuple(sorted(there)), (), ())
+            return AlertComparison(
+                outcome="lost" if there else "same",
+                title=title,
+                alerts=1,
+                there=tuple(sorted(there)),
+                here=(),
+                routes=(),
+            )
         if there is None or not recent.alerts:
             return None
         first, here, routes = self._find_people_here(recent)
@@ -157,7 +155,14 @@ class _Replay:
             outcome = "lost"
         elif expected - there:
             outcome = "extra"
-        return _Result(outcome, tuple(sorted(there)), tuple(sorted(expected | (here & there))), routes)
+        return AlertComparison(
+            outcome=outcome,
+            title=title,
+            alerts=1,
+            there=tuple(sorted(there)),
+            here=tuple(sorted(expected | (here & there))),
+            routes=routes,
+        )
 
     def _find_people_here(self, recent: RecentAlert) -> tuple[set[str], set[str], tuple[str, ...]]:
         """Return the people of the first steps, the people of all steps, and the routes that an alert takes."""

@@ -83,15 +83,7 @@ def build_escalation_timeline(
     merge: Merge, escalation: ImportedEscalation, targets: Targets
 ) -> EscalationTimeline | None:
     """Return an escalation's timeline, or None if it is meant to page somebody and nobody is left in it."""
-
-    def report(problem: str, *, affects_paging: bool = True) -> None:
-        subject = escalation.name
-        merge.findings.append(
-            ImportFinding(
-                kind="escalation", subject=subject, problem=problem, advice=_CHECK_STEPS, affects_paging=affects_paging
-            )
-        )
-
+    report = partial(merge.report, "escalation", escalation.name, advice=_CHECK_STEPS)
     in_order = sorted(escalation.steps, key=lambda step: step.after)
     steps = [step.updated({"targets": tuple(filter(targets.names, step.targets))}) for step in in_order]
     if steps != in_order:

@@ -3,7 +3,7 @@
 import re
 import unicodedata
 from collections import Counter
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Sequence
 from typing import Literal
 
 from incident_commander.oncall.routes.documents import Document, build_routes_document
@@ -157,24 +157,22 @@ class Merge:
         return name
 
     def _rename_team(self, old: str, new: str) -> None:
-        def renamed(name: str) -> str:
-            return new if name == old else name
-
         self._origins[new] = self._origins[old]
         self._by_origin[self._origins[old]] = new
-        teams = self.section("teams").items()
-        self.document["teams"] = {renamed(name): with_names(each, renamed) for name, each in teams}
-        self.document["routes"] = [with_names(each, renamed) for each in self.document["routes"]]
+        self.document["teams"] = {new if name == old else name: team for name, team in self.section("teams").items()}
+        self._replace_references(old, new, ("teams",))
 
     def replace_person(self, old: str, new: str) -> None:
         """Remove a person, and put another one in their place in all routes, teams and schedules."""
+        self._origins[new] = self._origins.pop(old)
+        del self._by_origin[self._origins[new]], self.section("people")[old]
+        self._replace_references(old, new, ("teams", "schedules"))
 
+    def _replace_references(self, old: str, new: str, sections: Sequence[str]) -> None:
         def replaced(name: str) -> str:
             return new if name == old else name
 
-        self._origins[new] = self._origins.pop(old)
-        del self._by_origin[self._origins[new]], self.section("people")[old]
-        for key in ("teams", "schedules"):
+        for key in sections:
             self.document[key] = {name: with_names(entry, replaced) for name, entry in self.section(key).items()}
         self.document["routes"] = [with_names(route, replaced) for route in self.document["routes"]]
 

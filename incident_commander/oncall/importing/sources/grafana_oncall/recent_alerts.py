@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 from datetime import datetime
 
-from pydantic import AwareDatetime, JsonValue
+from pydantic import AliasPath, AwareDatetime, Field, JsonValue
 
 from incident_commander.alerts.grafana_oncall.integrations import Integration
 from incident_commander.alerts.grafana_oncall.payloads import parse_integration_payload
@@ -14,7 +14,7 @@ from incident_commander.core.alert import INTEGRATION_LABEL, Alert
 from incident_commander.oncall.importing.client import Client, Parameters
 from incident_commander.oncall.importing.model import RecentAlert
 
-from ..parsing import Shape, parse_response_entries
+from ..parsing import parse_response_entries
 from ..recent_alerts import RECENT_PERIOD
 from . import shapes
 from .rules import is_sender
@@ -26,17 +26,13 @@ MAX_QUIET_ROUTES = 50
 MAX_GROUPS_OF_QUIET_ROUTE = 5
 
 
-class _LastAlert(Shape):
-    payload: JsonValue = None
-
-
 class _AlertGroup(shapes.Item):
     integration_id: str
     route_id: str = ""
     title: str = ""
     created_at: AwareDatetime
     alerts_count: int = 0
-    last_alert: _LastAlert = _LastAlert()
+    last_payload: JsonValue = Field(default=None, validation_alias=AliasPath("last_alert", "payload"))
 
 
 async def read_grafana_alerts(
@@ -81,9 +77,9 @@ def _parse_group(
     """Read a group as its URL would. Without a URL, read it as if its sender had added the label."""
     parse = parse_alertmanager if integration.type in ("alertmanager", "grafana_alerting") else parse_generic
     try:
-        if imported is not None and group.last_alert.payload is not None:
-            return parse_integration_payload(imported, group.last_alert.payload, group.created_at).alerts
-        alerts = parse(group.last_alert.payload, group.created_at).alerts
+        if imported is not None and group.last_payload is not None:
+            return parse_integration_payload(imported, group.last_payload, group.created_at).alerts
+        alerts = parse(group.last_payload, group.created_at).alerts
     except BadAlert:  # the report counts the alerts that could not be checked
         return ()
     return tuple(alert.updated({"labels": {**alert.labels, INTEGRATION_LABEL: integration.title}}) for alert in alerts)

@@ -14,7 +14,7 @@ from incident_commander.oncall.importing.model import RecentAlert
 from ..pagination import ImportStage, quote_path_segment
 from ..parsing import Shape, parse_response_entries
 from ..recent_alerts import MAX_DETAILED_ALERTS, RECENT_PERIOD
-from .shapes import OpsgenieEnvelope, OpsgenieReference
+from .shapes import OpsgenieEnvelope, OpsgenieMember
 
 _ANY_KEY = Digest("0" * 64)
 """Takes the place of the sender's key, which the API does not show. The alert's responders identify its team."""
@@ -26,10 +26,6 @@ class _ListedAlert(Shape):
     created_at: AwareDatetime = Field(alias="createdAt")
 
 
-class _Recipient(Shape):
-    user: OpsgenieReference
-
-
 async def read_opsgenie_alerts(client: Client, now: datetime, stage: ImportStage) -> list[RecentAlert]:
     """Return the latest alerts."""
 
@@ -37,7 +33,7 @@ async def read_opsgenie_alerts(client: Client, now: datetime, stage: ImportStage
         path = f"v2/alerts/{quote_path_segment(listed.id)}"
         fields = await client.get(OpsgenieEnvelope[JsonObject], path)
         recipients = await client.get(OpsgenieEnvelope[list[JsonValue]], f"{path}/recipients")
-        users = parse_response_entries(_Recipient, recipients.data, path, [])
+        users = parse_response_entries(OpsgenieMember, recipients.data, path, [])
         return RecentAlert(
             title=listed.message or listed.id,
             at=listed.created_at,

@@ -2,6 +2,7 @@
 
 import re
 import warnings
+from itertools import accumulate
 
 from ...conditions import escape_re2_literal
 
@@ -76,13 +77,7 @@ def _split_lookaheads(
 
 def _measure_depths(tokens: list[str]) -> list[int]:
     """Return the number of groups that are open after each token."""
-    depths = [0]
-    for token in tokens:
-        if token.startswith("("):
-            depths.append(depths[-1] + 1)
-        else:
-            depths.append(depths[-1] - 1 if token == ")" else depths[-1])
-    return depths[1:]
+    return list(accumulate(token.startswith("(") - (token == ")") for token in tokens))
 
 
 def _has_alternatives(tokens: list[str]) -> bool:
