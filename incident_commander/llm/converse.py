@@ -5,11 +5,12 @@ from dataclasses import dataclass, replace
 from decimal import Decimal
 from typing import Any, TypeVar
 
-from pydantic import BaseModel, JsonValue, TypeAdapter, ValidationError
+from pydantic import AliasPath, BaseModel, Field, JsonValue, TypeAdapter, ValidationError
 
 from incident_commander.core.aws.sdk import Aws, AwsError, AwsResponse, Camel, Denied, Rejected
 from incident_commander.core.base import JsonObject, get_utc_now
 from incident_commander.core.llm.usage import AiService, Cost
+from incident_commander.core.utilities.json_texts import map_json_texts
 from incident_commander.core.utilities.shortening import shorten_text
 
 from .answer_cache import AnswerCache
@@ -273,12 +274,8 @@ class _Block(Camel):
     reasoning_content: dict[str, Any] | None = None
 
 
-class _Message(Camel):
-    content: tuple[_Block, ...] = ()
-
-
 class _Output(Camel):
-    message: _Message = _Message()
+    content: tuple[_Block, ...] = Field(default=(), validation_alias=AliasPath("message", "content"))
 
 
 class Tokens(Camel):
@@ -312,7 +309,7 @@ def _require_complete_answer(said: _Response, *well: str) -> None:
 
 def _in_form(said: _Response, form: type[A], prompt: Prompt) -> A:
     _require_complete_answer(said, "tool_use", "end_turn")
-    used = [block.tool_use for block in said.output.message.content if block.tool_use is not None]
+    used = [block.tool_use for block in said.output.content if block.tool_use is not None]
     if len(used) != 1 or used[0].name != ANSWER:
         called = ", ".join(repr(each.name) for each in used) or "nothing"
         raise UnusableAnswer(f"it must call {ANSWER!r} once, but called {called}")
@@ -332,7 +329,9 @@ def filled_in(form: type[A], said: JsonValue, masks: Masks) -> A:
         shown = shorten_text(repr(first["input"]), 80, "...")
         raise UnusableAnswer(f"{_where(first['loc'])} is {shown}: {first['msg']}") from error
     # Placeholders may be anywhere in the JSON; they are replaced only after the answer is known to be valid.
-    undone = replace_json_strings(TypeAdapter(JsonValue).validate_python(answer.model_dump(mode="json")), masks.unmask)
+    undone = map_json_texts(
+        TypeAdapter(JsonValue).validate_python(answer.model_dump(mode="json")), masks.unmask, in_keys=True
+    )
     try:
         return form.model_validate(undone)
     except ValidationError as error:
@@ -347,7 +346,7 @@ def _turn(request: TurnRequest, said: _Response, dialect: Dialect, id: str) -> C
     if said.stop_reason in (MALFORMED_CALL, "malformed_model_output"):
         raise Slip(UNPARSED_CALL)
     _require_complete_answer(said, "tool_use", "end_turn", "stop_sequence")
-    content = said.output.message.content
+    content = said.output.content
     texts = tuple(block.text for block in content if block.text and block.text.strip())
     written = (ToolUse(name=use.name, input=use.input) for block in content if (use := block.tool_use))
     uses = tuple(normalise_tool_use(use, request.tools) for use in written)
@@ -362,21 +361,10 @@ def _turn(request: TurnRequest, said: _Response, dialect: Dialect, id: str) -> C
 
 def _in_words(said: _Response, prompt: Prompt) -> str:
     _require_complete_answer(said, "end_turn", "stop_sequence")
-    text = "".join(block.text or "" for block in said.output.message.content).strip()
+    text = "".join(block.text or "" for block in said.output.content).strip()
     if not text:
         raise UnusableAnswer("it said nothing")
     return prompt.masks.unmask(text)
-
-
-def replace_json_strings(part: JsonValue, change: Callable[[str], str]) -> JsonValue:
-    """Apply a function to every string in a JSON value."""
-    if isinstance(part, str):
-        return change(part)
-    if isinstance(part, list):
-        return [replace_json_strings(each, change) for each in part]
-    if isinstance(part, dict):
-        return {change(name): replace_json_strings(each, change) for name, each in part.items()}
-    return part
 
 
 def _where(place: tuple[int | str, ...]) -> str:

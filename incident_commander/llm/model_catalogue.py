@@ -4,7 +4,7 @@ from collections.abc import Iterable, Sequence
 from datetime import UTC, datetime
 from typing import Literal, Self
 
-from pydantic import Field
+from pydantic import AliasPath, Field
 
 from incident_commander.core.aws.sdk import Aws, AwsCallLimits, AwsError, AwsResponse, Camel, Denied
 from incident_commander.core.base import Value
@@ -40,7 +40,7 @@ class ModelCatalogue:
 
     def __init__(self, region: str, models: "Iterable[_Listed]", profiles: Iterable[str]) -> None:
         self.region = region
-        self._models = {model.model_id: model.model_lifecycle for model in models}
+        self._models = {model.model_id: model for model in models}
         self._profiles = frozenset(profiles)
 
     def check_standing(self, id: str, at: datetime) -> ModelStanding:
@@ -133,14 +133,12 @@ class EndOfLifeCheck:
         self._aws.close()
 
 
-class _Life(Camel):
-    status: str = "ACTIVE"
-    end_of_life_time: datetime | None = None
-
-
 class _Listed(Camel):
     model_id: str = Field(min_length=1)
-    model_lifecycle: _Life = _Life()
+    status: str = Field(default="ACTIVE", validation_alias=AliasPath("modelLifecycle", "status"))
+    end_of_life_time: datetime | None = Field(
+        default=None, validation_alias=AliasPath("modelLifecycle", "endOfLifeTime")
+    )
 
 
 class _Models(AwsResponse):

@@ -5,12 +5,19 @@ from collections.abc import Callable, Iterator
 from pydantic import JsonValue
 
 
-def map_json_texts(value: JsonValue, change: Callable[[str], JsonValue]) -> JsonValue:
-    """Return a copy in which each string is replaced by the result of `change`. The keys of objects are kept."""
+def map_json_texts(value: JsonValue, change: Callable[[str], JsonValue], *, in_keys: bool = False) -> JsonValue:
+    """Return a copy in which each string is replaced by the result of `change`.
+
+    Args:
+        in_keys: Whether the keys of objects are replaced too.
+    """
     if isinstance(value, dict):
-        return {key: map_json_texts(item, change) for key, item in value.items()}
+        return {
+            str(change(key)) if in_keys else key: map_json_texts(item, change, in_keys=in_keys)
+            for key, item in value.items()
+        }
     if isinstance(value, list):
-        return [map_json_texts(item, change) for item in value]
+        return [map_json_texts(item, change, in_keys=in_keys) for item in value]
     return change(value) if isinstance(value, str) else value
 
 

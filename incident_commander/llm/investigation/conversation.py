@@ -17,10 +17,9 @@ from incident_commander.core.base import JsonObject
 from incident_commander.core.llm.investigation import CALL_SEPARATOR, ConversationStep
 from incident_commander.core.llm.requests import Asked, MeteredAnswer
 from incident_commander.core.texts.wording import format_clause_as_sentence, join_sentences
-from incident_commander.core.utilities.json_texts import list_json_texts
+from incident_commander.core.utilities.json_texts import list_json_texts, map_json_texts
 
 from ..chat import ANSWER, MAX_SLIP_REPEATS, TOO_LITTLE_ROOM, Chat, ChatTurn, TurnRequest
-from ..converse import replace_json_strings
 from ..costs.budget import is_too_large
 from ..costs.funds import CallSize
 from ..endpoints.reasoning_blocks import remove_reasoning_blocks
@@ -230,7 +229,7 @@ class _Conversation(Generic[A, T]):
         """Run the tool that the model called. If the model called the `answer` tool, check the answer instead."""
         if self.is_over:
             return ToolResult("The conversation is over.", refused=True)
-        arguments = replace_json_strings(arguments, remove_control_characters)
+        arguments = map_json_texts(arguments, remove_control_characters, in_keys=True)
         return await (self._answer(arguments) if name == ANSWER else self._call(self._tools[name], arguments))
 
     def _divide_room(self, *, is_short: bool) -> tuple[int, int]:
@@ -382,7 +381,9 @@ class _Conversation(Generic[A, T]):
 
     async def _run(self, tool: Tool, arguments: JsonValue) -> Section:
         given = (
-            arguments if tool.is_external else replace_json_strings(_without_nulls(arguments), self._with.masks.unmask)
+            arguments
+            if tool.is_external
+            else map_json_texts(_without_nulls(arguments), self._with.masks.unmask, in_keys=True)
         )
         if not isinstance(given, dict):
             raise ToolError("The arguments must be a JSON object.")

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Sequence
 from typing import TypeVar
 
-from pydantic import Field, JsonValue
+from pydantic import AliasPath, Field, JsonValue
 
 from incident_commander.core.aws.sdk import Aws, AwsResponse, Camel
 from incident_commander.core.base import UtcDatetime
@@ -109,12 +109,8 @@ class AskOrganisation:
         return (CandidateCall("Q Business", "qbusiness", aws, call, SECONDS, model=self._application),)
 
 
-class _Content(Camel):
-    text: str = ""
-
-
 class _Result(Camel):
-    content: _Content = _Content()
+    text: str = Field(default="", validation_alias=AliasPath("content", "text"))
     location: dict[str, JsonValue] = {}
     score: float | None = Field(default=None, allow_inf_nan=False)
 
@@ -151,7 +147,7 @@ def _passage(result: _Result) -> Passage:
         ),
         "",
     )
-    text, title = result.content.text[:MAX_PASSAGE_LENGTH], where.rpartition("/")[2] or "a passage"
+    text, title = result.text[:MAX_PASSAGE_LENGTH], where.rpartition("/")[2] or "a passage"
     return Passage(title=title, text=text, where=where, score=result.score)
 
 

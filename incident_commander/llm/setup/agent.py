@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from pydantic import Field
+from pydantic import AliasPath, Field
 
 from incident_commander.core.aws.sdk import Aws, AwsResponse, Camel
 from incident_commander.core.llm.usage import AiService
@@ -109,19 +109,17 @@ class DiagnosisAgent:
         return (await self.aws.read(_MadeAlias, _VIA, "CreateAgentAlias", request)).agent_alias.agent_alias_id
 
 
-class _Memory(Camel):
-    enabled_memory_types: tuple[str, ...] = ()
-
-
 class _Agent(Camel):
     agent_id: str = Field(min_length=1)
     agent_status: str
-    memory_configuration: _Memory = _Memory()
+    memory_types: tuple[str, ...] = Field(
+        default=(), validation_alias=AliasPath("memoryConfiguration", "enabledMemoryTypes")
+    )
 
     @property
     def remembers(self) -> bool:
         """Whether the agent stores summaries of its sessions."""
-        return SUMMARIES in self.memory_configuration.enabled_memory_types
+        return SUMMARIES in self.memory_types
 
 
 class _Got(AwsResponse):

@@ -19,7 +19,7 @@ from incident_commander.core.aws.lookups.results import AwsLookup, LookupFinding
 from incident_commander.core.base import get_utc_now
 from incident_commander.core.privacy.redaction import redact_secrets
 from incident_commander.core.telemetry import Observations
-from incident_commander.llm.converse import replace_json_strings
+from incident_commander.core.utilities.json_texts import map_json_texts
 from incident_commander.llm.investigation.citations import MAX_LINE_LENGTH
 from incident_commander.llm.investigation.platform import LiveAccess
 
@@ -146,7 +146,7 @@ def _is_global(request: LookupRequest) -> bool:
 
 def _storable(request: LookupRequest) -> LookupRequest:
     """Return a request as it is stored and exported, which is without anything that looks like a secret."""
-    parameters = replace_json_strings(request.parameters, redact_secrets)
+    parameters = map_json_texts(request.parameters, redact_secrets, in_keys=True)
     return request.updated({"parameters": parameters})
 
 
