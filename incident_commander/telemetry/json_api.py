@@ -9,7 +9,7 @@ import math
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Mapping, Sequence
-from typing import Any, ClassVar, Literal, NamedTuple, TypeVar
+from typing import ClassVar, Literal, NamedTuple, TypeVar
 from urllib.parse import urlsplit
 
 import httpx
@@ -22,10 +22,9 @@ from incident_commander.core.utilities.retry_after import parse_retry_delay
 
 from .http_answers import HttpResponse, describe_no_response, send_http_query
 from .source import SourceMisconfigured
-from .ttl_cache import TtlCache
+from .ttl_cache import CachedClient
 
 A = TypeVar("A", bound=BaseModel)
-Cache = TypeVar("Cache", bound=TtlCache[Any, Any])
 Parameters = Mapping[str, str | Sequence[str]]
 
 REQUEST_SECONDS = 10.0
@@ -71,7 +70,7 @@ class Remedies(NamedTuple):
     smaller: str
 
 
-class JsonApi(ABC):
+class JsonApi(CachedClient, ABC):
     """A client for the JSON API of one server. Creating it makes no network call.
 
     Args:
@@ -91,6 +90,7 @@ class JsonApi(ABC):
     def __init__(
         self, name: str, url: str, http: httpx.AsyncClient, remedies: Remedies, seconds: float, breaker: Breaker | None
     ) -> None:
+        super().__init__()
         self.name = name
         self._url = url.rstrip("/")
         self._http = http
@@ -99,7 +99,6 @@ class JsonApi(ABC):
         self._breaker = breaker or Breaker()
         self._places = asyncio.Semaphore(self.at_once)
         self._answered_at = 0.0
-        self._caches: list[TtlCache[Any, Any]] = []
 
     @property
     def url(self) -> str:
@@ -134,14 +133,8 @@ class JsonApi(ABC):
             reason = f"{self.name} gave an answer that does not match its API{self._mistake(mismatch)}"
             raise ApiError(reason, self._remedies.url, answer.status) from None
 
-    def attach_cache(self, cache: Cache) -> Cache:
-        """Have `close` cancel the running reads of a cache that uses this client, and return the cache."""
-        self._caches.append(cache)
-        return cache
-
     async def close(self) -> None:
-        for cache in self._caches:
-            cache.close()
+        self._close_caches()
         await self._http.aclose()
 
     @abstractmethod

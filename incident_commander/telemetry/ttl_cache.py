@@ -4,10 +4,11 @@ import asyncio
 import time
 from collections.abc import Awaitable, Callable, Hashable
 from dataclasses import dataclass
-from typing import Generic, TypeVar
+from typing import Any, Generic, TypeVar
 
 K = TypeVar("K", bound=Hashable)
 T = TypeVar("T")
+Cache = TypeVar("Cache", bound="TtlCache[Any, Any]")
 
 _LACKING_SECONDS = 60.0
 
@@ -79,6 +80,22 @@ class TtlCache(Generic[K, T]):
             entry = self._entries.get(key)
             if entry is not None and entry.task is task:
                 del self._entries[key]
+
+
+class CachedClient:
+    """A base class for clients whose readers cache their results. Closing the client must end those reads."""
+
+    def __init__(self) -> None:
+        self._caches: list[TtlCache[Any, Any]] = []
+
+    def attach_cache(self, cache: Cache) -> Cache:
+        """Have `close` cancel the running reads of a cache that uses this client, and return the cache."""
+        self._caches.append(cache)
+        return cache
+
+    def _close_caches(self) -> None:
+        for cache in self._caches:
+            cache.close()
 
 
 async def _run(read: Callable[[], Awaitable[T]]) -> T:

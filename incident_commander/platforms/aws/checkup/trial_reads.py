@@ -53,7 +53,6 @@ async def check_reads(account: AwsAccount | None, region: str, readings: CloudWa
         observer.note_error(error)
         return AccountCheck(account=place.name, reads=(judge_read(error.call, observer.calls[error.call]),))
     finally:
-        reader.close()
         place.close()
     observer.check_contents()
     timings = _timings(observer)
@@ -93,10 +92,6 @@ class _Reader:
             "pi:GetResourceMetrics": self._database_load,
         }
         await asyncio.gather(*(self._attempt(call, step) for call, step in steps.items()))
-
-    def close(self) -> None:
-        for reader in (self._traces, self._history, self._logs, self._metrics, self._lister, self._inventory):
-            reader.close()
 
     async def _attempt(self, call: str, step: Callable[[], Awaitable[object]]) -> None:
         try:

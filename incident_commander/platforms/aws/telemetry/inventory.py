@@ -80,7 +80,9 @@ class InventoryCache:
         self._survey: AccountSurvey | None = None
         self._directory = directory or AwsServiceDirectory(StatedNames(given))
         self._directory.join(place, self.inventory)
-        self._cache = TtlCache[None, AwsInventory](KNOWN_SECONDS, lacking=lambda found: bool(found.gaps))
+        self._cache = place.attach_cache(
+            TtlCache[None, AwsInventory](KNOWN_SECONDS, lacking=lambda found: bool(found.gaps))
+        )
 
     async def inventory(self) -> AwsInventory:
         """Return the resources. Anything that cannot be read is reported as a gap instead of raising an error."""
@@ -89,10 +91,6 @@ class InventoryCache:
     async def refresh(self) -> None:
         """Read the resources again. Until that is done, `inventory` returns the earlier ones."""
         await self._cache.refresh(None, self._read)
-
-    def close(self) -> None:
-        """Cancel running reads."""
-        self._cache.close()
 
     async def _read(self) -> AwsInventory:
         place = self._place

@@ -72,16 +72,11 @@ class CloudWatchLogs(WindowReader[tuple[LogRecord, ...]]):
         self, place: AccountRegion, inventory_cache: InventoryCache, now: Callable[[], float] = time.time
     ) -> None:
         super().__init__(place, inventory_cache, now)
-        self._groups = TtlCache[None, "_Groups"](KNOWN_SECONDS)
+        self._groups = place.attach_cache(TtlCache[None, "_Groups"](KNOWN_SECONDS))
 
     async def refresh(self) -> None:
         """List the log groups again. Raises AwsError."""
         await self._groups.refresh(None, self._list_groups)
-
-    def close(self) -> None:
-        """Cancel running reads."""
-        super().close()
-        self._groups.close()
 
     async def _list_groups(self) -> "_Groups":
         return await self._place.read_all(

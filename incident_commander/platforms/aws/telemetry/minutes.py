@@ -32,11 +32,7 @@ class WindowReader(ABC, Generic[T]):
         self._place = place
         self._inventory = inventory_cache
         self._now = now
-        self._cache = TtlCache[tuple[int, int], T](_SECONDS, max_entries=2)
-
-    def close(self) -> None:
-        """Cancel running reads."""
-        self._cache.close()
+        self._cache = place.attach_cache(TtlCache[tuple[int, int], T](_SECONDS, max_entries=2))
 
     async def _read_window(self, window: Window) -> T:
         """Return a window's data from the cache, or call `_read` to fetch it. Errors from `_read` are propagated."""

@@ -25,6 +25,7 @@ from incident_commander.core.aws.sdk import (
 from incident_commander.core.ports import RAISE_LIMIT
 from incident_commander.core.telemetry import Gap, Signal
 from incident_commander.core.utilities.breaker import Breaker, BreakerOpen
+from incident_commander.telemetry.ttl_cache import CachedClient
 
 from ..resource_types import list_resource_reads
 from .write_events import WriteEventReader
@@ -71,7 +72,7 @@ def derive_iam_action(call: str) -> str:
     return "apigateway:GET" if is_gateway else f"{_PERMISSIONS.get(service, service)}{colon}{operation}"
 
 
-class AccountRegion:
+class AccountRegion(CachedClient):
     """One AWS account in one region.
 
     Args:
@@ -87,6 +88,7 @@ class AccountRegion:
         call_seconds: float = CALL_SECONDS,
         new_breaker: Callable[[], Breaker] = Breaker,
     ) -> None:
+        super().__init__()
         self._expected = account
         self.region = region
         self._aws = aws or Aws(region, LIMITS, account)
@@ -249,7 +251,8 @@ class AccountRegion:
         return found
 
     def close(self) -> None:
-        """Stop the client's threads."""
+        """Cancel running reads and stop the client's threads."""
+        self._close_caches()
         self._aws.close()
         if self._home is not None:
             self._home.close()

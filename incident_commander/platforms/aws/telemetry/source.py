@@ -30,7 +30,7 @@ from incident_commander.core.telemetry import (
     get_result_gaps,
 )
 from incident_commander.telemetry.merging import MergedLogs
-from incident_commander.telemetry.source import LastSeen, SourceState, State
+from incident_commander.telemetry.source import LastSeen, SourceState, State, TrackedSource
 
 from ..checkup.results import AccountCheck
 from ..checkup.trial_reads import check_reads
@@ -111,28 +111,23 @@ def create_aws_sources(at: AwsAt) -> tuple["AwsSource", ...]:
     return tuple(found)
 
 
-class AwsSource(AwsScan):
+class AwsSource(AwsScan, TrackedSource):
     """The metrics, logs, traces, changes and topology of one AWS account and region. Implements `Source`."""
 
     def __init__(self, place: AccountRegion, inventory_cache: InventoryCache, readings: CloudWatchReadings) -> None:
-        lister = Lister(place, readings)
-        metrics = CloudWatchMetrics(place, inventory_cache, lister, readings)
-        logs, alarms = CloudWatchLogs(place, inventory_cache), AlarmHistory(place, inventory_cache, lister)
-        traces, changes = XRayTraces(place, inventory_cache), AwsChanges(place, inventory_cache)
-        super().__init__(place, inventory_cache, AwsState(place, inventory_cache, changes))
+        self._changes = AwsChanges(place, inventory_cache)
+        super().__init__(place, inventory_cache, AwsState(place, inventory_cache, self._changes))
         self._named: tuple[Topology, AwsServiceNames, Topology] | None = None
-        self._metrics = metrics
-        self._discovery = CloudWatchDiscovery(place, inventory_cache, lister, metrics)
-        databases = RdsFindings(place, inventory_cache)
-        self._logs = MergedLogs((logs, alarms, databases))
-        self._log_groups, self._alarms = logs, alarms
-        self._rules = AlarmSignals(place, inventory_cache, lister, readings, metrics)
-        self._traces = traces
-        self._changes = changes
-        self._topology = AwsTopology(place, inventory_cache, ServiceGraph(place))
-        self._lister = lister
         self._readings = readings
-        self._parts = (inventory_cache, lister, metrics, logs, alarms, databases, traces, changes, self._topology)
+        self._lister = Lister(place, readings)
+        self._metrics = CloudWatchMetrics(place, inventory_cache, self._lister, readings)
+        self._discovery = CloudWatchDiscovery(place, inventory_cache, self._lister, self._metrics)
+        self._rules = AlarmSignals(place, inventory_cache, self._lister, readings, self._metrics)
+        self._log_groups = CloudWatchLogs(place, inventory_cache)
+        self._alarms = AlarmHistory(place, inventory_cache, self._lister)
+        self._logs = MergedLogs((self._log_groups, self._alarms, RdsFindings(place, inventory_cache)))
+        self._traces = XRayTraces(place, inventory_cache)
+        self._topology = AwsTopology(place, inventory_cache, ServiceGraph(place))
         self.lookups = AccountLookups(place)
         self._last = LastSeen(f"AWS {place.name}")
 
@@ -255,12 +250,6 @@ class AwsSource(AwsScan):
         """A suffix for metric names, made of the account (if known) and the region."""
         return self._place.name.replace(", ", "_").replace("-", "_")
 
-    def get_state(self) -> SourceState:
-        """Return the last known state of the source, without making a request."""
-        return self._last.state
-
-    seen = get_state  # the released name
-
     async def check(self) -> SourceState:
         """Check the source by requesting the caller's identity and one page of metrics."""
         failed: State = "down"
@@ -277,8 +266,6 @@ class AwsSource(AwsScan):
 
     async def close(self) -> None:
         """Cancel running reads and close the AWS client."""
-        for each in (self._state, self._discovery, *self._parts):
-            each.close()
         self._place.close()
 
     async def _noted(self, signal: Signal, reading: Awaitable[T]) -> T:

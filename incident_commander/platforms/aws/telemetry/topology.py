@@ -24,7 +24,9 @@ class AwsTopology:
         self._place = place
         self._inventory = inventory_cache
         self._graph = graph
-        self._cache = TtlCache[None, Topology](KNOWN_SECONDS, lacking=lambda found: bool(found.gaps))
+        self._cache = place.attach_cache(
+            TtlCache[None, Topology](KNOWN_SECONDS, lacking=lambda found: bool(found.gaps))
+        )
 
     async def topology(self) -> Topology:
         """Return the services and the calls between them.
@@ -37,10 +39,6 @@ class AwsTopology:
     async def refresh(self) -> None:
         """Read the call graph again. Until that is done, `topology` returns the earlier one. See `topology`."""
         await self._cache.refresh(None, self._read)
-
-    def close(self) -> None:
-        """Cancel running reads."""
-        self._cache.close()
 
     async def _read(self) -> Topology:
         inventory = await self._inventory.inventory()

@@ -20,7 +20,7 @@ from incident_commander.core.telemetry import Change, Gap, Incomplete, LogRecord
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.texts.wording import format_count
 from incident_commander.telemetry.log_parsing.helpers import HOST_HELPER
-from incident_commander.telemetry.source import LastSeen, SourceState, summarise_gaps
+from incident_commander.telemetry.source import LastSeen, SourceState, TrackedSource, summarise_gaps
 from incident_commander.telemetry.topology.assumed_calls import add_assumed_calls
 
 from ..client.client import Fleet, ListedHost
@@ -47,7 +47,7 @@ MAX_NAMED_HOSTS = 3
 MAX_PROBLEMS_PER_HOST = 3
 
 
-class HostsSource:
+class HostsSource(TrackedSource):
     """Reads the hosts of a fleet. Implements `HostsPort` and `Source`.
 
     Intake and grouping never use it, so no host can delay, rename or mute an alert.
@@ -157,10 +157,6 @@ class HostsSource:
         listed = await self.list_hosts(gaps)
         known = await self._add_hosts(topology, listed)
         return [(host, known.hosts[name], self._reports.gaps.get(name)) for name, host in listed.items()]
-
-    def get_state(self) -> SourceState:
-        """Return the last known state, without contacting a host."""
-        return self._last.state
 
     async def check(self) -> SourceState:
         """Ask a few hosts, and return the state."""

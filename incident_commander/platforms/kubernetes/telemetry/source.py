@@ -21,7 +21,7 @@ from incident_commander.core.telemetry import (
 )
 from incident_commander.core.texts.wording import format_count, join_with_and
 from incident_commander.diagnosis.defects.lasting import select_lasting_defects
-from incident_commander.telemetry.source import LastSeen, SourceState
+from incident_commander.telemetry.source import LastSeen, SourceState, TrackedSource
 from incident_commander.telemetry.ttl_cache import TtlCache
 
 from ..client.answers import ObjectPage
@@ -45,7 +45,7 @@ _Objects = Mapping[str, Sequence[Object]]
 _TOPOLOGY_SECONDS = 30.0
 
 
-class KubernetesSource:
+class KubernetesSource(TrackedSource):
     """The objects, logs, changes and topology of one Kubernetes cluster. Implements `Source`.
 
     Args:
@@ -66,7 +66,7 @@ class KubernetesSource:
         self._topology: TtlCache[None, Topology] = TtlCache(_TOPOLOGY_SECONDS)
         self._errors: dict[_List, KubeError] = {}
         self._custom_errors: list[KubeError] = []
-        self._seen = LastSeen(f"kubernetes {kube.name}")
+        self._last = LastSeen(f"kubernetes {kube.name}")
 
     async def cluster(self) -> tuple[ClusterState, ...]:
         """Return the redacted objects of every kind. Kinds that the role lacks permission to list share one gap."""
@@ -132,12 +132,6 @@ class KubernetesSource:
     async def capacities_of(self, locators: tuple[str, ...], window: Window) -> tuple[Capacity, ...]:
         """Return nothing, because the API server keeps no history of usage."""
         return ()
-
-    def get_state(self) -> SourceState:
-        """Return the last known state of the source, without making a request."""
-        return self._seen.state
-
-    seen = get_state  # the released name
 
     async def check(self) -> SourceState:
         """Check for missing permissions by requesting one object of each resource and one container log."""
@@ -212,10 +206,10 @@ class KubernetesSource:
         errors = [*(self._errors[key] for key in sorted(self._errors)), *self._custom_errors]
         if not errors:
             reads = f"reads {', '.join(self._kube.cluster.namespaces) or 'all namespaces'}"
-            return self._seen.note("degraded" if ignored else "ok", reads + ignored)
+            return self._last.note("degraded" if ignored else "ok", reads + ignored)
         first, *more = _gaps("cluster", self._with_one_denial(errors))
         detail = f"{first.reason}; {first.remedy}" + (f"; {format_count(len(more), 'more problem')}" if more else "")
-        return self._seen.note("down" if all(key in self._errors for key in asked) else "degraded", detail + ignored)
+        return self._last.note("down" if all(key in self._errors for key in asked) else "degraded", detail + ignored)
 
     def _with_one_denial(self, errors: Sequence[KubeError]) -> Sequence[KubeError]:
         """Merge the errors for several denied resources into one, because the likely cause is an outdated role."""

@@ -64,7 +64,9 @@ class CloudWatchMetrics:
         self._lister = lister
         self._readings = readings
         self._now = now
-        self._cache = TtlCache[CloudWatchGrid, tuple[MetricSeries, ...]](KEPT_SECONDS, max_entries=2)
+        self._cache = place.attach_cache(
+            TtlCache[CloudWatchGrid, tuple[MetricSeries, ...]](KEPT_SECONDS, max_entries=2)
+        )
         self._invalid: dict[WantedStatistic, str] = {}
 
     async def metrics(self, window: Window) -> tuple[MetricSeries, ...]:
@@ -124,10 +126,6 @@ class CloudWatchMetrics:
         }
         column = MetricColumn.of(points, grid, period, is_count=False)
         return column.series(service, "alarm_expression", "", await self._place.source("cloudwatch"))
-
-    def close(self) -> None:
-        """Cancel running reads."""
-        self._cache.close()
 
     async def _read(self, grid: CloudWatchGrid) -> tuple[MetricSeries, ...]:
         try:

@@ -75,7 +75,7 @@ class CloudWatchDiscovery:
         self._inventory = inventory
         self._lister = lister
         self._metrics = metrics
-        self._cache = TtlCache[tuple[tuple[Suspect, ...], int, int], Details](KEPT_SECONDS)
+        self._cache = place.attach_cache(TtlCache[tuple[tuple[Suspect, ...], int, int], Details](KEPT_SECONDS))
 
     async def details(self, suspects: Sequence[Suspect], window: Window) -> Details:
         """Return additional metrics of the suspects. Requests that fail or time out are reported as gaps."""
@@ -92,10 +92,6 @@ class CloudWatchDiscovery:
             reason = f"{self._place.name}: the other metrics of the suspects were not read within {READ_SECONDS:g} s"
             gap = Gap(signal="details", reason=reason, remedy="check the network and the status of CloudWatch")
         return Details(gaps=(gap,))
-
-    def close(self) -> None:
-        """Cancel running reads."""
-        self._cache.close()
 
     async def _read(self, suspects: Sequence[Suspect], window: Window) -> Details:
         selections, gaps = await self._select(suspects)

@@ -74,10 +74,14 @@ class Lister:
     def __init__(self, place: AccountRegion, readings: CloudWatchReadings) -> None:
         self._place = place
         self._readings = readings
-        self._cache = TtlCache[None, MetricListing](KNOWN_SECONDS, lacking=lambda found: bool(found.gaps))
-        self._having = TtlCache[Dimension | str, _Listed](KNOWN_SECONDS, max_entries=_CACHED_RESOURCES)
-        self._index = TtlCache[None, _Listed](_INDEX_SECONDS)
-        self._described = TtlCache[tuple[str, ...], DescribedAlarms](_ALARM_STATE_SECONDS)
+        self._cache = place.attach_cache(
+            TtlCache[None, MetricListing](KNOWN_SECONDS, lacking=lambda found: bool(found.gaps))
+        )
+        self._having = place.attach_cache(
+            TtlCache[Dimension | str, _Listed](KNOWN_SECONDS, max_entries=_CACHED_RESOURCES)
+        )
+        self._index = place.attach_cache(TtlCache[None, _Listed](_INDEX_SECONDS))
+        self._described = place.attach_cache(TtlCache[tuple[str, ...], DescribedAlarms](_ALARM_STATE_SECONDS))
 
     async def listing(self) -> MetricListing:
         """Return the list of metrics to read.
@@ -130,11 +134,6 @@ class Lister:
             alarms |= described
             unread = [child for alarm in described.values() for child in alarm.children]
         return {name: list_metric_alarms(name, alarms) for name in names}, gaps
-
-    def close(self) -> None:
-        """Cancel running reads."""
-        for cache in (self._having, self._index, self._described, self._cache):
-            cache.close()
 
     async def _describe(self, names: Sequence[str]) -> dict[str, CloudWatchAlarm]:
         key = tuple(sorted(set(names)))[:_MAX_ALARM_NAMES]

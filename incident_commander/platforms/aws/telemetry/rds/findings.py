@@ -27,6 +27,10 @@ class RdsFindings(WindowReader[tuple[LogRecord, ...]]):
         """Return the findings in a window. If some cannot be read, the result is incomplete and lists the gaps."""
         return await self._read_window(window)
 
+    def close(self) -> None:
+        """Cancel running reads, as closing the place also does. Released programs call this."""
+        self._cache.close()
+
     async def _read(self, start: int, end: int) -> tuple[LogRecord, ...]:
         place, inventory = self._place, await self._inventory.inventory()
         # DescribeDBInstances also lists DocumentDB and Neptune, which have other metrics.

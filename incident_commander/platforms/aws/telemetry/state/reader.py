@@ -39,8 +39,8 @@ class AwsState:
 
     def __init__(self, place: AccountRegion, inventory: InventoryCache, changes: AwsChanges) -> None:
         self._place, self._inventory, self._changes = place, inventory, changes
-        self._cache = TtlCache[tuple[tuple[ServiceName, ...] | None, float], tuple[AccountSnapshot, ...]](
-            _FRESH_SECONDS
+        self._cache = place.attach_cache(
+            TtlCache[tuple[tuple[ServiceName, ...] | None, float], tuple[AccountSnapshot, ...]](_FRESH_SECONDS)
         )
 
     async def resources(self, services: Sequence[ServiceName] | None, window: Window) -> tuple[AccountSnapshot, ...]:
@@ -76,10 +76,6 @@ class AwsState:
         every = (*own, *(each for each in resources if each.service not in services))
         state = AccountSnapshot(survey.where.account, survey.where.region, window.end, every)
         return state, max_calls - calls.left + 1, gaps
-
-    def close(self) -> None:
-        """Cancel running reads."""
-        self._cache.close()
 
     async def _read(self, services: Sequence[ServiceName] | None, window: Window) -> tuple[AccountSnapshot, ...]:
         try:
