@@ -1,7 +1,6 @@
 """Decides when and why a real incident is investigated again, until the incident ends."""
 
 import asyncio
-import contextlib
 import logging
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
@@ -20,6 +19,7 @@ from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.repositories.backlog import Waiting
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.wording import add_full_stop
+from incident_commander.core.utilities.activity import wait_for_event
 from incident_commander.telemetry.source import SourceGroup
 
 from .fixing.other_fixes import explain_wait_for_other_fix
@@ -200,9 +200,7 @@ class FollowUp:
             for incident_id in new_demo:
                 await self._respond(incident_id, 1)
             await asyncio.sleep(LOOKS_APART_SECONDS)
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(LOOK_IN_STORM_SECONDS if queue.in_storm() else LOOK_EVERY_SECONDS):
-                    await self._hurry.wait()
+            await wait_for_event(self._hurry, LOOK_IN_STORM_SECONDS if queue.in_storm() else LOOK_EVERY_SECONDS)
             await self._database.activity.wait_while_idle()
 
     async def look(self) -> None:

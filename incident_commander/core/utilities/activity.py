@@ -1,4 +1,4 @@
-"""Lets a worker's periodic jobs wait for the next change while the worker is idle."""
+"""Lets a worker's periodic jobs wait for the next change, or for as long as the worker is idle."""
 
 import asyncio
 import contextlib
@@ -9,6 +9,16 @@ QUIET_SECONDS = 3.0
 """How long the jobs keep their intervals after a change, so that they can also react to each other's results."""
 SLOW_POLL_SECONDS = 60.0
 """How often a job runs while the worker is idle, in case a change was missed."""
+
+
+async def wait_for_event(event: asyncio.Event, max_seconds: float | None) -> None:
+    """Return when an event is set, or after `max_seconds`. None means no limit.
+
+    Unlike `asyncio.wait_for` in Python 3.11, this never swallows a cancellation.
+    """
+    with contextlib.suppress(TimeoutError):
+        async with asyncio.timeout(max_seconds):
+            await event.wait()
 
 
 class Activity:
@@ -43,9 +53,7 @@ class Activity:
     async def wait_while_idle(self) -> None:
         """Return when the worker is not idle, or after SLOW_POLL_SECONDS."""
         if (woken := self._woken) is not None:
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(SLOW_POLL_SECONDS):
-                    await woken.wait()
+            await wait_for_event(woken, SLOW_POLL_SECONDS)
 
     async def repeat(self, seconds: float) -> AsyncIterator[None]:
         """Yield now, and again after each pause of `seconds`. Skip the turns in which the worker stays idle.

@@ -1,11 +1,11 @@
 """Advances a demo run to its first alert, waits for its incidents to finish, and then ends the run."""
 
 import asyncio
-import contextlib
 
 from incident_commander.core.base import RunId
 from incident_commander.core.incident import Incident
 from incident_commander.core.store import Database
+from incident_commander.core.utilities.activity import wait_for_event
 from incident_commander.incidents.stage_context import load_record
 
 from ..simulator import DemoCompany
@@ -49,9 +49,7 @@ class DemoDriver:
         unsubscribe = self._database.subscribe(lambda _: changed.set())
         try:
             while not await self._answered(run_id):
-                with contextlib.suppress(TimeoutError):
-                    async with asyncio.timeout(5):
-                        await changed.wait()
+                await wait_for_event(changed, 5)
                 changed.clear()
         finally:
             unsubscribe()

@@ -1,13 +1,13 @@
 """Starts a fix as soon as a person has ordered it, or has approved it as a model's proposal, on any worker."""
 
 import asyncio
-import contextlib
 import logging
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 
 from incident_commander.core.base import IncidentId
 from incident_commander.core.store import Database
+from incident_commander.core.utilities.activity import wait_for_event
 
 from ..follow_up import LOOKS_APART_SECONDS, open_round_for_order
 
@@ -48,9 +48,7 @@ class OrderWatch:
                 waiting = await self._start_orders(candidates)
                 changed.update(waiting)
                 await asyncio.sleep(LOOKS_APART_SECONDS)
-                with contextlib.suppress(TimeoutError):
-                    async with asyncio.timeout(RETRY_SECONDS if waiting else None):
-                        await has_changed.wait()
+                await wait_for_event(has_changed, RETRY_SECONDS if waiting else None)
         finally:
             unsubscribe()
 

@@ -1,7 +1,6 @@
 """Posts each waiting approval request and each escalated incident to the Slack channel, once."""
 
 import asyncio
-import contextlib
 import logging
 import time
 from collections.abc import Awaitable, Callable, Sequence
@@ -15,6 +14,7 @@ from incident_commander.core.oncall.message_text import MessageText
 from incident_commander.core.store import Database
 from incident_commander.core.store.keys import KeyFamily, ValueKey
 from incident_commander.core.store.upkeep.outage import retry_during_outage
+from incident_commander.core.utilities.activity import wait_for_event
 from incident_commander.oncall.channels import Slack, SlackRefused
 from incident_commander.oncall.channels.slack import Posted
 from incident_commander.oncall.incident_text import build_page_story, load_recent_record
@@ -100,10 +100,7 @@ class SlackAsking:
                 await asyncio.sleep(max(self._pause_seconds, self._resume_at - time.monotonic()))
                 if self._wait_seconds:
                     continue
-                # Not `wait_for`, which may swallow a cancellation in Python 3.11.
-                with contextlib.suppress(TimeoutError):
-                    async with asyncio.timeout(self._look_seconds):
-                        await changed.wait()
+                await wait_for_event(changed, self._look_seconds)
         finally:
             unsubscribe()
 

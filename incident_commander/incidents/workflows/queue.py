@@ -5,7 +5,6 @@ takes a slot of the leader or, if those are in use, of another worker; see docs/
 """
 
 import asyncio
-import contextlib
 import math
 import time
 from collections.abc import Callable, Coroutine, Mapping, Sequence
@@ -17,6 +16,7 @@ from prometheus_client import Gauge
 from incident_commander.core.alert import SEVERITIES
 from incident_commander.core.base import IncidentId
 from incident_commander.core.store.repositories.backlog import Waiting
+from incident_commander.core.utilities.activity import wait_for_event
 
 from ..readings import Purpose, SharedReading
 
@@ -131,9 +131,7 @@ class InvestigationQueue:
                 while (following := self._next()) is not None:
                     self._begin(*following, work)
                 _WAITING.set(len(self._waiting))
-                with contextlib.suppress(TimeoutError):
-                    async with asyncio.timeout(_RECHECK_SECONDS if self._waiting else None):
-                        await self._changed.wait()
+                await wait_for_event(self._changed, _RECHECK_SECONDS if self._waiting else None)
         finally:
             self._waiting.clear()
             _WAITING.set(0)

@@ -1,7 +1,6 @@
 """Re-evaluates each real incident when an event, a deadline, a shift or a quiet period may change who is notified."""
 
 import asyncio
-import contextlib
 import heapq
 import logging
 import time
@@ -16,6 +15,7 @@ from incident_commander.core.oncall.notification import NotifiedState
 from incident_commander.core.oncall.trial_mode import TrialMode
 from incident_commander.core.store import Database, Unit, is_unavailable
 from incident_commander.core.store.repositories.trial_mode import load_active_trial_mode
+from incident_commander.core.utilities.activity import wait_for_event
 
 from ..routes.routing import Routing
 from ..steps.receipts import COUNT_REPEATS_EVERY, count_alert_repeats
@@ -152,10 +152,7 @@ class Watcher:
         seconds = (min(self._deadlines.values(), default=now + timedelta(hours=1)) - now).total_seconds()
         may_rest = self._database.activity.is_idle and not self._severities
         tick_seconds = IDLE_TICK_SECONDS if may_rest else TICK_SECONDS
-        # Not `wait_for`, which may swallow a cancellation in Python 3.11.
-        with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(max(0.0, min(seconds, tick_seconds))):
-                await self._changed.wait()
+        await wait_for_event(self._changed, max(0.0, min(seconds, tick_seconds)))
 
     async def _look_once(self) -> None:
         """Read new ledger events, and evaluate the most severe of the waiting incidents."""

@@ -1,7 +1,6 @@
 """Sends the messages in the outbox. It sends urgent ones immediately, batches the others, and retries failures."""
 
 import asyncio
-import contextlib
 import logging
 import re
 import time
@@ -19,6 +18,7 @@ from incident_commander.core.store import Database
 from incident_commander.core.store.merges import find_successors
 from incident_commander.core.store.repositories.trial_mode import load_active_trial_mode
 from incident_commander.core.store.upkeep.outage import retry_during_outage
+from incident_commander.core.utilities.activity import wait_for_event
 
 from ..channels import Channel, Message
 from ..channels.answers import MessageRefusal
@@ -126,10 +126,7 @@ class Courier:
                 except Exception:
                     log.exception("the outbox could not be read, trying again")
                     wait = FIRST_RETRY
-                # Not `wait_for`, which may swallow a cancellation in Python 3.11.
-                with contextlib.suppress(TimeoutError):
-                    async with asyncio.timeout(wait.total_seconds()):
-                        await self._changed.wait()
+                await wait_for_event(self._changed, wait.total_seconds())
         finally:
             tasks = tuple(self._sending)
             if tasks:

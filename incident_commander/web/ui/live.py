@@ -22,6 +22,7 @@ from incident_commander.core.base import IncidentId, JsonObject, get_utc_now
 from incident_commander.core.event import INSTALLATION
 from incident_commander.core.privacy.log_access import LogAccess, limit_logs_to
 from incident_commander.core.texts.reader_zone import use_reader_zone
+from incident_commander.core.utilities.activity import wait_for_event
 
 from ..views.local_times import localise_view_times
 from ..views.ops import OpsView
@@ -127,9 +128,7 @@ class Broadcaster:
         """Push updates to viewers until the task is cancelled."""
         refresh_at, rested_at = time.monotonic() + self._refresh_interval, 0.0
         while True:
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(max(0.001, refresh_at - time.monotonic())):
-                    await self._changed.wait()
+            await wait_for_event(self._changed, max(0.001, refresh_at - time.monotonic()))
             began = time.monotonic()
             if began >= refresh_at:
                 refresh_at = began + self._refresh_interval

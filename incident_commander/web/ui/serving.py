@@ -11,6 +11,7 @@ from collections.abc import AsyncIterator, Callable
 from contextlib import AbstractAsyncContextManager
 from functools import partial
 
+from incident_commander.core.utilities.activity import wait_for_event
 from incident_commander.incidents.people.permission import Permission
 
 from ..views.operations import Operations
@@ -97,6 +98,4 @@ async def _supervise(
             last_reason = reason
             provide_services(None, trouble)
             tried.set()
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(retry_seconds):
-                    await stop.wait()
+            await wait_for_event(stop, retry_seconds)

@@ -1,7 +1,6 @@
 """Records a demo run: starts it, follows it to its end and collects its data in one value."""
 
 import asyncio
-import contextlib
 import platform
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -24,6 +23,7 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.core.release import RELEASE
 from incident_commander.core.store import Database
 from incident_commander.core.telemetry import MetricSeries, Window
+from incident_commander.core.utilities.activity import wait_for_event
 from incident_commander.demo.replay.metric_traces import select_metric_traces
 from incident_commander.demo.replay.recording import AssumedFigure, Producer, Recording
 from incident_commander.demo.replay.run_report import RunReport
@@ -176,9 +176,7 @@ class _Following:
                     if report is not None:
                         await self._report_new_events(run.id)
                         return report
-                with contextlib.suppress(TimeoutError):
-                    async with asyncio.timeout(_LOOK_SECONDS):
-                        await changed.wait()
+                await wait_for_event(changed, _LOOK_SECONDS)
         finally:
             unsubscribe()
 
