@@ -10,6 +10,8 @@ import sys
 from collections.abc import AsyncIterator, Awaitable, Callable
 from typing import TypeVar
 
+import typer
+
 from incident_commander.core.access import BadReason, validate_reason
 from incident_commander.core.configuration.secret_key import build_database
 from incident_commander.core.settings import BadSettings, Settings, read_valid_settings
@@ -28,6 +30,14 @@ T = TypeVar("T")
 def is_interactive() -> bool:
     """Return whether a person at a terminal can answer questions."""
     return sys.stdin.isatty() and sys.stderr.isatty()
+
+
+def confirm_changes(question: str) -> None:
+    """Ask whether to make the changes that were just printed. Exit with 2 unless a person at a terminal agrees."""
+    if not is_interactive():
+        exit_with_message("Nothing was changed. To confirm the changes above, run the command again with --yes.")
+    if not typer.confirm(question, err=True):
+        exit_with_message("Nothing was changed.")
 
 
 def run_on_database(what: str, work: Callable[[Database], Awaitable[T]], *, accept_newer_data: bool = False) -> T:

@@ -23,7 +23,7 @@ from incident_commander.server.configuration_file.documents import format_toml_v
 from incident_commander.server.configuration_file.schema import build_configuration_schema
 from incident_commander.server.configuration_file.written_file import WrittenFile
 
-from ..installed import describe_installation, is_interactive, resolve_person_name
+from ..installed import confirm_changes, describe_installation, is_interactive, resolve_person_name
 from ..options import By
 from .config_targets import LocalTarget, ServerTarget, has_installation
 
@@ -101,7 +101,8 @@ def apply_configuration(
             return
         if settings and is_new:
             _confirm_creation(settings)
-        _confirm(plan, yes=yes)
+        if not yes:
+            confirm_changes(f"Apply {format_count(len(plan.changes), 'change')}?")
         result = target.apply(confirmed)
     typer.echo(f"Applied {format_count(len(result.changes), 'change')}.")
 
@@ -160,12 +161,3 @@ def _confirm_creation(settings: Settings) -> None:
             "this in its folder. To create an installation, set IC_DATA_DIR or IC_DATABASE_URL."
         )
     typer.echo(f"These changes create a new installation in {place}.", err=True)
-
-
-def _confirm(plan: ConfigurationResult, *, yes: bool) -> None:
-    if yes:
-        return
-    if not is_interactive():
-        exit_with_message(f"{_NOT_CHANGED}. To confirm the changes above, run the command again with --yes.")
-    if not typer.confirm(f"Apply {format_count(len(plan.changes), 'change')}?", err=True):
-        exit_with_message(f"{_NOT_CHANGED}.")

@@ -27,7 +27,7 @@ from incident_commander.oncall.service import Notifications
 from incident_commander.server.connections import create_routing
 from incident_commander.server.operating.saved_settings import read_saved_settings
 
-from ..installed import is_interactive, resolve_person_name, run_on_database
+from ..installed import confirm_changes, is_interactive, resolve_person_name, run_on_database
 from ..options import By
 
 KEY_VARIABLE = "IMPORT_API_KEY"
@@ -161,12 +161,8 @@ async def _read(source: ImportSource, key: str, address: str) -> Organisation:
 
 
 def _confirm(effects: Sequence[str], yes: bool) -> None:
-    if not effects or yes:
-        return
-    if not is_interactive():
-        exit_with_message("Nothing was changed. To confirm the changes above, run the command again with --yes.")
-    if not typer.confirm("Make the changes above?", err=True):
-        exit_with_message("Nothing was changed.")
+    if effects and not yes:
+        confirm_changes("Make the changes above?")
 
 
 def _with_editor(refusal: str, work: Callable[[RoutesEditor], Awaitable[T]]) -> T:
