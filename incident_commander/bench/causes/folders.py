@@ -6,12 +6,11 @@ import tarfile
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
-from typing import get_args
 
 from pydantic import AliasChoices, BaseModel, Field, TypeAdapter
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.diagnosis.fault_kinds import FAULTS
 from incident_commander.telemetry.case_folder import CaseFolderError, read_case
 from incident_commander.web.views.terminal.case_report import build_diagnosis_input
 
@@ -25,7 +24,6 @@ MAX_UNPACKED_BYTES = 4 * 2**30
 
 The limit is 20 times the size of the largest public data set.
 """
-_KINDS: dict[str, FaultKind] = {kind: kind for kind in get_args(FaultKind)}
 
 
 class _Truth(BaseModel):
@@ -71,9 +69,9 @@ def read_folder_cases(set_name: str, folder: Path) -> Iterator[LabelledCase]:
             impact=impact,
             service=truth.service,
             also_right=tuple(sorted({*truth.also_right, *deployed_to})),
-            kinds=tuple(_KINDS[kind] for kind in truth.kinds if kind in _KINDS),
+            kinds=tuple(FAULTS[kind] for kind in truth.kinds if kind in FAULTS),
             group=truth.group or "",
-            other_kinds=tuple(kind for kind in truth.kinds if kind not in _KINDS),
+            other_kinds=tuple(kind for kind in truth.kinds if kind not in FAULTS),
         )
 
 

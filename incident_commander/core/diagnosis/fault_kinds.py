@@ -1,6 +1,6 @@
 """Lists the kinds of fault that a diagnosis can name."""
 
-from typing import Literal
+from typing import Literal, get_args
 
 FaultKind = Literal[
     "connection_pool_exhaustion",
@@ -36,3 +36,4 @@ FaultKind = Literal[
     "control_plane_failure",
     "unknown",
 ]
+FAULTS: dict[str, FaultKind] = {kind: kind for kind in get_args(FaultKind)}

@@ -2,13 +2,13 @@
 
 from functools import partial
 from pathlib import Path
-from typing import Annotated, NoReturn, get_args
+from typing import Annotated, NoReturn
 
 import typer
 
 from incident_commander.core.base import IncidentId, ServiceName
 from incident_commander.core.configuration.installed import read_installed_settings
-from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.diagnosis.fault_kinds import FAULTS, FaultKind
 from incident_commander.core.store import Database, UnknownIncident
 from incident_commander.core.terminal.exits import exit_with_message
 from incident_commander.core.texts.wording import format_count
@@ -39,7 +39,6 @@ app = typer.Typer(no_args_is_help=True)
 app.command("declare")(declare_command)
 app.command("add-responder")(add_responder_command)
 
-_KINDS: dict[str, FaultKind] = {kind: kind for kind in get_args(FaultKind)}
 _FAILED = "Nothing was exported"
 
 
@@ -115,9 +114,9 @@ def _moment(first: bool, at: str) -> Moment:
 
 
 def _kinds(given: list[str]) -> tuple[FaultKind, ...]:
-    if wrong := [each for each in given if each not in _KINDS]:
-        _refuse(f"There is no kind of fault {wrong[0]!r}. Choose from {', '.join(_KINDS)}.")
-    return tuple(_KINDS[each] for each in given)
+    if wrong := [each for each in given if each not in FAULTS]:
+        _refuse(f"There is no kind of fault {wrong[0]!r}. Choose from {', '.join(FAULTS)}.")
+    return tuple(FAULTS[each] for each in given)
 
 
 def _truth(said: GroundTruth | None, service: ServiceName, kinds: tuple[FaultKind, ...]) -> GroundTruth | None:

@@ -4,13 +4,13 @@ The command needs write access to the database. It does not use the operator tok
 """
 
 from collections.abc import Awaitable, Callable
-from typing import Annotated, TypeVar, get_args
+from typing import Annotated, TypeVar
 
 import typer
 
 from incident_commander.core.base import IncidentId, ServiceName
 from incident_commander.core.configuration.installed import read_installed_settings
-from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.diagnosis.fault_kinds import FAULTS
 from incident_commander.core.diagnosis.memory import Cause
 from incident_commander.core.terminal.exits import exit_on_error, exit_with_message
 from incident_commander.incidents.learning.memory import Learned, LocalMemory, NotRemembered
@@ -23,7 +23,6 @@ app = typer.Typer(no_args_is_help=True)
 
 T = TypeVar("T")
 MAX_NAME_LENGTH = 128
-FAULTS: dict[str, FaultKind] = {kind: kind for kind in get_args(FaultKind)}
 Incident = Annotated[str, typer.Argument(help="The incident's ID, as `memory list` shows it.")]
 Service = Annotated[str, typer.Option(help="The service that was at fault.")]
 Fault = Annotated[str, typer.Option(help="The kind of fault, such as memory_leak.")]

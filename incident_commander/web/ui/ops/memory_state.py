@@ -1,10 +1,8 @@
 """The event handlers that correct or remove what was learned from an incident."""
 
-from typing import get_args
-
 from incident_commander.core.access import validate_reason
 from incident_commander.core.base import IncidentId, ServiceName
-from incident_commander.core.diagnosis.findings import FaultKind
+from incident_commander.core.diagnosis.fault_kinds import FAULTS
 from incident_commander.core.diagnosis.memory import Cause
 from incident_commander.core.texts.wording import format_as_label
 from incident_commander.web.views.incident.learning import NOTHING
@@ -13,7 +11,6 @@ from incident_commander.web.views.operations import Operations
 
 from ..operator import Form, OperatorState, handle_form
 
-FAULTS: dict[str, FaultKind] = {kind: kind for kind in get_args(FaultKind)}
 KINDS = tuple((kind, format_as_label(kind)) for kind in FAULTS)
 CAUSES = ((NOTHING, "Nothing was wrong"), *KINDS)
 MAX_NAME_LENGTH = 128
