@@ -1,12 +1,14 @@
 """Defines the options, the output and the error handling that the benchmark commands share."""
 
 import json
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Sequence
+from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import Annotated
 
 import typer
+
+from incident_commander.core.terminal.exits import exit_on_error
 
 from .figures import BenchmarkFigure, format_figures
 from .input_files import BadData
@@ -28,11 +30,6 @@ def print_figures(figures: Sequence[BenchmarkFigure], as_json: bool) -> None:
         typer.echo(format_figures(figures))
 
 
-@contextmanager
-def exit_on_bad_data() -> Iterator[None]:
+def exit_on_bad_data() -> AbstractContextManager[None]:
     """Catch BadData, print its message and exit with status 1."""
-    try:
-        yield
-    except BadData as error:
-        typer.echo(str(error), err=True)
-        raise typer.Exit(1) from error
+    return exit_on_error(BadData, code=1)

@@ -5,7 +5,8 @@ import json
 import os
 import secrets
 import sys
-from collections.abc import Mapping
+import tempfile
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -88,3 +89,10 @@ class Installation:
     def post(self, path: str, body: object) -> httpx.Response:
         """Send a POST request to the most recently started worker, and raise an error if the request fails."""
         return self.client.post(self.workers[-1].url + path, json=body).raise_for_status()
+
+
+@contextlib.contextmanager
+def open_installation(*, short: bool, previous: Path | None = None) -> Iterator[Installation]:
+    """Yield an installation in a temporary folder. Its processes and the folder are removed when the block ends."""
+    with tempfile.TemporaryDirectory(prefix="incident-commander-bench-") as folder, contextlib.ExitStack() as stack:
+        yield Installation(stack, Path(folder), short, previous)

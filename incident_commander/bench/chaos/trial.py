@@ -1,8 +1,6 @@
 """Injects one fault under load, and compares the accepted work with the database and the delivered notifications."""
 
-import contextlib
 import json
-import tempfile
 import time
 from collections import Counter
 from pathlib import Path
@@ -16,7 +14,7 @@ from incident_commander.core.store.dialect import open_database_snapshot
 from ..figures import format_or_dash, format_text_table
 from ..process_group import EndedTooSoon, NeverHappened, wait_until
 from .faults import ABRUPT, FAULTS
-from .installation import Installation
+from .installation import Installation, open_installation
 from .servers import NotInstalled
 from .workload import ChaosWorkload
 
@@ -54,9 +52,7 @@ class ChaosReport(Value):
 
 def run_chaos_trial(fault: str, *, short: bool, previous: Path | None = None) -> ChaosResult:
     """Inject one of FAULTS into a new installation."""
-    with contextlib.ExitStack() as stack:
-        folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="incident-commander-chaos-")))
-        site = Installation(stack, folder, short, previous)
+    with open_installation(short=short, previous=previous) as site:
         try:
             return _run(fault, site)
         except (NotInstalled, NeverHappened, EndedTooSoon, httpx.HTTPError) as error:

@@ -4,7 +4,6 @@ import asyncio
 import contextlib
 import shutil
 import sqlite3
-import tempfile
 import time
 from collections import defaultdict
 from collections.abc import Iterator
@@ -16,7 +15,7 @@ from typing import NamedTuple
 
 from incident_commander.core.base import get_utc_now
 
-from ..chaos.installation import Installation, Worker
+from ..chaos.installation import Installation, Worker, open_installation
 from ..figures import BenchmarkFigure, build_figure
 from ..pauses.timing import GIVE_UP_SECONDS, measure_longest_pause
 from ..performance.browser_tab import Tab
@@ -78,11 +77,10 @@ def _ensure_store(folder: Path, incidents: int) -> Path:
 
 @contextlib.contextmanager
 def _serve(store: Path, **variables: str) -> Iterator[tuple[Installation, Worker]]:
-    with tempfile.TemporaryDirectory(prefix="incident-commander-bench-") as name, contextlib.ExitStack() as stack:
-        site = Installation(stack, Path(name), short=False)
+    with open_installation(short=False) as site:
         # A simulated tab needs no JavaScript.
         worker = site.start(pages=True, variables={"IC_DATA_DIR": str(store), **WITHOUT_PAGES, **variables})
-        stack.callback(worker.group.stop)
+        site.stack.callback(worker.group.stop)
         yield site, worker
 
 

@@ -3,10 +3,8 @@
 import asyncio
 import contextlib
 import json
-import tempfile
 from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Mapping
 from functools import partial
-from pathlib import Path
 from typing import Any
 
 import httpx
@@ -15,7 +13,7 @@ from incident_commander.web.api.on_call.editing import PATH as ROUTES
 from incident_commander.web.ui.on_call.editor_state import EditorState
 from incident_commander.web.ui.on_call.state import PATH as ON_CALL_PAGE
 
-from ..chaos.installation import Installation
+from ..chaos.installation import Installation, open_installation
 from ..chaos.servers import open_http_receiver
 from ..figures import BenchmarkFigure
 from ..performance.browser_tab import LOADED, Tab
@@ -55,8 +53,8 @@ def measure_pauses(team: LargeTeam, parts: Collection[str]) -> Iterator[Benchmar
 
 @contextlib.contextmanager
 def _server(team: LargeTeam, *, has_routes_file: bool) -> Iterator["_Server"]:
-    with tempfile.TemporaryDirectory(prefix="incident-commander-bench-") as name, contextlib.ExitStack() as stack:
-        yield _Server(Installation(stack, Path(name), short=False), team, has_routes_file)
+    with open_installation(short=False) as site:
+        yield _Server(site, team, has_routes_file)
 
 
 class _Server:

@@ -16,7 +16,6 @@ from urllib.parse import urlsplit
 from ..chaos.installation import Worker
 from ..figures import BenchmarkFigure
 from ..performance.large_body import read_cpu_seconds
-from ..process_group import list_running_processes
 
 MAX_PAUSE_MS = 200.0
 GIVE_UP_SECONDS = 300.0
@@ -72,7 +71,7 @@ def _probe(url: str, process: Path, is_over: threading.Event) -> list[_Pause]:
 
 def _loop_process(worker: Worker) -> Path:
     """Return the folder in /proc of the process that runs the event loop: the one with the database open."""
-    members = [Path(f"/proc/{pid}") for pid, _, group in list_running_processes() if group == worker.group.pid]
+    members = [Path(f"/proc/{pid}") for pid in worker.group.members()]
     return next(each for each in members if _has_database_open(each))
 
 

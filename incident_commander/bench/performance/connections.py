@@ -1,7 +1,5 @@
 """Counts the PostgreSQL connections of three workers, while they are busy and after they have become idle."""
 
-import contextlib
-import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
@@ -13,7 +11,7 @@ from sqlalchemy import make_url
 
 from incident_commander.core.base import get_utc_now
 
-from ..chaos.installation import Installation
+from ..chaos.installation import Installation, open_installation
 from ..figures import BenchmarkFigure, build_figure
 from .investigations import FINISHED_QUERY, build_alert
 
@@ -69,12 +67,11 @@ def count_connections(incidents: int, quiet_seconds: float, previous: Path | Non
         NotInstalled: PostgreSQL is missing.
         httpx.HTTPError: A request failed.
     """
-    with tempfile.TemporaryDirectory(prefix="incident-commander-bench-") as folder, contextlib.ExitStack() as stack:
-        site = Installation(stack, Path(folder), short=True)
+    with open_installation(short=True) as site:
         site.use_postgresql()
         if previous:
             site.settings["PYTHONPATH"] = str(previous.resolve())
-        database = stack.enter_context(psycopg.connect(site.database_url, autocommit=True))
+        database = site.stack.enter_context(psycopg.connect(site.database_url, autocommit=True))
         for worker in WORKERS:
             site.start(variables={"IC_DATABASE_URL": _create_user(database, site.database_url, worker)})
         began, busy, finished = time.monotonic(), [], 0

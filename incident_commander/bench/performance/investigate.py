@@ -71,8 +71,10 @@ async def _on_server(
     url: str, token: str, database: Database, telemetry: LargeWindow, pages: list[bytes]
 ) -> tuple[IncidentId, list[BenchmarkFigure]]:
     headers = {"Authorization": f"Bearer {token}", "Incident-Commander-Operator": "bench"}
-    await database.open()
-    async with httpx.AsyncClient(base_url=url, headers=headers, timeout=_GIVE_UP_SECONDS) as client:
+    async with (
+        database.keep_open(),
+        httpx.AsyncClient(base_url=url, headers=headers, timeout=_GIVE_UP_SECONDS) as client,
+    ):
         channels = cycle(_CHANNELS)
         idle = [await _test_page(client, channels) for _ in range(_IDLE_SAMPLES)]
         labels = {"alertname": "HighErrorRatio", "service": FAILING, "severity": "critical"}
@@ -93,7 +95,6 @@ async def _on_server(
         for probe in probes:
             probe.cancel()
         first_page = await paged - began
-    await database.close()
     return incident, [
         build_figure("alert to first page", "value", [first_page], "s"),
         build_figure("alert to diagnosis", "value", [diagnosed - began], "s"),
@@ -106,23 +107,22 @@ async def _on_server(
 
 async def _without_limits(database: Database, incident_id: IncidentId, telemetry: LargeWindow) -> list[BenchmarkFigure]:
     """Have the server's summariser summarise all the telemetry, and measure the delays of its event loop."""
-    await database.open()
-    async with database.read() as unit:
-        incident, alerts = await unit.incidents.get(incident_id), await unit.alerts.of_incident(incident_id)
-        earlier = await load_collected(unit, incident_id)
-    case = Case(incident, alerts, telemetry.observations(), None, telemetry.end)
-    summariser = Summariser(database)
-    lags: list[float] = []
-    tasks = [asyncio.create_task(summariser.run()), asyncio.create_task(sample_lag(lags))]
-    await asyncio.sleep(0)
-    began = time.monotonic()
-    summariser.request(case, None)
-    summary = await _summary(database, incident_id, earlier)
-    seconds = time.monotonic() - began
-    for task in tasks:
-        task.cancel()
-    await asyncio.wait(tasks)
-    await database.close()
+    async with database.keep_open():
+        async with database.read() as unit:
+            incident, alerts = await unit.incidents.get(incident_id), await unit.alerts.of_incident(incident_id)
+            earlier = await load_collected(unit, incident_id)
+        case = Case(incident, alerts, telemetry.observations(), None, telemetry.end)
+        summariser = Summariser(database)
+        lags: list[float] = []
+        tasks = [asyncio.create_task(summariser.run()), asyncio.create_task(sample_lag(lags))]
+        await asyncio.sleep(0)
+        began = time.monotonic()
+        summariser.request(case, None)
+        summary = await _summary(database, incident_id, earlier)
+        seconds = time.monotonic() - began
+        for task in tasks:
+            task.cancel()
+        await asyncio.wait(tasks)
     return [
         build_figure("without the sources' limits: summary", "value", [seconds], "s", None, _size(summary)),
         build_figure(

@@ -18,7 +18,7 @@ import psycopg
 from incident_commander.core.base import get_utc_now
 from incident_commander.core.texts.wording import format_count
 
-from ..chaos.installation import Installation
+from ..chaos.installation import open_installation
 from ..chaos.servers import open_http_server
 from ..figures import BenchmarkFigure, build_figure
 from ..process_group import NeverHappened, wait_until
@@ -54,20 +54,17 @@ def measure_investigations(incidents: int, *, kill_leader: bool = False) -> list
         open_growth_prometheus(Path(name), SERVICES, began, timedelta(hours=1)) as prometheus,
         open_delaying_proxy(prometheus) as url,
     ):
-        one = _measure(Path(name), url, began, 1, incidents, victim=None)
-        return one + _measure(Path(name), url, began, 3, 3 * incidents, victim=0 if kill_leader else 1)
+        one = _measure(url, began, 1, incidents, victim=None)
+        return one + _measure(url, began, 3, 3 * incidents, victim=0 if kill_leader else 1)
 
 
-def _measure(
-    folder: Path, url: str, began: datetime, workers: int, incidents: int, victim: int | None
-) -> list[BenchmarkFigure]:
-    with contextlib.ExitStack() as stack:
-        site = Installation(stack, folder, short=True)
+def _measure(url: str, began: datetime, workers: int, incidents: int, victim: int | None) -> list[BenchmarkFigure]:
+    with open_installation(short=True) as site:
         site.use_postgresql()
         site.settings |= {"IC_PROMETHEUS_URL": url, "IC_RISK_SCAN_MINUTES": "0"}
         groups = [site.start().group for _ in range(workers)]
         time.sleep(_WARM_UP_SECONDS)
-        database = stack.enter_context(psycopg.connect(site.database_url, autocommit=True))
+        database = site.stack.enter_context(psycopg.connect(site.database_url, autocommit=True))
 
         def count(query: str) -> int:
             return int(database.execute(query.encode()).fetchall()[0][0])

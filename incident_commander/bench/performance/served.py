@@ -96,10 +96,8 @@ async def fill_new_database(data_dir: Path) -> AsyncIterator[Unit]:
     await asyncio.to_thread(data_dir.mkdir, parents=True)
     upgrade_schema(settings.resolved_database_url())
     database = build_database(settings)
-    await database.open()
-    async with database.write() as unit:
+    async with database.keep_open(), database.write() as unit:
         yield unit
-    await database.close()
 
 
 def is_ops_page_served(url: str) -> bool:

@@ -46,9 +46,8 @@ async def store_incidents(count: int, data_dir: Path) -> None:
             await unit.incidents.add(incident)
             await unit.ledger.append_all(_events_of(incident, number))
     database = build_database(Settings(data_dir=data_dir, database_url=""))
-    await database.open()
-    await LedgerResults(database).count_all(store=True)  # as the server does while the incidents happen
-    await database.close()
+    async with database.keep_open():
+        await LedgerResults(database).count_all(store=True)  # as the server does while the incidents happen
 
 
 async def measure_first_insights(url: str, token: str) -> BenchmarkFigure:
