@@ -113,9 +113,5 @@ class Demos:
         lost_seconds = (datetime.now(UTC) - run.started_at).total_seconds()
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(min(lost_seconds, _MAX_CATCH_UP_SECONDS)):
-                while not await self._has_ended(run.id):  # noqa: ASYNC110 - another worker may end it
+                while not await self.company.has_ended(run.id):  # noqa: ASYNC110 - another worker may end it
                     await asyncio.sleep(_LOOK_SECONDS)
-
-    async def _has_ended(self, run_id: RunId) -> bool:
-        async with self.database.read() as unit:
-            return (await unit.practice.get(run_id)).ended

@@ -7,7 +7,9 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from pathlib import Path
-from typing import Protocol, TypeVar
+from typing import Protocol
+
+from cachetools import FIFOCache
 
 from incident_commander.core.base import Digest, JsonObject, RunId
 from incident_commander.core.demo import ApproverKind, Baseline, Courses, DemoRun, Pacing, TrueCause
@@ -51,9 +53,6 @@ MAX_PACE = 600.0
 _REMEMBERED = 64
 ENDED_IN_MEMORY = 4
 """The number of ended runs that stay in memory after their telemetry is read. Each run uses several megabytes."""
-
-K = TypeVar("K")
-V = TypeVar("V")
 
 
 class Compute(Protocol):
@@ -138,8 +137,10 @@ class DemoCompany:
         self._running: dict[RunId, _Simulation] = {}
         self._building = asyncio.Lock()
         self._leads = True
-        self._hindsight: dict[tuple[str, int], asyncio.Future[Hindsight]] = {}
-        self._outcomes: dict[tuple[RunId, int, SimulatedEscalation | None, tuple[Digest, ...]], RunOutcome] = {}
+        self._hindsight: FIFOCache[tuple[str, int], asyncio.Future[Hindsight]] = FIFOCache(_REMEMBERED)
+        self._outcomes: FIFOCache[tuple[RunId, int, SimulatedEscalation | None, tuple[Digest, ...]], RunOutcome] = (
+            FIFOCache(_REMEMBERED)
+        )
 
     def scenarios(self) -> tuple[Scenario, ...]:
         return load_scenarios()
@@ -314,7 +315,7 @@ class DemoCompany:
             known = await self._compute.outcome(
                 stored.scenario, stored.seed, received, predictions, self.assumptions, escalation
             )
-            _remember(self._outcomes, asked, known)
+            self._outcomes[asked] = known
         return known
 
     async def courses(
@@ -346,7 +347,7 @@ class DemoCompany:
         known = self._hindsight.get((scenario, seed))
         if known is None or (known.done() and (known.cancelled() or known.exception() is not None)):
             known = asyncio.ensure_future(self._compute.hindsight(scenario, seed, self.assumptions))
-            _remember(self._hindsight, (scenario, seed), known)
+            self._hindsight[scenario, seed] = known
         return known
 
     async def _simulation_of(self, run_id: RunId) -> _Simulation:
@@ -403,9 +404,3 @@ class DemoCompany:
 async def _stop(simulation: _Simulation) -> None:
     simulation.task.cancel()
     await asyncio.gather(simulation.task, return_exceptions=True)
-
-
-def _remember(known: dict[K, V], key: K, value: V) -> None:
-    known[key] = value
-    while len(known) > _REMEMBERED:
-        known.pop(next(iter(known)))
