@@ -75,7 +75,7 @@ async def test_it_stays_open_until_a_person_resolves_it_and_then_stays_resolved(
     assert compute_incident_times(record).seconds(TO_DETECT) is None
     history = ImpactHistory()
     async with on_call.database.read() as unit:
-        for milestone in await unit.milestones.between(0, await unit.milestones.newest()):
+        for milestone in await unit.milestones.between(0, await unit.ledger.find_last_sequence()):
             history.add(milestone)
     facts = history.incidents[found.incident_id]
     assert (facts.onset_known, facts.resolved, facts.recovery_seconds) == (False, False, None)

@@ -167,7 +167,7 @@ async def test_a_leak_is_fixed_once_after_approval_and_never_counts_as_an_incide
     stored, history = await at.stored(risk), ImpactHistory()
     assert (stored.fix, stored.fixed_by, stored.fixed_at) == (fix, "Ada", record.receipt.completed_at)
     async with at.database.read() as unit:
-        for event in await unit.milestones.between(0, await unit.milestones.newest()):
+        for event in await unit.milestones.between(0, await unit.ledger.find_last_sequence()):
             history.add(event)
         assert (history.incidents, await unit.incidents.all(), await unit.incidents.count()) == ({}, (), 0)
     data = await IncidentData.of_stored(fix, at.database, at)

@@ -175,7 +175,7 @@ class StoredHistory:
         """Return the ledger's last sequence number. Continue from the stored facts if that saves time or memory."""
         is_full = self._followed >= MAX_FOLLOWED_INCIDENTS
         async with self._database.read() as unit:
-            newest = await unit.milestones.newest()
+            newest = await unit.ledger.find_last_sequence()
             if is_full or self._read == 0 < newest or newest - self._read > EVENTS_AT_ONCE:
                 checkpoint = await unit.values.get(FACTS_CHECKPOINT)
                 if checkpoint and (checkpoint.sequence > self._read or (is_full and checkpoint.sequence == self._read)):

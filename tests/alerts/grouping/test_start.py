@@ -30,7 +30,7 @@ async def starts(bench, incident_id):
     figures = ImpactHistory()
     async with bench.database.read() as unit:
         record = IncidentRecord(await unit.incidents.get(incident_id), await unit.ledger.of_incident(incident_id))
-        for event in await unit.milestones.between(0, await unit.milestones.newest()):
+        for event in await unit.milestones.between(0, await unit.ledger.find_last_sequence()):
             figures.add(event)
     shown = (compute_incident_times(record).started_at, build_public_incident(record, ()).began_at)
     return {record.began_at, record.incident.began_at, *shown, figures.incidents[incident_id].began_at}

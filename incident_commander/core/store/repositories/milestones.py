@@ -108,10 +108,6 @@ _BETWEEN = union_all(
 class Milestones(Repository):
     """Provides access to the milestones within one reading transaction."""
 
-    async def newest(self) -> int:
-        """Return the sequence number of the ledger's last event of any kind, or 0 if the ledger is empty."""
-        return (await self._session.execute(select(func.max(_EVENT.sequence)))).scalar_one() or 0
-
     async def scopes(self, after: int, last: int) -> list[IncidentScope]:
         """Return the scopes of the incidents that have an event with a sequence number above `after` and up to
         `last`.

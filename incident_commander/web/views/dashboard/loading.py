@@ -92,7 +92,7 @@ class Dashboard:
         async with self._lock:
             refresh = time.monotonic() >= self._refresh_at
             async with self._operations.database.read() as unit:
-                seen = await unit.milestones.newest()
+                seen = await unit.ledger.find_last_sequence()
                 news = await unit.ledger.newest_by_kind(_WATCHED, self._seen, self._within)
                 self._newest |= news
                 self._totals_outdated |= await self._changes_totals(unit, news)
