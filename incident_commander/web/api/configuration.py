@@ -2,7 +2,7 @@
 
 import asyncio
 
-from fastapi import APIRouter, Request, Response
+from fastapi import Response
 from fastapi.responses import JSONResponse, PlainTextResponse
 
 from incident_commander.core.configuration.applying import (
@@ -14,7 +14,7 @@ from incident_commander.core.configuration.applying import (
 )
 from incident_commander.core.entries import NotSaved
 
-from .alerts.body import build_model_body_schema, read_as
+from .alerts.body import JsonBodyRouter
 from .operators import GUARDED, PLAIN_TEXT, Acting
 from .problems import Problem, Refused
 
@@ -26,9 +26,9 @@ _CONFLICT: dict[int | str, dict[str, object]] = {
 }
 
 
-def build_configuration_router(configuration: RemoteConfiguration) -> APIRouter:
+def build_configuration_router(configuration: RemoteConfiguration) -> JsonBodyRouter:
     """Create the routes under `/api/configuration`."""
-    router = APIRouter(tags=["configuration"])
+    router = JsonBodyRouter(tags=["configuration"])
 
     @router.get(
         PATH,
@@ -46,10 +46,8 @@ def build_configuration_router(configuration: RemoteConfiguration) -> APIRouter:
         PATH,
         responses=GUARDED | _CONFLICT,
         summary="Apply a configuration file whole or not at all, or show what it would change",
-        openapi_extra=build_model_body_schema(ConfigurationRequest),
     )
-    async def apply_configuration(request: Request, operator: Acting) -> ConfigurationResult:
-        asked = await read_as(ConfigurationRequest, request)
+    async def apply_configuration(asked: ConfigurationRequest, operator: Acting) -> ConfigurationResult:
         try:
             return await configuration.apply_remotely(operator, asked)
         except NotSaved as error:

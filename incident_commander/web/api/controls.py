@@ -2,7 +2,6 @@
 
 from typing import Annotated
 
-from fastapi import APIRouter, Request
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field
 
 from incident_commander.core.access import validate_reason
@@ -16,7 +15,7 @@ from incident_commander.core.store import Unit
 from incident_commander.core.traits import World
 
 from ..views.operator import describe_trust_raise
-from .alerts.body import build_model_body_schema, read_as
+from .alerts.body import JsonBodyRouter
 from .incidents.routes import IncidentKey
 from .operators import GUARDED, Acting, build_incident_error_docs
 from .problems import Problem
@@ -93,13 +92,13 @@ class AdviceCounted(BaseModel):
     change: TrustChange | None
 
 
-def build_controls_router(services: ApiServices) -> APIRouter:
+def build_controls_router(services: ApiServices) -> JsonBodyRouter:
     """Create the routes for the operators' controls.
 
     The routes are under `/api/kill-switch`, `/api/trust`, `/api/faults` and `/api/agents`. Each incident also has an
     `/advice` route.
     """
-    router = APIRouter(tags=["controls"])
+    router = JsonBodyRouter(tags=["controls"])
     operations = services.operations
     unavailable: dict[int | str, dict[str, object]] = {503: {"model": Problem}}
 
@@ -108,27 +107,17 @@ def build_controls_router(services: ApiServices) -> APIRouter:
         return await operations.trust.kill_switch()
 
     @router.put(
-        "/api/kill-switch",
-        responses=GUARDED,
-        summary="Switch the kill switch on or off, at once for all workers",
-        openapi_extra=build_model_body_schema(KillSwitchAsked),
+        "/api/kill-switch", responses=GUARDED, summary="Switch the kill switch on or off, at once for all workers"
     )
-    async def throw_kill_switch(request: Request, operator: Acting) -> KillSwitch:
-        asked = await read_as(KillSwitchAsked, request)
+    async def throw_kill_switch(asked: KillSwitchAsked, operator: Acting) -> KillSwitch:
         return await operations.trust.throw_kill_switch(asked.on, operator.name, asked.reason)
 
     @router.get("/api/trust", responses=unavailable, summary="The trust level of each action")
     async def trust() -> Trust:
         return Trust(trust=await operations.trust.rows())
 
-    @router.put(
-        "/api/trust/{action}",
-        responses=GUARDED,
-        summary="Set the trust level of an action",
-        openapi_extra=build_model_body_schema(TrustAsked),
-    )
-    async def set_trust(action: ActionName, request: Request, operator: Acting) -> TrustChange:
-        asked = await read_as(TrustAsked, request)
+    @router.put("/api/trust/{action}", responses=GUARDED, summary="Set the trust level of an action")
+    async def set_trust(action: ActionName, asked: TrustAsked, operator: Acting) -> TrustChange:
 
         async def announce(unit: Unit, change: TrustChange) -> None:
             await operations.setup.sections.announce_widening(unit, operator.name, describe_trust_raise(change))
@@ -141,10 +130,8 @@ def build_controls_router(services: ApiServices) -> APIRouter:
         "/api/incidents/{incident_id}/advice",
         responses=build_incident_error_docs("The incident has no fix that was only recorded or recommended."),
         summary="Say whether a fix that was only recorded or recommended was right",
-        openapi_extra=build_model_body_schema(AdviceAsked),
     )
-    async def advice(incident_id: IncidentKey, request: Request, operator: Acting) -> AdviceCounted:
-        asked = await read_as(AdviceAsked, request)
+    async def advice(incident_id: IncidentKey, asked: AdviceAsked, operator: Acting) -> AdviceCounted:
         change = await operations.trust.report(IncidentId(incident_id), asked.right, operator.name, asked.reason)
         return AdviceCounted(change=change)
 
@@ -152,14 +139,8 @@ def build_controls_router(services: ApiServices) -> APIRouter:
     async def faults() -> Faults:
         return Faults(faults=dict(await operations.faults.list_active()))
 
-    @router.put(
-        "/api/faults/{voter}",
-        responses=GUARDED,
-        summary="Inject a fault into a live voter, or remove it",
-        openapi_extra=build_model_body_schema(FaultAsked),
-    )
-    async def inject_fault(voter: Voter, request: Request, operator: Acting) -> Faults:
-        asked = await read_as(FaultAsked, request)
+    @router.put("/api/faults/{voter}", responses=GUARDED, summary="Inject a fault into a live voter, or remove it")
+    async def inject_fault(voter: Voter, asked: FaultAsked, operator: Acting) -> Faults:
         await operations.faults.inject(voter, asked.fault, operator.name, asked.reason)
         return Faults(faults=dict(await operations.faults.list_active()))
 
@@ -171,10 +152,8 @@ def build_controls_router(services: ApiServices) -> APIRouter:
         "/api/agents/{voter}/release",
         responses={**GUARDED, 409: {"model": Problem, "description": "The agent is not quarantined."}},
         summary="Release a voter from quarantine",
-        openapi_extra=build_model_body_schema(QuarantineReleaseAsked),
     )
-    async def release(voter: Voter, request: Request, operator: Acting) -> QuarantinedVoters:
-        asked = await read_as(QuarantineReleaseAsked, request)
+    async def release(voter: Voter, asked: QuarantineReleaseAsked, operator: Acting) -> QuarantinedVoters:
         await operations.quarantine.release(voter, operator.name, asked.reason)
         return QuarantinedVoters(quarantined=await operations.quarantine.list_active())
 

@@ -1,12 +1,11 @@
 """The route that pages a recipient as a test."""
 
-from fastapi import APIRouter, Request
 from pydantic import BaseModel, ConfigDict, Field
 
 from incident_commander.oncall.pager_testing import Tested, UnknownRecipient
 from incident_commander.oncall.service import Notifications
 
-from .alerts.body import build_model_body_schema, read_as
+from .alerts.body import JsonBodyRouter
 from .operators import GUARDED, Acting
 from .problems import Problem, Refused
 
@@ -29,23 +28,21 @@ class Trial(BaseModel):
     channels: tuple[Tested, ...]
 
 
-def build_notify_router(notifications: Notifications) -> APIRouter:
+def build_notify_router(notifications: Notifications) -> JsonBodyRouter:
     """Create the route `POST /api/notify/test`."""
-    router = APIRouter(tags=["on call"])
+    router = JsonBodyRouter(tags=["on call"])
 
     @router.post(
         "/api/notify/test",
         responses=GUARDED
         | {429: {"model": Problem, "description": "Too many test pages were sent, or too many tokens were wrong."}},
         summary="Send a real test page, and report what became of it on each channel",
-        openapi_extra=build_model_body_schema(TrialAsked),
     )
-    async def test_page(request: Request, operator: Acting) -> Trial:
-        name = (await read_as(TrialAsked, request)).name
+    async def test_page(asked: TrialAsked, operator: Acting) -> Trial:
         try:
-            results = await notifications.send_test(name, operator.name)
+            results = await notifications.send_test(asked.name, operator.name)
         except UnknownRecipient as error:
-            raise Refused(422, "name", name, str(error), "send a name from the routes file") from error
+            raise Refused(422, "name", asked.name, str(error), "send a name from the routes file") from error
         is_delivered = not any(result.failure or result.report == "missing" for result in results)
         return Trial(delivered=is_delivered, channels=results)
 

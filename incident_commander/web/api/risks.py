@@ -4,7 +4,7 @@ from collections.abc import Awaitable
 from decimal import Decimal
 from typing import Annotated
 
-from fastapi import APIRouter, Path, Query, Request
+from fastapi import Path, Query, Request
 from pydantic import BaseModel, Field, StrictBool
 
 from incident_commander.core.access import Operator
@@ -17,7 +17,7 @@ from incident_commander.core.store.manual_changes import NotPossible
 from incident_commander.incidents.risks.service import ScanSource, UnknownRisk
 
 from ..views.pages.risks import format_snooze_notice
-from .alerts.body import build_model_body_schema, read_as
+from .alerts.body import JsonBodyRouter
 from .operators import GUARDED, Acting
 from .problems import Problem, Refused
 from .services import ApiServices
@@ -70,9 +70,9 @@ class SwitchAsked(Value):
     )
 
 
-def build_risks_router(services: ApiServices) -> APIRouter:
+def build_risks_router(services: ApiServices) -> JsonBodyRouter:
     """Create the routes under `/api/risks`."""
-    router, risks = APIRouter(prefix="/api/risks", tags=["risks"]), services.operations.risks
+    router, risks = JsonBodyRouter(prefix="/api/risks", tags=["risks"]), services.operations.risks
     refusals: dict[int | str, dict[str, object]] = {
         **GUARDED,
         404: {"model": Problem, "description": "There is no such risk or source."},
@@ -99,14 +99,8 @@ def build_risks_router(services: ApiServices) -> APIRouter:
     async def sources() -> SourceList:
         return SourceList(sources=await risks.sources())
 
-    @router.put(
-        "/sources",
-        responses=refusals,
-        summary="Switch a source on or off",
-        openapi_extra=build_model_body_schema(SwitchAsked),
-    )
-    async def switch(request: Request, operator: Acting) -> ScanSource:
-        asked = await read_as(SwitchAsked, request)
+    @router.put("/sources", responses=refusals, summary="Switch a source on or off")
+    async def switch(asked: SwitchAsked, operator: Acting) -> ScanSource:
         source = next((each for each in await risks.sources() if each.name == asked.name), None)
         if source is None:
             raise Refused(404, "name", asked.name, "there is no such source", _SEE_SOURCES)
@@ -118,14 +112,8 @@ def build_risks_router(services: ApiServices) -> APIRouter:
         except NotPossible as error:
             raise Refused(409, "name", asked.name, str(error), _SEE_SOURCES) from error
 
-    @router.post(
-        "/{risk_id}/snooze",
-        responses=refusals,
-        summary="Snooze a risk",
-        openapi_extra=build_model_body_schema(RiskSnoozeAsked),
-    )
-    async def snooze(risk_id: RiskKey, request: Request, operator: Acting) -> SnoozedRisk:
-        asked = await read_as(RiskSnoozeAsked, request)
+    @router.post("/{risk_id}/snooze", responses=refusals, summary="Snooze a risk")
+    async def snooze(risk_id: RiskKey, asked: RiskSnoozeAsked, operator: Acting) -> SnoozedRisk:
         risk = await _known(risk_id, operator, risks.snooze(risk_id, asked.until, operator.name))
         return SnoozedRisk(**dict(risk), notice=format_snooze_notice(risk, asked.until, get_utc_now()))
 

@@ -3,7 +3,6 @@
 from datetime import timedelta
 from typing import Annotated, Self
 
-from fastapi import APIRouter, Request
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field, model_validator
 
 from incident_commander.core.access import validate_reason
@@ -12,7 +11,7 @@ from incident_commander.core.base import UtcDatetime
 from incident_commander.core.oncall.trial_mode import MAX_DAYS, TrialMode
 from incident_commander.oncall.trial_mode.switch import BadEnd, TrialModeSwitch
 
-from .alerts.body import build_model_body_schema, read_as
+from .alerts.body import JsonBodyRouter
 from .operators import GUARDED, Acting
 from .problems import Problem, Refused
 
@@ -50,22 +49,18 @@ class TrialModeStatus(BaseModel):
     reason: str | None = None
 
 
-def build_trial_mode_router(switch: TrialModeSwitch) -> APIRouter:
+def build_trial_mode_router(switch: TrialModeSwitch) -> JsonBodyRouter:
     """Create the routes under `/api/trial-mode`."""
-    router = APIRouter(tags=["on call"])
+    router = JsonBodyRouter(tags=["on call"])
 
     @router.get(PATH, responses={503: {"model": Problem}}, summary="Whether trial mode has turned paging off")
     async def trial_mode() -> TrialModeStatus:
         return _status(await switch.active())
 
     @router.put(
-        PATH,
-        responses=GUARDED,
-        summary="Start trial mode, in which real alerts page nobody, or change its end",
-        openapi_extra=build_model_body_schema(TrialModeAsked),
+        PATH, responses=GUARDED, summary="Start trial mode, in which real alerts page nobody, or change its end"
     )
-    async def start_trial_mode(request: Request, operator: Acting) -> TrialModeStatus:
-        asked = await read_as(TrialModeAsked, request)
+    async def start_trial_mode(asked: TrialModeAsked, operator: Acting) -> TrialModeStatus:
         until = asked.ends_at or timedelta(days=asked.days or 0)
         try:
             return _status(await switch.turn_on(until, operator.name, asked.reason))

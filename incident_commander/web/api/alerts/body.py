@@ -1,16 +1,17 @@
 """Reads a request's JSON body and enforces the size limit as the data arrives."""
 
 import asyncio
+import inspect
 import json
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from email.message import Message
-from functools import cache, partial
-from typing import ClassVar, TypeVar
+from functools import cache, partial, wraps
+from typing import Any, ClassVar, TypeVar
 from urllib.parse import unquote_to_bytes
 
-from fastapi import Request
+from fastapi import APIRouter, Request
 from pydantic import BaseModel, JsonValue, ValidationError
 from starlette.requests import ClientDisconnect
 
@@ -131,6 +132,36 @@ def build_model_body_schema(model: type[BaseModel], *, required: bool = True) ->
     """Return the OpenAPI definition of a request body that is parsed by `read_as`."""
     schema = inline_references(model.model_json_schema())
     return {"requestBody": {"required": required, "content": {"application/json": {"schema": schema}}}}
+
+
+class JsonBodyRouter(APIRouter):
+    """A router whose endpoints take their JSON body as the parameter `asked`, annotated with its pydantic model.
+
+    The body is read with `read_as` after the gate and the other parameters have been checked. FastAPI's own parser
+    would read it before that, and without a size limit. An endpoint that needs the request names it `request`.
+    """
+
+    def add_api_route(self, path: str, endpoint: Callable[..., Any], **options: Any) -> None:  # noqa: ANN401
+        if asked := inspect.signature(endpoint).parameters.get("asked"):
+            endpoint = _supply_body(endpoint, asked.annotation)
+            options["openapi_extra"] = build_model_body_schema(asked.annotation)
+        super().add_api_route(path, endpoint, **options)
+
+
+def _supply_body(endpoint: Callable[..., Any], model: type[BaseModel]) -> Callable[..., Any]:
+    """Wrap an endpoint so that FastAPI passes it the request, from which the parameter `asked` is read."""
+    signature = inspect.signature(endpoint)
+
+    @wraps(endpoint)
+    async def call_with_body(request: Request, **arguments: object) -> object:
+        if "request" in signature.parameters:
+            arguments["request"] = request
+        return await endpoint(asked=await read_as(model, request), **arguments)
+
+    others = [parameter for name, parameter in signature.parameters.items() if name not in ("asked", "request")]
+    request = inspect.Parameter("request", inspect.Parameter.POSITIONAL_OR_KEYWORD, annotation=Request)
+    call_with_body.__signature__ = signature.replace(parameters=[request, *others])  # type: ignore[attr-defined]
+    return call_with_body
 
 
 class _Memory:

@@ -1,6 +1,6 @@
 """Routes that let users manage their password and tokens, and let admins invite people, set roles and revoke access."""
 
-from fastapi import APIRouter, Request
+from fastapi import Request
 from pydantic import Field
 
 from incident_commander.core.access.accounts import MAX_TOKEN_DAYS
@@ -18,7 +18,7 @@ from incident_commander.core.base import Value
 from incident_commander.core.configuration.permission import has_fresh_sign_in
 from incident_commander.oncall.personal.losses import AccountChange, ChannelLoss, predict_channel_loss
 
-from ..alerts.body import build_model_body_schema, read_as
+from ..alerts.body import JsonBodyRouter
 from ..operators import GUARDED, Acting
 from ..services import ApiServices
 
@@ -83,9 +83,9 @@ class NewToken(Value):
     token: str
 
 
-def build_accounts_router(services: ApiServices, identity: Identity) -> APIRouter:
+def build_accounts_router(services: ApiServices, identity: Identity) -> JsonBodyRouter:
     """Create the routes under `/api/people` and `/api/account`."""
-    router, accounts = APIRouter(tags=["people"], responses=GUARDED), identity.accounts
+    router, accounts = JsonBodyRouter(tags=["people"], responses=GUARDED), identity.accounts
 
     async def loss(name: str, change: AccountChange) -> ChannelLoss:
         return await predict_channel_loss(accounts.database, services.routing.file, name, change)
@@ -99,21 +99,15 @@ def build_accounts_router(services: ApiServices, identity: Identity) -> APIRoute
         invited, revoked = await loss(name, "invite"), await loss(name, "revoke")
         return AccountWarnings(invite=_if_any(invited.before), revoke=_if_any(revoked.before))
 
-    @router.post("/api/people", summary="Invite a person", openapi_extra=build_model_body_schema(InvitationAsked))
-    async def invite(request: Request, operator: Acting) -> Invitation:
-        asked = await read_as(InvitationAsked, request)
+    @router.post("/api/people", summary="Invite a person")
+    async def invite(asked: InvitationAsked, operator: Acting) -> Invitation:
         lost = await loss(asked.name, "invite")
         is_confirmed = has_fresh_sign_in(operator)
         secret = await accounts.invite(asked.name, ",".join(asked.roles), operator.name, is_confirmed=is_confirmed)
         return Invitation(url=build_account_url(identity.settings, secret), warnings=_if_any(lost.after))
 
-    @router.put(
-        "/api/people/{name}/roles",
-        summary="Replace a person's roles",
-        openapi_extra=build_model_body_schema(RolesAsked),
-    )
-    async def set_roles(name: str, request: Request, operator: Acting) -> Person:
-        asked = await read_as(RolesAsked, request)
+    @router.put("/api/people/{name}/roles", summary="Replace a person's roles")
+    async def set_roles(name: str, asked: RolesAsked, operator: Acting) -> Person:
         is_confirmed = has_fresh_sign_in(operator)
         account = await accounts.set_roles(name, ",".join(asked.roles), operator.name, is_confirmed=is_confirmed)
         return describe_account(accounts, account)
@@ -125,22 +119,13 @@ def build_accounts_router(services: ApiServices, identity: Identity) -> APIRoute
         revoked = describe_account(accounts, await accounts.revoke(name, operator.name))
         return RevokedPerson(**revoked.model_dump(), warnings=_if_any(lost.after))
 
-    @router.put(
-        "/api/account/password",
-        status_code=204,
-        summary="Change your password",
-        openapi_extra=build_model_body_schema(PasswordAsked),
-    )
-    async def change_password(request: Request, operator: Acting) -> None:
-        asked = await read_as(PasswordAsked, request)
+    @router.put("/api/account/password", status_code=204, summary="Change your password")
+    async def change_password(request: Request, asked: PasswordAsked, operator: Acting) -> None:
         await identity.by_password(operator.name, asked.old, find_client_address(request))
         await accounts.set_password(operator, asked.new)
 
-    @router.post(
-        "/api/account/tokens", summary="Create a personal API token", openapi_extra=build_model_body_schema(TokenAsked)
-    )
-    async def create_token(request: Request, operator: Acting) -> NewToken:
-        asked = await read_as(TokenAsked, request)
+    @router.post("/api/account/tokens", summary="Create a personal API token")
+    async def create_token(asked: TokenAsked, operator: Acting) -> NewToken:
         return NewToken(token=await accounts.create_token(operator.name, asked.label, asked.scopes, asked.days))
 
     @router.get("/api/account/credentials", summary="Your sessions and tokens")

@@ -1,6 +1,6 @@
 """The route with which the app checks its push subscription."""
 
-from fastapi import APIRouter, Request
+from fastapi import Request
 from pydantic import Field
 
 from incident_commander.core.access.authenticator import MAX_NAME_LENGTH
@@ -9,7 +9,7 @@ from incident_commander.core.base import Value
 from incident_commander.oncall.channels.web_push import Subscription
 from incident_commander.oncall.personal.device_check import DeviceState, KnownDevice, check_device
 
-from ..alerts.body import build_model_body_schema, read_as
+from ..alerts.body import JsonBodyRouter
 from ..operators import GUARDED
 from ..services import ApiServices
 
@@ -45,22 +45,18 @@ class DeviceStatus(Value):
     push_key: str = Field(description="The key for a new subscription. It is empty unless the owner is signed in.")
 
 
-def build_devices_router(services: ApiServices, identity: Identity) -> APIRouter:
+def build_devices_router(services: ApiServices, identity: Identity) -> JsonBodyRouter:
     """Create the route `POST /api/account/devices/check`."""
-    router = APIRouter(tags=["people"], responses=GUARDED)
+    router = JsonBodyRouter(tags=["people"], responses=GUARDED)
 
-    @router.post(
-        "/api/account/devices/check",
-        summary="Check a browser's push subscription",
-        openapi_extra=build_model_body_schema(DeviceReport),
-    )
-    async def check(request: Request) -> DeviceStatus:
+    @router.post("/api/account/devices/check", summary="Check a browser's push subscription")
+    async def check(request: Request, asked: DeviceReport) -> DeviceStatus:
         """A device without a subscription stops counting as a channel. A repair needs the session of its owner."""
-        report, who = await read_as(DeviceReport, request), await identity.or_nobody(request)
-        channels, account = services.operations.personal_channels, report.account or who.name
+        who = await identity.or_nobody(request)
+        channels, account = services.operations.personal_channels, asked.account or who.name
         is_owner = who.has_account and who.name.lower() == account.lower()
-        current = Subscription(**report.subscription.model_dump()) if report.subscription else None
-        known = KnownDevice(account, report.name, report.endpoint)
+        current = Subscription(**asked.subscription.model_dump()) if asked.subscription else None
+        known = KnownDevice(account, asked.name, asked.endpoint)
         state, name = await check_device(channels, known, current, is_owner=is_owner)
         push_key = await channels.public_key() if is_owner else ""
         return DeviceStatus(state=state, account=account, name=name, push_key=push_key)

@@ -4,7 +4,7 @@ from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from fastapi import APIRouter, Request, Response
+from fastapi import Request, Response
 from pydantic import Field
 
 from incident_commander.core.access import Operator
@@ -19,7 +19,7 @@ from incident_commander.core.access.rights import RIGHTS, Forbidden, Right
 from incident_commander.core.base import Value
 from incident_commander.core.store.repositories.accounts import Account
 
-from ..alerts.body import build_model_body_schema, read_as
+from ..alerts.body import JsonBodyRouter
 from ..operators import GUARDED, Acting
 from ..problems import Problem, Refused
 
@@ -88,9 +88,9 @@ class Caller(Value):
     rights: dict[Right, tuple[str, ...] | None]
 
 
-def build_sessions_router(identity: Identity) -> APIRouter:
+def build_sessions_router(identity: Identity) -> JsonBodyRouter:
     """Create the routes under `/api/session`."""
-    router, provider = APIRouter(tags=["people"], responses={**GUARDED, 409: {"model": Problem}}), None
+    router, provider = JsonBodyRouter(tags=["people"], responses={**GUARDED, 409: {"model": Problem}}), None
     if identity.settings.oidc_issuer:
         from incident_commander.core.access.oidc import OidcProvider  # authlib loads slowly
 
@@ -110,9 +110,9 @@ def build_sessions_router(identity: Identity) -> APIRouter:
         held = filter(who.rights.has_somewhere, RIGHTS)
         return Caller(name=who.name, rights={right: who.rights.within(right) for right in held})
 
-    @router.post("/api/session", status_code=204, summary="Sign in", openapi_extra=build_model_body_schema(SignIn))
-    async def sign_in(request: Request) -> Response:
-        asked, client = await read_as(SignIn, request), find_client_address(request)
+    @router.post("/api/session", status_code=204, summary="Sign in")
+    async def sign_in(request: Request, asked: SignIn) -> Response:
+        client = find_client_address(request)
         if asked.token:
             operator = identity.operator_token.authenticate(asked.token.strip(), asked.name, client)
             return await begun(request, operator, asked.remember)
@@ -129,33 +129,16 @@ def build_sessions_router(identity: Identity) -> APIRouter:
         await identity.end_session(request)
         _set_cookie(request, response, get_session_cookie_name(request), "", timedelta())
 
-    @router.post(
-        "/api/session/invitation/check",
-        summary="Check an invitation",
-        openapi_extra=build_model_body_schema(InvitationSecret),
-    )
-    async def check_invitation(request: Request) -> Invited:
-        asked = await read_as(InvitationSecret, request)
+    @router.post("/api/session/invitation/check", summary="Check an invitation")
+    async def check_invitation(asked: InvitationSecret) -> Invited:
         return Invited(name=(await identity.accounts.require_invited_account(asked.invitation)).name)
 
-    @router.post(
-        "/api/session/invitation",
-        status_code=204,
-        summary="Accept an invitation",
-        openapi_extra=build_model_body_schema(Acceptance),
-    )
-    async def accept(request: Request) -> Response:
-        asked = await read_as(Acceptance, request)
+    @router.post("/api/session/invitation", status_code=204, summary="Accept an invitation")
+    async def accept(request: Request, asked: Acceptance) -> Response:
         return await begun(request, await identity.accounts.accept(asked.invitation, asked.password))
 
-    @router.post(
-        "/api/session/phone",
-        status_code=204,
-        summary="Sign in with a QR code",
-        openapi_extra=build_model_body_schema(PhoneCode),
-    )
-    async def by_code(request: Request) -> Response:
-        asked = await read_as(PhoneCode, request)
+    @router.post("/api/session/phone", status_code=204, summary="Sign in with a QR code")
+    async def by_code(request: Request, asked: PhoneCode) -> Response:
         account, origin = await redeem_phone_code(
             identity.accounts.database, asked.name, asked.code, find_client_address(request)
         )
@@ -171,14 +154,9 @@ def build_sessions_router(identity: Identity) -> APIRouter:
         _set_cookie(request, response, f"{get_session_cookie_name(request)}_oidc", secrets, AT_THE_PROVIDER)
         return AtProvider(url=url)
 
-    @router.post(
-        "/api/session/oidc/answer",
-        status_code=204,
-        summary="Finish a single sign-on",
-        openapi_extra=build_model_body_schema(ProviderAnswer),
-    )
-    async def from_provider(request: Request) -> Response:
-        asked, cookie = await read_as(ProviderAnswer, request), f"{get_session_cookie_name(request)}_oidc"
+    @router.post("/api/session/oidc/answer", status_code=204, summary="Finish a single sign-on")
+    async def from_provider(request: Request, asked: ProviderAnswer) -> Response:
+        cookie = f"{get_session_cookie_name(request)}_oidc"
         person = await _require_provider(provider).finish(asked.code, asked.state, request.cookies.get(cookie, ""))
         try:
             account = await identity.accounts.admit(

@@ -2,7 +2,7 @@
 
 from typing import Literal, Self
 
-from fastapi import APIRouter, Request
+from fastapi import Request
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
 from incident_commander.core.access import validate_reason
@@ -12,7 +12,7 @@ from incident_commander.core.fixes.plan import Argument
 from incident_commander.incidents.fixing.pending_approval import PendingApproval
 from incident_commander.oncall.decisions.teams import Responder
 
-from ..alerts.body import build_model_body_schema, read_as
+from ..alerts.body import JsonBodyRouter
 from ..drill import is_phone_request
 from ..operators import GUARDED, NO_INCIDENT, Acting
 from ..problems import Problem
@@ -75,9 +75,9 @@ class Answered(BaseModel):
     timeline_url: str
 
 
-def build_approvals_router(services: ApiServices) -> APIRouter:
+def build_approvals_router(services: ApiServices) -> JsonBodyRouter:
     """Create the routes `GET /api/approvals` and `POST /api/incidents/{incident_id}/approval`."""
-    router = APIRouter(tags=["approvals"])
+    router = JsonBodyRouter(tags=["approvals"])
 
     @router.get("/api/approvals", responses={503: {"model": Problem}}, summary="The open approval requests")
     async def approvals() -> Pending:
@@ -93,25 +93,23 @@ def build_approvals_router(services: ApiServices) -> APIRouter:
             409: {"model": Problem, "description": "There is no open approval request for this fix."},
         },
         summary="Answer an approval request",
-        openapi_extra=build_model_body_schema(ApprovalBody),
     )
-    async def answer(incident_id: IncidentKey, request: Request, operator: Acting) -> Answered:
-        given = await read_as(ApprovalBody, request)
+    async def answer(incident_id: IncidentKey, request: Request, asked: ApprovalBody, operator: Acting) -> Answered:
         if is_drill_id(incident_id):
             drills, is_phone = services.operations.drills, is_phone_request(request)
-            await drills.answer(incident_id, given.plan, given.answer, operator, is_phone=is_phone)
+            await drills.answer(incident_id, asked.plan, asked.answer, operator, is_phone=is_phone)
         else:
             channels = services.routing.channels_of(operator.name) if operator.has_account else ()
             await services.operations.approvals.answer(
                 IncidentId(incident_id),
-                given.plan,
-                given.answer,
+                asked.plan,
+                asked.answer,
                 operator.name,
-                given.reason,
-                given.scope,
-                given.arguments or None,
-                shown=given.shown,
-                steps=given.steps,
+                asked.reason,
+                asked.scope,
+                asked.arguments or None,
+                shown=asked.shown,
+                steps=asked.steps,
                 responder=Responder(
                     operator.name,
                     channels,
@@ -121,8 +119,8 @@ def build_approvals_router(services: ApiServices) -> APIRouter:
             )
         return Answered(
             incident_id=incident_id,
-            plan=given.plan,
-            answer=given.answer,
+            plan=asked.plan,
+            answer=asked.answer,
             by=operator.name,
             timeline_url=f"/api/incidents/{incident_id}/timeline",
         )

@@ -3,7 +3,6 @@
 from dataclasses import replace
 from typing import Annotated
 
-from fastapi import APIRouter, Request
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field
 
 from incident_commander.core.access import Operator, validate_reason
@@ -13,7 +12,7 @@ from incident_commander.incidents.people.assignees import UnknownPerson
 from incident_commander.incidents.people.assignment import assign_incident, record_handover, withdraw_assignment
 from incident_commander.oncall.decisions.teams import Responder, Share, load_responder_share
 
-from ..alerts.body import build_model_body_schema, read_as
+from ..alerts.body import JsonBodyRouter
 from ..operators import GUARDED, NO_INCIDENT, Acting, build_entitlement, build_incident_error_docs
 from ..problems import Refused
 from ..services import ApiServices
@@ -84,9 +83,9 @@ class Taken(BaseModel):
     answered: bool = Field(default=False, exclude_if=lambda answered: not answered)
 
 
-def build_assignment_router(services: ApiServices) -> APIRouter:
+def build_assignment_router(services: ApiServices) -> JsonBodyRouter:
     """Create the routes `POST /api/incidents/{incident_id}/take`, `/hand-over` and `/release`."""
-    router = APIRouter(tags=["incidents"])
+    router = JsonBodyRouter(tags=["incidents"])
 
     database, routing = services.database, services.routing
 
@@ -114,10 +113,9 @@ def build_assignment_router(services: ApiServices) -> APIRouter:
         "/api/incidents/{incident_id}/take",
         responses=build_incident_error_docs("The incident has ended."),
         summary="Assign an incident to yourself or somebody else; escalation stops",
-        openapi_extra=build_model_body_schema(TakeAsked),
     )
-    async def take_incident(incident_id: IncidentKey, request: Request, operator: Acting) -> Taken:
-        asked, key = await read_as(TakeAsked, request), IncidentId(incident_id)
+    async def take_incident(incident_id: IncidentKey, asked: TakeAsked, operator: Acting) -> Taken:
+        key = IncidentId(incident_id)
         by = await person("by", asked.by or operator.name, key, operator)
         own = await share(key, by, operator, asked.all_teams, is_person=operator.has_account)
         own = await _with_answers(services, key, own, operator, takes_over=bool(asked.all_teams) or by != operator.name)
@@ -131,10 +129,9 @@ def build_assignment_router(services: ApiServices) -> APIRouter:
         "/api/incidents/{incident_id}/hand-over",
         responses=build_incident_error_docs("The incident has ended."),
         summary="Page somebody else; escalation continues until somebody acknowledges",
-        openapi_extra=build_model_body_schema(HandOverAsked),
     )
-    async def hand_over_incident(incident_id: IncidentKey, request: Request, operator: Acting) -> Taken:
-        asked, key = await read_as(HandOverAsked, request), IncidentId(incident_id)
+    async def hand_over_incident(incident_id: IncidentKey, asked: HandOverAsked, operator: Acting) -> Taken:
+        key = IncidentId(incident_id)
         to = await person("to", asked.to, key, operator)
         own = await share(key, operator.name, operator, asked.all_teams, is_person=True)
         try:
@@ -147,10 +144,8 @@ def build_assignment_router(services: ApiServices) -> APIRouter:
         "/api/incidents/{incident_id}/release",
         responses={**GUARDED, **NO_INCIDENT},
         summary="Release an incident; escalation continues",
-        openapi_extra=build_model_body_schema(ReleaseAsked),
     )
-    async def release_incident(incident_id: IncidentKey, request: Request, operator: Acting) -> Taken:
-        asked = await read_as(ReleaseAsked, request)
+    async def release_incident(incident_id: IncidentKey, asked: ReleaseAsked, operator: Acting) -> Taken:
         await withdraw_assignment(database, IncidentId(incident_id), operator.name, asked.reason)
         return Taken(incident_id=incident_id, taken_by="")
 

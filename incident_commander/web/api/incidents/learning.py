@@ -4,7 +4,6 @@ feedback.
 
 from typing import Self
 
-from fastapi import APIRouter, Request
 from pydantic import Field, model_validator
 
 from incident_commander.core.base import IncidentId, ServiceName
@@ -12,7 +11,7 @@ from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.diagnosis.labels import CauseLabel, LocalWeights
 from incident_commander.core.diagnosis.memory import Cause
 
-from ..alerts.body import build_model_body_schema, read_as
+from ..alerts.body import JsonBodyRouter
 from ..controls import ReasonGiven
 from ..operators import GUARDED, Acting, build_incident_error_docs
 from ..problems import Problem
@@ -58,9 +57,9 @@ class CauseAsked(CorrectionAsked):
         return Cause(service=ServiceName(self.second_service), fault=self.second_fault) if self.second_service else None
 
 
-def build_learning_router(services: ApiServices) -> APIRouter:
+def build_learning_router(services: ApiServices) -> JsonBodyRouter:
     """Create the routes under `/api/learning`."""
-    router = APIRouter(tags=["learning"])
+    router = JsonBodyRouter(tags=["learning"])
     learning = services.operations.learning
     refusals = build_incident_error_docs("It is a demo incident, or has nothing to confirm or withdraw.")
 
@@ -76,45 +75,29 @@ def build_learning_router(services: ApiServices) -> APIRouter:
         "/api/learning/{incident_id}/confirm",
         responses=refusals,
         summary="Confirm the diagnosed cause of an incident, or a model's conclusion",
-        openapi_extra=build_model_body_schema(ConfirmationAsked),
     )
-    async def confirm(incident_id: IncidentKey, request: Request, operator: Acting) -> CauseLabel:
-        asked = await read_as(ConfirmationAsked, request)
+    async def confirm(incident_id: IncidentKey, asked: ConfirmationAsked, operator: Acting) -> CauseLabel:
         if (number := asked.model_investigation) is not None:
             return await learning.confirm_model(IncidentId(incident_id), operator.name, asked.reason, number)
         return await learning.confirm(IncidentId(incident_id), operator.name, asked.reason, asked.diagnosis)
 
-    @router.post(
-        "/api/learning/{incident_id}/correct",
-        responses=refusals,
-        summary="State the cause of an incident",
-        openapi_extra=build_model_body_schema(CauseAsked),
-    )
-    async def correct(incident_id: IncidentKey, request: Request, operator: Acting) -> CauseLabel:
-        asked = await read_as(CauseAsked, request)
+    @router.post("/api/learning/{incident_id}/correct", responses=refusals, summary="State the cause of an incident")
+    async def correct(incident_id: IncidentKey, asked: CauseAsked, operator: Acting) -> CauseLabel:
         link_to = ServiceName(asked.link_to) if asked.link_to else None
         return await learning.correct(
             IncidentId(incident_id), asked.cause, operator.name, asked.reason, link_to=link_to, second=asked.second
         )
 
     @router.post(
-        "/api/learning/{incident_id}/withdraw",
-        responses=refusals,
-        summary="Withdraw the label of an incident",
-        openapi_extra=build_model_body_schema(ReasonGiven),
+        "/api/learning/{incident_id}/withdraw", responses=refusals, summary="Withdraw the label of an incident"
     )
-    async def withdraw(incident_id: IncidentKey, request: Request, operator: Acting) -> LocalWeights:
-        await learning.withdraw(incident_id, operator.name, (await read_as(ReasonGiven, request)).reason)
+    async def withdraw(incident_id: IncidentKey, asked: ReasonGiven, operator: Acting) -> LocalWeights:
+        await learning.withdraw(incident_id, operator.name, asked.reason)
         return await learning.fit_weights()
 
-    @router.post(
-        "/api/learning/reset",
-        responses=GUARDED,
-        summary="Restore the default weights",
-        openapi_extra=build_model_body_schema(ReasonGiven),
-    )
-    async def reset(request: Request, operator: Acting) -> LocalWeights:
-        await learning.reset(operator.name, (await read_as(ReasonGiven, request)).reason)
+    @router.post("/api/learning/reset", responses=GUARDED, summary="Restore the default weights")
+    async def reset(asked: ReasonGiven, operator: Acting) -> LocalWeights:
+        await learning.reset(operator.name, asked.reason)
         return await learning.fit_weights()
 
     return router

@@ -2,7 +2,6 @@
 
 from datetime import timedelta
 
-from fastapi import APIRouter, Request
 from pydantic import BaseModel, Field
 
 from incident_commander.core.base import IncidentId
@@ -11,7 +10,7 @@ from incident_commander.core.incident import Incident
 from incident_commander.incidents.people.manual import ManualControl
 from incident_commander.incidents.people.reopening import reopen_incident
 
-from ..alerts.body import build_model_body_schema, read_as
+from ..alerts.body import JsonBodyRouter
 from ..controls import ReasonGiven
 from ..operators import Acting, build_entitlement, build_incident_error_docs
 from ..services import ApiServices
@@ -40,9 +39,9 @@ class Requested(BaseModel):
     timeline_url: str
 
 
-def build_manual_router(services: ApiServices, manual: ManualControl) -> APIRouter:
+def build_manual_router(services: ApiServices, manual: ManualControl) -> JsonBodyRouter:
     """Create the routes `POST /api/incidents/{incident_id}/investigate`, `/close` and `/reopen`."""
-    router = APIRouter(tags=["incidents"])
+    router = JsonBodyRouter(tags=["incidents"])
     refusals = build_incident_error_docs("The incident's status does not allow this, or it belongs to a demo run.")
 
     @router.post(
@@ -50,42 +49,36 @@ def build_manual_router(services: ApiServices, manual: ManualControl) -> APIRout
         status_code=202,
         responses=refusals,
         summary="Investigate an incident again now",
-        openapi_extra=build_model_body_schema(ReasonGiven),
     )
-    async def investigate(incident_id: IncidentKey, request: Request, operator: Acting) -> Requested:
-        why = await read_as(ReasonGiven, request)
-        await manual.investigate(IncidentId(incident_id), operator.name, why.reason)
+    async def investigate(incident_id: IncidentKey, asked: ReasonGiven, operator: Acting) -> Requested:
+        await manual.investigate(IncidentId(incident_id), operator.name, asked.reason)
         return Requested(incident_id=incident_id, timeline_url=f"/api/incidents/{incident_id}/timeline")
 
     @router.post(
         "/api/incidents/{incident_id}/close",
         responses=refusals,
         summary="Close an incident, and silence its firing alerts for a limited time",
-        openapi_extra=build_model_body_schema(CloseAsked),
     )
-    async def close(incident_id: IncidentKey, request: Request, operator: Acting) -> Incident:
-        why = await read_as(CloseAsked, request)
+    async def close(incident_id: IncidentKey, asked: CloseAsked, operator: Acting) -> Incident:
         await build_entitlement(services, operator).to_close(IncidentId(incident_id))
-        silence = timedelta(minutes=why.silence_minutes) if why.silence_minutes else None
+        silence = timedelta(minutes=asked.silence_minutes) if asked.silence_minutes else None
         return await manual.close(
             IncidentId(incident_id),
             operator.name,
-            why.reason,
-            why.closure,
+            asked.reason,
+            asked.closure,
             silence=silence,
-            alerts_ended=why.alerts_ended,
+            alerts_ended=asked.alerts_ended,
         )
 
     @router.post(
         "/api/incidents/{incident_id}/reopen",
         responses=refusals,
         summary="Open an ended incident again, or undo its merge",
-        openapi_extra=build_model_body_schema(ReasonGiven),
     )
-    async def reopen(incident_id: IncidentKey, request: Request, operator: Acting) -> Incident:
-        why = await read_as(ReasonGiven, request)
+    async def reopen(incident_id: IncidentKey, asked: ReasonGiven, operator: Acting) -> Incident:
         key, entitlement = IncidentId(incident_id), build_entitlement(services, operator)
-        incident, _ = await reopen_incident(manual, services.intake, entitlement, key, operator.name, why.reason)
+        incident, _ = await reopen_incident(manual, services.intake, entitlement, key, operator.name, asked.reason)
         return incident
 
     return router

@@ -2,7 +2,6 @@
 
 from typing import Annotated, Self
 
-from fastapi import APIRouter, Request
 from pydantic import AfterValidator, BaseModel, Field, model_validator
 
 from incident_commander.core.base import IncidentId, ServiceName
@@ -12,7 +11,7 @@ from incident_commander.core.privacy.concealment import conceal_memory
 from incident_commander.core.privacy.log_access import limit_logs_to
 from incident_commander.incidents.learning.memory import Learned
 
-from ..alerts.body import build_model_body_schema, read_as
+from ..alerts.body import JsonBodyRouter
 from ..controls import ReasonGiven
 from ..operators import GUARDED, Acting
 from ..problems import Problem
@@ -62,9 +61,9 @@ class Memories(BaseModel):
     learned: tuple[Learned, ...]
 
 
-def build_memory_router(services: ApiServices) -> APIRouter:
+def build_memory_router(services: ApiServices) -> JsonBodyRouter:
     """Create the routes under `/api/memory`."""
-    router = APIRouter(tags=["memory"])
+    router = JsonBodyRouter(tags=["memory"])
     memories = services.operations.memory
     missing: dict[int | str, dict[str, object]] = {
         **GUARDED,
@@ -83,10 +82,8 @@ def build_memory_router(services: ApiServices) -> APIRouter:
         "/api/memory/{incident_id}/correct",
         responses=missing,
         summary="Correct the cause of an incident, overriding the diagnosis",
-        openapi_extra=build_model_body_schema(CorrectionAsked),
     )
-    async def correct(incident_id: IncidentKey, request: Request, operator: Acting) -> Memory:
-        asked = await read_as(CorrectionAsked, request)
+    async def correct(incident_id: IncidentKey, asked: CorrectionAsked, operator: Acting) -> Memory:
         corrected = await memories.correct(IncidentId(incident_id), asked.cause, operator.name, asked.reason)
         with limit_logs_to(operator.log_access):
             return conceal_memory(corrected)
@@ -95,10 +92,8 @@ def build_memory_router(services: ApiServices) -> APIRouter:
         "/api/memory/{incident_id}/forget",
         responses=missing,
         summary="Remove an incident from memory; the ledger records by whom and why",
-        openapi_extra=build_model_body_schema(ForgettingAsked),
     )
-    async def forget(incident_id: IncidentKey, request: Request, operator: Acting) -> Memories:
-        asked = await read_as(ForgettingAsked, request)
+    async def forget(incident_id: IncidentKey, asked: ForgettingAsked, operator: Acting) -> Memories:
         await memories.forget(IncidentId(incident_id), operator.name, asked.reason)
         with limit_logs_to(operator.log_access):
             return await memory()

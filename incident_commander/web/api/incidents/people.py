@@ -4,7 +4,7 @@ from collections.abc import Awaitable, Callable
 from datetime import UTC, datetime
 from typing import Annotated
 
-from fastapi import APIRouter, Path, Request
+from fastapi import Path, Request
 from pydantic import BaseModel, Field
 
 from incident_commander.core.base import IncidentId
@@ -29,7 +29,7 @@ from incident_commander.oncall.silences import (
 from incident_commander.web.views.reports.peaks import read_stored_postmortem
 from incident_commander.web.views.reports.postmortems import load_with_figure
 
-from ..alerts.body import M, build_model_body_schema, read_as
+from ..alerts.body import JsonBodyRouter, M, build_model_body_schema, read_as
 from ..operators import Acting, build_entitlement, build_incident_error_docs
 from ..problems import Refused
 from ..services import ApiServices
@@ -53,9 +53,9 @@ class Postmortem(BaseModel):
     revision: int
 
 
-def build_people_router(services: ApiServices) -> APIRouter:
+def build_people_router(services: ApiServices) -> JsonBodyRouter:
     """Create the routes for manual actions on an incident, and the routes under `/api/silences`."""
-    router, database = APIRouter(tags=["incidents"], responses=REFUSALS), services.database
+    router, database = JsonBodyRouter(tags=["incidents"], responses=REFUSALS), services.database
 
     def add(path: str, model: type[M], change: Callable[[Database, IncidentId, str, M], Awaitable[None]]) -> None:
         @router.post(f"{_INCIDENT}/{path}", summary=change.__doc__, openapi_extra=build_model_body_schema(model))
@@ -85,20 +85,14 @@ def build_people_router(services: ApiServices) -> APIRouter:
         f"{_INCIDENT}/orders",
         status_code=202,
         summary="Run an action without a vote; policy, checks, kill switch and rollback apply",
-        openapi_extra=build_model_body_schema(requests.OrderAsked),
     )
-    async def order(incident_id: IncidentKey, request: Request, operator: Acting) -> Order:
-        asked = await read_as(requests.OrderAsked, request)
+    async def order(incident_id: IncidentKey, asked: requests.OrderAsked, operator: Acting) -> Order:
         return await services.operations.orders.give(IncidentId(incident_id), operator.name, asked, operator.rights)
 
     @router.post(
-        f"{_INCIDENT}/undo",
-        status_code=202,
-        summary="Undo a fix that was left in place without having been verified",
-        openapi_extra=build_model_body_schema(requests.UndoAsked),
+        f"{_INCIDENT}/undo", status_code=202, summary="Undo a fix that was left in place without having been verified"
     )
-    async def undo(incident_id: IncidentKey, request: Request, operator: Acting) -> Incident:
-        asked = await read_as(requests.UndoAsked, request)
+    async def undo(incident_id: IncidentKey, asked: requests.UndoAsked, operator: Acting) -> Incident:
         return await request_undo(services.operations.orders, IncidentId(incident_id), operator.name, asked)
 
     @router.post("/api/risks/{risk_id}/fix", status_code=202, tags=["risks"], summary="Start the fix of a risk")
@@ -125,26 +119,16 @@ def build_people_router(services: ApiServices) -> APIRouter:
             silences=shown, warnings={each.id: text for each in shown if (text := check_legacy_silence(each))}
         )
 
-    @router.post(
-        "/api/silences",
-        summary="Silence alerts until a given time",
-        openapi_extra=build_model_body_schema(SilenceAsked),
-    )
-    async def silence(request: Request, operator: Acting) -> Silence:
-        asked = await read_as(SilenceAsked, request)
+    @router.post("/api/silences", summary="Silence alerts until a given time")
+    async def silence(asked: SilenceAsked, operator: Acting) -> Silence:
         try:
             return await set_silence(database, operator.name, asked, is_limited=not operator.rights.has("respond"))
         except BadPattern as error:
             subject = asked.draft().subject
             raise Refused(422, "body", subject, "the silence would have no effect", str(error)) from error
 
-    @router.post(
-        f"{_INCIDENT}/silence",
-        summary="Silence all alerts of an incident until a given time",
-        openapi_extra=build_model_body_schema(IncidentSilenceAsked),
-    )
-    async def silence_all(incident_id: IncidentKey, request: Request, operator: Acting) -> Silence:
-        asked = await read_as(IncidentSilenceAsked, request)
+    @router.post(f"{_INCIDENT}/silence", summary="Silence all alerts of an incident until a given time")
+    async def silence_all(incident_id: IncidentKey, asked: IncidentSilenceAsked, operator: Acting) -> Silence:
         return await silence_incident(
             database, IncidentId(incident_id), operator.name, asked, operator.rights.within("respond")
         )

@@ -2,14 +2,14 @@
 
 from typing import Annotated
 
-from fastapi import APIRouter, Path, Request
+from fastapi import Path
 from pydantic import Field
 
 from incident_commander.alerts import merge_into_incident, move_to_incident, split_off_incident
 from incident_commander.core.base import Fingerprint, IncidentId
 from incident_commander.core.incident import Incident
 
-from ..alerts.body import build_model_body_schema, read_as
+from ..alerts.body import JsonBodyRouter
 from ..controls import ReasonGiven
 from ..operators import Acting, build_entitlement, build_incident_error_docs
 from ..services import ApiServices
@@ -42,19 +42,15 @@ class MoveAsked(ReasonGiven):
     to: _Id
 
 
-def build_regrouping_router(services: ApiServices) -> APIRouter:
+def build_regrouping_router(services: ApiServices) -> JsonBodyRouter:
     """Create the routes `POST /api/incidents/{incident_id}/merge`, `/split` and `/alerts/{fingerprint}/move`."""
-    router = APIRouter(tags=["incidents"])
+    router = JsonBodyRouter(tags=["incidents"])
     refusals = build_incident_error_docs("The alerts cannot be grouped like that.")
 
     @router.post(
-        "/api/incidents/{incident_id}/merge",
-        responses=refusals,
-        summary="Merge another incident into this one",
-        openapi_extra=build_model_body_schema(MergeAsked),
+        "/api/incidents/{incident_id}/merge", responses=refusals, summary="Merge another incident into this one"
     )
-    async def merge_incidents(incident_id: IncidentKey, request: Request, operator: Acting) -> Incident:
-        asked = await read_as(MergeAsked, request)
+    async def merge_incidents(incident_id: IncidentKey, asked: MergeAsked, operator: Acting) -> Incident:
         context, other = await services.intake.live_context(), IncidentId(asked.incident_id)
         into = IncidentId(incident_id)
         await build_entitlement(services, operator).to_merge(other)
@@ -66,10 +62,8 @@ def build_regrouping_router(services: ApiServices) -> APIRouter:
         "/api/incidents/{incident_id}/split",
         responses=refusals,
         summary="Open a new incident with some alerts of this one",
-        openapi_extra=build_model_body_schema(SplitAsked),
     )
-    async def split_incident(incident_id: IncidentKey, request: Request, operator: Acting) -> Incident:
-        asked = await read_as(SplitAsked, request)
+    async def split_incident(incident_id: IncidentKey, asked: SplitAsked, operator: Acting) -> Incident:
         context, alerts = await services.intake.live_context(), [Fingerprint(alert) for alert in asked.alerts]
         await build_entitlement(services, operator).to_move(IncidentId(incident_id), *alerts)
         return await split_off_incident(
@@ -80,12 +74,10 @@ def build_regrouping_router(services: ApiServices) -> APIRouter:
         "/api/incidents/{incident_id}/alerts/{fingerprint}/move",
         responses=refusals,
         summary="Move an alert to another incident",
-        openapi_extra=build_model_body_schema(MoveAsked),
     )
     async def move_alert(
-        incident_id: IncidentKey, fingerprint: _FingerprintKey, request: Request, operator: Acting
+        incident_id: IncidentKey, fingerprint: _FingerprintKey, asked: MoveAsked, operator: Acting
     ) -> Incident:
-        asked = await read_as(MoveAsked, request)
         context, alert = await services.intake.live_context(), Fingerprint(fingerprint)
         source, to = IncidentId(incident_id), IncidentId(asked.to)
         await build_entitlement(services, operator).to_move(source, alert)

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from typing import Annotated
 
-from fastapi import APIRouter, Query, Request, Response
+from fastapi import Query, Request, Response
 from pydantic import BaseModel
 
 from incident_commander.core.base import IncidentId
@@ -21,7 +21,7 @@ from incident_commander.web.views.reports.postmortems import (
 )
 from incident_commander.web.views.reports.status.file import StatusFile
 
-from ..alerts.body import build_model_body_schema, read_as
+from ..alerts.body import JsonBodyRouter
 from ..incidents.people import REFUSALS
 from ..incidents.routes import IncidentKey
 from ..operators import Acting
@@ -34,9 +34,9 @@ class Versions(BaseModel):
     versions: tuple[Version, ...]
 
 
-def build_postmortems_router(database: Database, read_status_file: Callable[[], StatusFile | None]) -> APIRouter:
+def build_postmortems_router(database: Database, read_status_file: Callable[[], StatusFile | None]) -> JsonBodyRouter:
     """Create the routes below `/api/incidents/{incident_id}/postmortem`."""
-    router = APIRouter(prefix="/api/incidents/{incident_id}/postmortem", tags=["incidents"], responses=REFUSALS)
+    router = JsonBodyRouter(prefix="/api/incidents/{incident_id}/postmortem", tags=["incidents"], responses=REFUSALS)
 
     @router.get("/file", summary="The postmortem as Markdown or PDF", response_class=Response, responses=FILES)
     async def file(
@@ -59,9 +59,8 @@ def build_postmortems_router(database: Database, read_status_file: Callable[[], 
         record = await load_record(database, IncidentId(incident_id))
         return Versions(versions=load_postmortem(record, audience, read_status_file()).versions)
 
-    @router.post("/public", summary=publish_postmortem.__doc__, openapi_extra=build_model_body_schema(PostmortemAsked))
-    async def publish(incident_id: IncidentKey, request: Request, operator: Acting) -> Versions:
-        asked = await read_as(PostmortemAsked, request)
+    @router.post("/public", summary=publish_postmortem.__doc__)
+    async def publish(incident_id: IncidentKey, asked: PostmortemAsked, operator: Acting) -> Versions:
         await publish_postmortem(database, IncidentId(incident_id), operator.name, asked)
         return await versions(incident_id, "public")
 
