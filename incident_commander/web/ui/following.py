@@ -1,10 +1,18 @@
 """Tracks a run that is computed for one viewer: its progress so far, and whether the viewer is still connected."""
 
+import logging
 import time
+from collections.abc import AsyncGenerator, Callable
+
+from incident_commander.demo.replay.recording import Recording
 
 from ..views.progress import ProgressReport, Step
 from ..views.vote.model import VoteView
+from .components.seed import SeedState
 from .reflex_internals import is_connected
+from .viewers import stream_while_wanted
+
+log = logging.getLogger(__name__)
 
 AWAY_SECONDS = 5.0
 """How long a viewer can be disconnected before their run is stopped. The delay allows for a page reload."""
@@ -73,3 +81,56 @@ class ThrottledProgress:
             return False
         self._told = now
         return True
+
+
+class FollowedRun(SeedState, mixin=True):
+    """A mixin for the states that compute a demo run for their viewer and show its progress.
+
+    Attributes:
+        problem: The reason why a run failed, or an empty string.
+        step: The current step of the run, as text. `share` is the progress in percent.
+        written_anew: A counter that increases whenever the server fills the form fields. Each increase makes the
+            browser show the new values.
+    """
+
+    scenario: str = ""
+    problem: str = ""
+    step: str = ""
+    share: float = 0
+    lines: list[str] = []
+    written_anew: int = 0
+    _turn: int = 0
+
+    async def _follow_run(
+        self, turn: int, subject: str, start: Callable[[], AsyncGenerator[ProgressReport | Recording, None]]
+    ) -> tuple[Recording | None, str]:
+        """Show a run's progress until it ends, the viewer leaves or another turn begins.
+
+        Args:
+            subject: How the log names the run.
+
+        Returns:
+            The recording, if the run produced one, and the reason why the run failed, if it did.
+        """
+        progress, presence = ThrottledProgress(), Presence(self.router.session.client_token)
+
+        async def wanted() -> bool:
+            async with self:
+                return self._turn == turn and presence.lasts()
+
+        recording = None
+        try:
+            async for item in stream_while_wanted(start(), wanted):
+                if isinstance(item, Recording):
+                    recording = item
+                elif progress.hear(item):
+                    async with self:
+                        if self._turn == turn:
+                            self._show_progress(progress)
+        except Exception as error:  # show any error to the viewer, and enable the controls again
+            log.exception("%s did not come to its end", subject)
+            return recording, f"The run failed: {error}"
+        return recording, "" if recording else "The run was stopped because the page was closed. Run it again."
+
+    def _show_progress(self, progress: ThrottledProgress) -> None:
+        self.step, self.share, self.lines = progress.step, progress.share, list(progress.lines)

@@ -3,7 +3,7 @@
 import contextlib
 import logging
 from collections import defaultdict
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping
 from contextvars import ContextVar
 from dataclasses import replace
 from datetime import UTC, tzinfo
@@ -24,7 +24,7 @@ from incident_commander.core.health import SETUP_PATH
 from incident_commander.core.release import RELEASE
 from incident_commander.core.store import DatabaseClosed, UnknownIncident
 from incident_commander.core.texts.reader_zone import find_time_zone, get_reader_zone, use_reader_zone
-from incident_commander.core.texts.wording import capitalise_first_letter
+from incident_commander.core.texts.wording import capitalise_first_letter, format_clause_as_sentence
 from incident_commander.incidents.fixing.approvals import NotAwaiting
 from incident_commander.incidents.fixing.trust import NotAdvised
 from incident_commander.incidents.learning.memory import NotRemembered
@@ -137,6 +137,9 @@ class OperatorState(rx.State):
         """Dismiss the result of the last action."""
         self.told_by = self.notice = self.problem = ""
 
+    async def _read(self) -> None:
+        """Read what the page shows. A state overrides this method if its controls refresh the page."""
+
 
 def build_allowed_address(path: str, query: Mapping[str, str]) -> PageAddress | None:
     """Return the page's address, limited to the caller's permissions. Return None if the caller has no access."""
@@ -159,6 +162,24 @@ def localise_for_viewer(state: "reflex_internals.BaseState", view: T) -> T:
     """Convert the UTC times in a view or a sentence to the viewer's time zone. This also works inside a control."""
     with use_reader_zone(get_viewer_zone(state)):
         return localise_view_times(view, get_utc_now())
+
+
+def assign_changed_vars(state: rx.State, values: Mapping[str, object]) -> None:
+    """Assign only the values that differ, because Reflex sends every var that is assigned."""
+    for name, value in values.items():
+        if getattr(state, name) != value:
+            setattr(state, name, value)
+
+
+@contextlib.contextmanager
+def show_trouble(state: rx.State) -> Iterator[None]:
+    """Stop reading a page if the services or the database are away, and say so in the state's var `trouble`."""
+    try:
+        yield
+    except NotRunning as error:
+        assign_changed_vars(state, {"trouble": format_clause_as_sentence(str(error))})
+    except (SQLAlchemyError, DatabaseClosed) as error:
+        assign_changed_vars(state, {"trouble": f"The database query failed: {type(error).__name__}."})
 
 
 Work = Callable[[Operations, str], Awaitable[str]]
@@ -214,13 +235,15 @@ async def run_control(state: OperatorState, control: str, work: Work) -> None:
 
 
 def handle_form(
-    control: str, around: Callable[[Any, Operations], contextlib.AbstractAsyncContextManager[None]] | None = None
+    control: str | Callable[[Form], str],
+    around: Callable[[Any, Operations], contextlib.AbstractAsyncContextManager[None]] | None = None,
 ) -> Callable[[Callable[[StateT, Operations, str, Form], Awaitable[str]]], EventHandler]:
     """Turn a state's method into the background event handler of a form, which runs it with `run_control`.
 
     The method receives the operations, the caller's name and the form's answers, and returns a message for the viewer.
 
     Args:
+        control: The name of the control, or a function that derives it from the form's answers.
         around: A context in which the method runs, for example to read the page again afterwards.
     """
 
@@ -230,13 +253,31 @@ def handle_form(
                 async with around(self, operations) if around else contextlib.nullcontext():
                     return await method(self, operations, by, read_form_answers(form))
 
-            await run_control(self, control, work)
+            await run_control(self, control if isinstance(control, str) else control(read_form_answers(form)), work)
 
         # `functools.wraps` would also copy the signature, from which Reflex reads the event's arguments.
         handle.__name__, handle.__qualname__ = method.__name__, method.__qualname__
         return rx.event(background=True)(handle)
 
     return decorate
+
+
+@contextlib.asynccontextmanager
+async def refresh_on_success(state: OperatorState, _: Operations) -> AsyncIterator[None]:
+    """Read the page again after a change has succeeded."""
+    yield
+    async with state:
+        await state._read()
+
+
+@contextlib.asynccontextmanager
+async def refresh_always(state: OperatorState, _: Operations) -> AsyncIterator[None]:
+    """Read the page again after a change, even if it failed: a failed test can change a channel's status too."""
+    try:
+        yield
+    finally:
+        async with state:
+            await state._read()
 
 
 def read_form_answers(form: Mapping[str, object]) -> dict[str, str]:

@@ -1,5 +1,7 @@
 """A confirmation names its incident, does not follow the viewer to another page, and undoes only its own command."""
 
+from unittest.mock import AsyncMock
+
 import pytest
 from reflex.istate.data import RouterData
 
@@ -10,6 +12,8 @@ from incident_commander.web.ui.account.channels_state import ChannelsState
 from incident_commander.web.ui.account.state import AccountState
 from incident_commander.web.ui.operator import CALLER, TOAST, OperatorState, run_control
 from incident_commander.web.ui.ops.incident.people_state import PeopleState
+from incident_commander.web.ui.setup import state as setup_state
+from incident_commander.web.ui.setup.state import SetupState
 from tests.core.access.team import team_in
 from tests.web.ui.test_operator import Session
 from tests.web.ui.test_states import entered
@@ -84,3 +88,15 @@ async def test_a_saved_form_is_confirmed_and_its_result_is_listed(team):
     template = {"name": "Chat", "url": "json://chat.example.com/{id}"}
     await ChannelsState.event_handlers["put_template"].fn(Session(channels), template)
     assert (channels.problem, [row.name for row in channels.templates]) == ("", ["Chat"])
+
+
+async def test_a_change_in_setup_shows_its_result_in_its_step_and_a_refusal_clears_it(team, monkeypatch):
+    monkeypatch.setattr(setup_state, "set_in_browser", AsyncMock())
+    CALLER.set(Operator("Ada", "", Rights.of(["admin"], {})))
+    state, handlers = await entered(SetupState, "/ops/setup"), SetupState.event_handlers
+    await handlers["look"].fn(state)
+    await handlers["change_senders"].fn(Session(state), {"do": "allow"})
+    assert (state.told_by, state.problem, state.saves, state.ready) == ("save senders", "", 1, True)
+    assert (state.outcome.step, state.outcome.summary) == ("senders", "The change is saved.")
+    await handlers["test"].fn(Session(state), {"step": "nothing"})
+    assert (state.told_by, state.problem, state.outcome.step) == ("test nothing ", "There is no such step.", "")

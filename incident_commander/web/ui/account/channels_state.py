@@ -1,18 +1,14 @@
 """The event handlers for the personal channels and the channel templates on the account page."""
 
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
-
 import reflex as rx
 
 from incident_commander.core.base import Value
 from incident_commander.oncall.channels import BadChannel
 from incident_commander.oncall.channels.web_push import Subscription
-from incident_commander.oncall.personal.service import PersonalChannels
 from incident_commander.oncall.personal.stored import PersonalAddress
 from incident_commander.web.views.operations import Operations
 
-from ..operator import CALLER, TOAST, Form, OperatorState, handle_form
+from ..operator import CALLER, TOAST, Form, OperatorState, handle_form, refresh_always
 from ..services import NotRunning, get_running_services
 
 CONTROL = f"{TOAST}channels"
@@ -24,16 +20,6 @@ class PersonalRow(Value):
     id: str
     name: str
     detail: str
-
-
-@asynccontextmanager
-async def _refresh(state: "ChannelsState", operations: Operations) -> AsyncIterator[None]:
-    """Read the channels again after a change, even if it failed: a failed test can remove an expired device."""
-    try:
-        yield
-    finally:
-        async with state:
-            await state._read(operations.personal_channels)
 
 
 class ChannelsState(OperatorState):
@@ -59,11 +45,11 @@ class ChannelsState(OperatorState):
     async def enter(self) -> None:
         """Load the data that the viewer may see."""
         try:
-            await self._read(get_running_services().operations.personal_channels)
+            await self._read()
         except NotRunning as error:
             self.warning = f"Your channels cannot be shown: {error}."
 
-    @handle_form(CONTROL, _refresh)
+    @handle_form(CONTROL, refresh_always)
     async def add_device(self, operations: Operations, by: str, form: Form) -> str:
         """Add the push subscription of the viewer's browser."""
         await operations.personal_channels.add_device(
@@ -71,13 +57,13 @@ class ChannelsState(OperatorState):
         )
         return "This device was added. Send a test to check that it works."
 
-    @handle_form(CONTROL, _refresh)
+    @handle_form(CONTROL, refresh_always)
     async def add_address(self, operations: Operations, by: str, form: Form) -> str:
         """Set the viewer's number or address on a channel template."""
         await operations.personal_channels.add_address(by, form["template"], form["recipient"])
         return f"{form['template']} was added. Send a test to check that it works."
 
-    @handle_form(CONTROL, _refresh)
+    @handle_form(CONTROL, refresh_always)
     async def send_test(self, operations: Operations, by: str, form: Form) -> str:
         """Send a test page to one of the viewer's channels."""
         result = await operations.personal_channels.send_test(by, form["id"])
@@ -87,23 +73,24 @@ class ChannelsState(OperatorState):
             self.tested = True
         return result.notice
 
-    @handle_form(CONTROL, _refresh)
+    @handle_form(CONTROL, refresh_always)
     async def remove(self, operations: Operations, by: str, form: Form) -> str:
         await operations.personal_channels.remove(by, form["id"], confirmed=bool(form["confirmed"]))
         return "The channel was removed."
 
-    @handle_form(CONTROL, _refresh)
+    @handle_form(CONTROL, refresh_always)
     async def put_template(self, operations: Operations, by: str, form: Form) -> str:
         """Add a channel template, or replace its URL."""
         await operations.personal_channels.put_template(form["name"], form["url"], by)
         return f"People can now add {form['name']} to their accounts."
 
-    @handle_form(CONTROL, _refresh)
+    @handle_form(CONTROL, refresh_always)
     async def remove_template(self, operations: Operations, by: str, form: Form) -> str:
         await operations.personal_channels.remove_templates([form["name"]], by, confirmed=bool(form["confirmed"]))
         return f"{form['name']} was removed."
 
-    async def _read(self, channels: PersonalChannels) -> None:
+    async def _read(self) -> None:
+        channels = get_running_services().operations.personal_channels
         who = CALLER.get()
         may_see = who.has_account or who.rights.has("administer")
         if may_see:

@@ -1,7 +1,5 @@
 """The event handlers of the account page."""
 
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
 from datetime import tzinfo
 
 import reflex as rx
@@ -25,7 +23,7 @@ from incident_commander.oncall.duty.subscriptions import write_revocation_remind
 from incident_commander.oncall.personal.losses import AccountChange, ChannelLoss, predict_channel_loss
 from incident_commander.web.views.operations import Operations
 
-from ..operator import CALLER, TOAST, Form, OperatorState, get_viewer_zone, handle_form
+from ..operator import CALLER, TOAST, Form, OperatorState, get_viewer_zone, handle_form, refresh_on_success
 from ..services import get_access_service, get_running_services
 
 CONTROL = f"{TOAST}account"
@@ -38,13 +36,6 @@ class OwnCredentialRow(Value):
     title: str
     detail: str
     current: bool
-
-
-@asynccontextmanager
-async def _refresh(state: "AccountState", _: Operations) -> AsyncIterator[None]:
-    yield
-    async with state:
-        await state._read()
 
 
 class AccountState(OperatorState):
@@ -79,13 +70,13 @@ class AccountState(OperatorState):
         self.tab = self.router.url.query_parameters.get("tab", "")
         await self._read()
 
-    @handle_form(CONTROL, _refresh)
+    @handle_form(CONTROL, refresh_on_success)
     async def change_password(self, operations: Operations, by: str, form: Form) -> str:
         await get_access_service().identity.by_password(by, form["old"], self.router.session.client_ip)
         await _get_accounts().set_password(CALLER.get(), form["new"])
         return "Your password was changed, and your other sessions were signed out."
 
-    @handle_form(CONTROL, _refresh)
+    @handle_form(CONTROL, refresh_on_success)
     async def create_token(self, operations: Operations, by: str, form: Form) -> str:
         days = TypeAdapter(int).validate_python(form["days"])
         token = await _get_accounts().create_token(by, form["label"], [each for each in RIGHTS if form[each]], days)
@@ -97,13 +88,13 @@ class AccountState(OperatorState):
             self.loss = ""
         return "The token was created."
 
-    @handle_form(CONTROL, _refresh)
+    @handle_form(CONTROL, refresh_on_success)
     async def end(self, operations: Operations, by: str, form: Form) -> str:
         """Revoke one of the viewer's tokens or sessions."""
         await _get_accounts().end(by, form["id"])
         return "Revoked."
 
-    @handle_form(CONTROL, _refresh)
+    @handle_form(CONTROL, refresh_on_success)
     async def invite(self, operations: Operations, by: str, form: Form) -> str:
         _require_fresh_for_admin(form["roles"])
         loss = await _confirmed_loss(self, form, "invite")
@@ -118,14 +109,14 @@ class AccountState(OperatorState):
             self.loss = loss.after
         return f"{form['name']} was invited."
 
-    @handle_form(CONTROL, _refresh)
+    @handle_form(CONTROL, refresh_on_success)
     async def set_roles(self, operations: Operations, by: str, form: Form) -> str:
         _require_fresh_for_admin(form["roles"])
         account = await _get_accounts().set_roles(form["name"], form["roles"], by)
         warning = warn_of_limited_roles(get_access_service().identity.settings, account.roles)
         return f"{account.name} now has these roles: {', '.join(account.roles)}. {warning}".strip()
 
-    @handle_form(CONTROL, _refresh)
+    @handle_form(CONTROL, refresh_on_success)
     async def revoke(self, operations: Operations, by: str, form: Form) -> str:
         loss = await _confirmed_loss(self, form, "revoke")
         account = await _get_accounts().revoke(form["name"], by)

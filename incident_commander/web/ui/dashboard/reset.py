@@ -18,7 +18,7 @@ from ..components.operator import (
     render_reason_field,
     render_submit_button,
 )
-from ..operator import TOAST, OperatorState, run_control
+from ..operator import TOAST, Form, OperatorState, handle_form
 from ..ops.state import LiveState
 
 RESET = f"{TOAST}reset-agents"
@@ -27,24 +27,20 @@ RELEASE = "release-"
 
 
 class ResetState(OperatorState):
-    @rx.event(background=True)
-    async def reset_agents(self, form: dict[str, str]) -> None:
+    @handle_form(RESET)
+    async def reset_agents(self, operations: Operations, by: str, form: Form) -> str:
         """Remove injected faults, end demo runs, and release the quarantined agents that are selected in the
         form.
         """
-
-        async def work(operations: Operations, by: str) -> str:
-            held = {each.voter for each in await operations.quarantine.list_active()}
-            chosen = [voter for voter in VOTERS if voter in held and form.get(RELEASE + voter) in (True, "on")]
-            why = validate_reason(str(form.get("reason") or ""), required=bool(chosen))
-            await reset_agents(operations.database, operations.faults, operations.demos, by)
-            for voter in chosen:
-                await operations.quarantine.release(voter, by, why)
-            if still := len(held) - len(chosen):
-                return f"The agents were reset. The suspension of {text.format_count(still, 'agent')} continues."
-            return "The agents were reset."
-
-        await run_control(self, RESET, work)
+        held = {each.voter for each in await operations.quarantine.list_active()}
+        chosen = [voter for voter in VOTERS if voter in held and form[RELEASE + voter] in ("True", "on")]
+        why = validate_reason(form["reason"], required=bool(chosen))
+        await reset_agents(operations.database, operations.faults, operations.demos, by)
+        for voter in chosen:
+            await operations.quarantine.release(voter, by, why)
+        if still := len(held) - len(chosen):
+            return f"The agents were reset. The suspension of {text.format_count(still, 'agent')} continues."
+        return "The agents were reset."
 
 
 def render_reset_button() -> rx.Component:

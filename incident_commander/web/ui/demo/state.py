@@ -1,6 +1,5 @@
 """The state of /demo: one viewer's selected scenario, run and assumptions."""
 
-import logging
 import math
 from urllib.parse import urlencode
 
@@ -13,11 +12,10 @@ from incident_commander.demo.simulator import load_scenarios
 from incident_commander.demo.simulator.assumptions import may_be_chosen
 from incident_commander.web.views.local_times import localise_view_times
 
-from ..components.seed import SeedState, pick_random_seed
-from ..following import Presence, ThrottledProgress
+from ..components.seed import pick_random_seed
+from ..following import FollowedRun
 from ..services import NotRunning, get_recording_services
 from ..transparency.address import PATH as TRANSPARENCY_PATH
-from ..viewers import stream_while_wanted
 from .address import DemoUrlParameters, choose_default_scenario, parse_case, read_address
 from .assumptions import (
     INCIDENTS,
@@ -42,8 +40,6 @@ from .player import PlayerState, load_player, move_player, pause_player, reprice
 from .sizes import SIZES, CompanySize, apply_company_size, describe_company
 from .view import DemoView, Origin, build_demo_view, format_scenario_label
 
-log = logging.getLogger(__name__)
-
 PATH = "/demo"
 
 
@@ -55,32 +51,22 @@ class ScenarioCard(Value):
     title: str
 
 
-class DemoState(SeedState, rx.State):
+class DemoState(FollowedRun, rx.State):
     """The state of /demo for one viewer.
 
     Attributes:
-        problem: The reason why a run failed, or an empty string.
-        step: The current step of the run, as text. `share` is the progress in percent.
         untried: The number of changed assumptions that are not yet reflected in the displayed run.
-        written_anew: A counter that increases whenever the server fills the form fields. Each increase makes the
-            browser show the new values.
         query: The query string of the displayed or pending run, with the viewer's figures (`figures_query`).
         opens_at: The position at which the pending run opens, in simulated seconds. If None, it plays.
         standing: How the displayed case compares with the stored cases, in sentences.
     """
 
     scenarios: list[ScenarioCard] = []
-    scenario: str = ""
     scenario_label: str = ""
-    problem: str = ""
-    step: str = ""
-    share: float = 0
-    lines: list[str] = []
     view: DemoView = DemoView()
     assumptions: list[AssumptionRow] = []
     edited: int = 0
     untried: int = 0
-    written_anew: int = 0
     revenue: OwnFigure = OwnFigure()
     incidents: OwnFigure = OwnFigure()
     company: CompanySize = CompanySize()
@@ -95,7 +81,6 @@ class DemoState(SeedState, rx.State):
     _played: Played | None = None
     _chosen: dict[str, float] = {}
     _problems: dict[str, str] = {}
-    _turn: int = 0
 
     @rx.event()
     async def enter(self) -> EventCallback[()] | None:
@@ -330,33 +315,17 @@ class DemoState(SeedState, rx.State):
         async with self:
             self._begin(scenario, seed, seconds)
             pause_player(await self.get_state(PlayerState))
-            turn, token, chosen = self._turn, self.router.session.client_token, select_run_figures(self._chosen)
-        telling, presence = ThrottledProgress(), Presence(token)
-
-        async def wanted() -> bool:
-            async with self:
-                return self._turn == turn and presence.lasts()
-
-        recording, problem = None, ""
-        try:
-            async for each in stream_while_wanted(
-                get_recording_services().demo_runs.run(scenario, seed, chosen), wanted
-            ):
-                if isinstance(each, Recording):
-                    recording = each
-                elif telling.hear(each):
-                    async with self:
-                        if self._turn == turn:
-                            self.step, self.share, self.lines = telling.step, telling.share, list(telling.lines)
-        except Exception as error:  # show any error to the viewer, and enable the controls again
-            log.exception("scenario=<%s>, seed=<%s> | demo run did not come to its end", scenario, seed)
-            problem = f"The run failed: {error}"
+            turn, chosen = self._turn, select_run_figures(self._chosen)
+        recording, problem = await self._follow_run(
+            turn,
+            f"scenario=<{scenario}>, seed=<{seed}> | demo run",
+            lambda: get_recording_services().demo_runs.run(scenario, seed, chosen),
+        )
         async with self:
             if self._turn != turn:
                 return
             self.running, self.problem, self.lines = False, problem, []
             if recording is None:
-                self.problem = problem or "The run was stopped because the page was closed. Run it again."
                 self._update_assumptions()
                 return
             await self._show(recording, "run")

@@ -160,7 +160,7 @@ def _actions(name: str, label: rx.Component, row: InsightRowView) -> rx.Componen
     command = {"do": name, "item": row.item, "text": row.name, "incidents": row.incidents}
     button = rx.cond(
         SIGNED_IN,
-        rx.cond(has_viewer_right("respond"), render_event_button(label, on_click=BulkState.run(command))),  # type: ignore[misc]
+        rx.cond(has_viewer_right("respond"), render_event_button(label, on_click=BulkState.run(command))),
         render_dialog_button(label, "operator", "secondary"),
     )
     issue = rx.cond(row.url != "", rx.el.a("Open the issue", href=row.url, target="_blank", rel="noreferrer"))

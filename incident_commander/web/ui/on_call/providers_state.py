@@ -1,8 +1,5 @@
 """The event handlers that connect, test and disconnect Twilio and the mail server."""
 
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
-
 import reflex as rx
 from pydantic import TypeAdapter
 
@@ -17,21 +14,11 @@ from incident_commander.oncall.personal.service import PersonalChannels
 from incident_commander.oncall.routes.unconnected import summarise_people
 from incident_commander.web.views.operations import Operations
 
-from ..operator import TOAST, Form, handle_form, run_control
+from ..operator import TOAST, Form, handle_form, refresh_always, run_control
 from .state import OnCallState
 
 CONTROL = f"{TOAST}providers"
 _PROVIDER, _METHOD = TypeAdapter[Provider](Provider), TypeAdapter[Method](Method)
-
-
-@asynccontextmanager
-async def _refresh(state: "ProvidersState", _: Operations) -> AsyncIterator[None]:
-    """Read the page again after a change, even if it failed: a failed test changes the panel too."""
-    try:
-        yield
-    finally:
-        async with state:
-            await state._read()
 
 
 class ProvidersState(OnCallState):
@@ -45,20 +32,20 @@ class ProvidersState(OnCallState):
     losses: list[str] = []
     saves: int = 0
 
-    @handle_form(CONTROL, _refresh)
+    @handle_form(CONTROL, refresh_always)
     async def connect_twilio(self, operations: Operations, by: str, form: Form) -> str:
         """Connect Twilio, or change its settings."""
         account = TwilioSender(*(form[name].strip() for name in ("sid", "token", "number")))
         return await _connect(self, operations.personal_channels, account, by, form["test_to"].strip())
 
-    @handle_form(CONTROL, _refresh)
+    @handle_form(CONTROL, refresh_always)
     async def connect_mail(self, operations: Operations, by: str, form: Form) -> str:
         """Connect a mail server, or change its settings."""
         entered = {name: form[name].strip() for name in ("host", "port", "encryption", "user", "sender")}
         server = MailServer(**entered, password=form["password"])
         return await _connect(self, operations.personal_channels, server, by, form["test_to"].strip())
 
-    @handle_form(CONTROL, _refresh)
+    @handle_form(CONTROL, refresh_always)
     async def test_provider(self, operations: Operations, by: str, form: Form) -> str:
         """Send a test page to the phone number or the email address in the form."""
         tested = await send_provider_test(
@@ -76,7 +63,7 @@ class ProvidersState(OnCallState):
 
         await run_control(self, "review a disconnection", work)
 
-    @handle_form(CONTROL, _refresh)
+    @handle_form(CONTROL, refresh_always)
     async def disconnect(self, operations: Operations, by: str, form: Form) -> str:
         """Disconnect a provider. If anybody loses their last channel, the admin must have confirmed the warning."""
         channels = operations.personal_channels

@@ -5,12 +5,10 @@ from contextlib import asynccontextmanager
 
 import reflex as rx
 from reflex.event import EventSpec
-from sqlalchemy.exc import SQLAlchemyError
 
 from incident_commander.core.base import Value, get_utc_now
 from incident_commander.core.health import ON_CALL_PATH
 from incident_commander.core.oncall.matchers import parse_matchers
-from incident_commander.core.store import DatabaseClosed
 from incident_commander.core.texts.reader_zone import find_time_zone, parse_typed_time, use_reader_zone
 from incident_commander.core.texts.wording import capitalise_first_letter
 from incident_commander.oncall.duty.changes import Unconfirmed
@@ -27,8 +25,17 @@ from incident_commander.web.views.on_call.overview import parse_channel_service
 from incident_commander.web.views.operations import Operations
 
 from ..hosting.links import find_server_url
-from ..operator import CALLER, TOAST, Form, OperatorState, get_viewer_zone, handle_form, read_form_answers, run_control
-from ..services import NotRunning, get_running_services
+from ..operator import (
+    CALLER,
+    TOAST,
+    Form,
+    OperatorState,
+    assign_changed_vars,
+    get_viewer_zone,
+    handle_form,
+    show_trouble,
+)
+from ..services import get_running_services
 from .absence_rows import AbsenceRow, read_absences
 from .loading import OnCallChangeRow, build_search_href, read_page
 from .route_rows import RouteRow, build_route_row
@@ -200,51 +207,39 @@ class OnCallState(OperatorState):
         await reset_subscriptions(operations.database, by)
         return "The calendar links were reset. The old links no longer work."
 
-    @rx.event(background=True)
-    async def send_test(self, form: Form) -> None:
+    @handle_form(lambda form: TEST + form["name"])
+    async def send_test(self, operations: Operations, by: str, form: Form) -> str:
         """Send a test page to every channel of a recipient, which is a person, a team or a shared channel."""
-
-        async def work(operations: Operations, by: str) -> str:
-            name = read_form_answers(form)["name"]
+        name = form["name"]
+        async with self:
+            self.tests = [test for test in self.tests if test.recipient != name]
+        async with confirm_and_refresh(self, operations):
+            results = await operations.notifications.send_test(name, by)
             async with self:
-                self.tests = [test for test in self.tests if test.recipient != name]
-            async with confirm_and_refresh(self, operations):
-                results = await operations.notifications.send_test(name, by)
-                async with self:
-                    self.tests = [*self.tests, *(_test_row(name, result) for result in results)]
-            return ""
-
-        await run_control(self, f"{TEST}{form.get('name')}", work)
+                self.tests = [*self.tests, *(_test_row(name, result) for result in results)]
+        return ""
 
     async def _read(self) -> None:
-        try:
+        with show_trouble(self):
             query = self.router.url.query_parameters
             with use_reader_zone(get_viewer_zone(self)):  # an action also calls this method, and actions run in UTC
                 shown = await read_page(
                     get_running_services().operations, CALLER.get().rights, find_server_url(self.router), query
                 )
                 shown |= await read_absences(get_running_services().operations, CALLER.get())
-        except NotRunning as error:
-            self.trouble = f"{capitalise_first_letter(str(error))}."
-            return
-        except (SQLAlchemyError, DatabaseClosed) as error:
-            self.trouble = f"The database query failed: {type(error).__name__}."
-            return
-        is_first = shown["may_edit"] and not shown["has_routes"]
-        shown |= {
-            "ready": True,
-            "trouble": "",
-            "first_fields": build_start_fields(CALLER.get().name) if is_first else [],
-        }
-        if shown["routes"] != self.routes:
-            shown |= {"found": [], "found_note": ""}
-        if not shown["may_edit"]:
-            shown["invitations"] = []
-        if shown["changes"] != self.changes:  # a result must not seem to be about a channel that was added since
-            shown["tests"] = []
-        for name, value in shown.items():
-            if getattr(self, name) != value:  # Reflex sends every var that is assigned
-                setattr(self, name, value)
+            is_first = shown["may_edit"] and not shown["has_routes"]
+            shown |= {
+                "ready": True,
+                "trouble": "",
+                "first_fields": build_start_fields(CALLER.get().name) if is_first else [],
+            }
+            if shown["routes"] != self.routes:
+                shown |= {"found": [], "found_note": ""}
+            if not shown["may_edit"]:
+                shown["invitations"] = []
+            if shown["changes"] != self.changes:  # a result must not seem to be about a channel that was added since
+                shown["tests"] = []
+            assign_changed_vars(self, shown)
 
 
 def localise_schedule_sentences(state: OnCallState, sentences: Iterable[str], operations: Operations) -> list[str]:

@@ -1,6 +1,6 @@
 """The event handlers of the controls on /ops."""
 
-from collections.abc import Mapping
+from collections.abc import Sequence
 from typing import Literal, TypeVar, get_args
 
 import reflex as rx
@@ -8,7 +8,7 @@ import reflex as rx
 from incident_commander.core.access import validate_reason
 from incident_commander.core.base import Digest, IncidentId
 from incident_commander.core.configuration.permission import require_fresh_sign_in
-from incident_commander.core.fixes.ballot import VOTERS, Voter
+from incident_commander.core.fixes.ballot import VOTERS
 from incident_commander.core.fixes.operator import WORLDS, TrustChange
 from incident_commander.core.fixes.plan import TRUST_LEVELS, ActionName, Argument, TrustLevel
 from incident_commander.core.store import Unit
@@ -25,12 +25,9 @@ APPROVALS, KILL_SWITCH = f"{TOAST}approvals", f"{TOAST}kill-switch"
 RESTORE_TRUST = f"{TOAST}restore trust"
 ARGUMENT = "argument:"
 """The prefix of form fields that change an argument of the action."""
-LEVELS: dict[str, TrustLevel] = {level: level for level in TRUST_LEVELS}
-CLASSES: dict[str, ActionName] = {name: name for name in get_args(ActionName)}
-BY_VOTER: dict[str, Voter] = {voter: voter for voter in VOTERS}
-BY_NAME: dict[str, World] = {world: world for world in WORLDS}
+CLASSES: tuple[ActionName, ...] = get_args(ActionName)
 
-T = TypeVar("T")
+T = TypeVar("T", bound=str)
 
 
 class ControlState(OperatorState):
@@ -65,15 +62,15 @@ class ControlState(OperatorState):
     @handle_form(KILL_SWITCH)
     async def throw_kill_switch(self, operations: Operations, by: str, form: Form) -> str:
         """Turn the kill switch on or off with immediate effect."""
-        on = _choice({"on": True, "off": False}, form, "turn")
+        on = _choice(("on", "off"), form, "turn") == "on"
         switch = await operations.trust.throw_kill_switch(on, by, validate_reason(_field(form, "reason")))
         return "The kill switch is on." if switch.on else "The kill switch is off."
 
     @handle_form("trust")
     async def set_trust(self, operations: Operations, by: str, form: Form) -> str:
         """Set the trust level of a class of actions. Raising it for real incidents gives more access."""
-        action, level = _choice(CLASSES, form, "action"), _choice(LEVELS, form, "level")
-        return await _set_trust(operations, by, action, _choice(BY_NAME, form, "world"), level, _field(form, "reason"))
+        action, level = _choice(CLASSES, form, "action"), _choice(TRUST_LEVELS, form, "level")
+        return await _set_trust(operations, by, action, _choice(WORLDS, form, "world"), level, _field(form, "reason"))
 
     @handle_form(RESTORE_TRUST)
     async def restore_trust(self, operations: Operations, by: str, form: Form) -> str:
@@ -83,21 +80,21 @@ class ControlState(OperatorState):
 
     @handle_form("quarantined")
     async def release_agent(self, operations: Operations, by: str, form: Form) -> str:
-        voter = _choice(BY_VOTER, form, "voter")
+        voter = _choice(VOTERS, form, "voter")
         await operations.quarantine.release(voter, by, validate_reason(_field(form, "reason")))
         return f"The {voter} agent is released, and its votes count again."
 
     @handle_form("faults")
     async def end_fault(self, operations: Operations, by: str, form: Form) -> str:
         """Remove the fault that was injected into a live voter."""
-        voter = _choice(BY_VOTER, form, "voter")
+        voter = _choice(VOTERS, form, "voter")
         await operations.faults.inject(voter, None, by, validate_reason(_field(form, "reason")))
         return f"The injected fault was removed from the {voter} agent."
 
     @handle_form("advice")
     async def report_advice(self, operations: Operations, by: str, form: Form) -> str:
         """Save feedback on whether a plan was right. This applies to plans that were only recorded or recommended."""
-        incident, right = IncidentId(_field(form, "incident")), _choice({"yes": True, "no": False}, form, "right")
+        incident, right = IncidentId(_field(form, "incident")), _choice(("yes", "no"), form, "right") == "yes"
         change = await operations.trust.report(incident, right, by, validate_reason(_field(form, "reason")))
         unchanged = "Nothing changed. This fix was already rated, or ratings do not count at its present level."
         return unchanged if change is None else describe_trust_change(change)
@@ -167,7 +164,7 @@ def _number(name: str, written: str) -> float:
         raise ValueError(f"{name} is {written[:40]!r}, which is not a number; write digits, such as 1.5") from error
 
 
-def _choice(options: Mapping[str, T], form: Form, name: str) -> T:
+def _choice(options: Sequence[T], form: Form, name: str) -> T:
     """Return the option chosen in a form field.
 
     Raises:
@@ -176,7 +173,7 @@ def _choice(options: Mapping[str, T], form: Form, name: str) -> T:
     written = _field(form, name)
     if written not in options:
         raise ValueError(f"{name} is {written[:40]!r}; choose one of {', '.join(options)}")
-    return options[written]
+    return options[options.index(written)]
 
 
 def _field(form: Form, name: str) -> str:

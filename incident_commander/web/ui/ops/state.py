@@ -19,7 +19,6 @@ from incident_commander.web.views.pages.address import PageAddress, build_incide
 from incident_commander.web.views.pages.moved import find_moved_address
 
 from ..demo.address import parse_case
-from ..hosting.links import find_server_url
 from ..operator import CALLER, build_allowed_address
 from ..reflex_internals import create_browser_state
 from ..services import NotRunning, get_access_service, get_running_services
@@ -57,7 +56,6 @@ LiveState = cast(_Live, LIVE_STATE)
 class OpsState(rx.State):
     """One viewer's selections on /ops, and the results of those selections."""
 
-    origin: str = "http://127.0.0.1:8000"
     busy: str = ""
     notice: str = ""
     problem: str = ""
@@ -76,7 +74,7 @@ class OpsState(rx.State):
         address = replace(address, zone=get_reader_zone())
         if address.get("mine"):
             address = replace(address, viewer=CALLER.get().name)
-        self.busy, self.origin = "", find_server_url(self.router)
+        self.busy = ""
         self.demo_starting, self.demo_problem = False, ""
         try:
             services = get_running_services()

@@ -1,12 +1,9 @@
 """The event handlers of the table of allowed fixes."""
 
 import reflex as rx
-from sqlalchemy.exc import SQLAlchemyError
 
 from incident_commander.core.entries import NotSaved
 from incident_commander.core.fixes.policy import FIX_LEVELS
-from incident_commander.core.store import DatabaseClosed
-from incident_commander.core.texts.wording import format_clause_as_sentence
 from incident_commander.web.views.allowed_fixes import (
     AllowedFixesView,
     build_allowed_fixes_view,
@@ -16,8 +13,17 @@ from incident_commander.web.views.allowed_fixes import (
 from incident_commander.web.views.operations import Operations
 from incident_commander.web.views.pages.address import MAX_PARAMETER_LENGTH
 
-from ..operator import CALLER, TOAST, Form, OperatorState, localise_for_viewer, run_control
-from ..services import NotRunning, get_access_service, get_running_services
+from ..operator import (
+    CALLER,
+    TOAST,
+    Form,
+    OperatorState,
+    assign_changed_vars,
+    localise_for_viewer,
+    run_control,
+    show_trouble,
+)
+from ..services import get_access_service, get_running_services
 
 SET_LEVEL = f"{TOAST}fix "
 """The name of the control that sets a level, which is followed by the ID of the cell or the rows."""
@@ -38,21 +44,21 @@ class AllowedFixesState(OperatorState):
     async def enter(self) -> None:
         """Show the first page, or the service that the address names."""
         self.search = self.router.url.query_parameters.get("service", "")[:MAX_PARAMETER_LENGTH]
-        await self._read(page=0)
+        await self._read_page(page=0)
 
     @rx.event()
     async def look(self) -> None:
         """Read the table again. This handler runs every few seconds."""
-        await self._read(self.view.page)
+        await self._read_page(self.view.page)
 
     @rx.event()
     async def find(self, form: Form) -> None:
         self.search = str(form.get("q") or "").strip()[:MAX_PARAMETER_LENGTH]
-        await self._read(page=0)
+        await self._read_page(page=0)
 
     @rx.event()
     async def turn_page(self, step: int) -> None:
-        await self._read(self.view.page + (1 if step == 1 else -1))
+        await self._read_page(self.view.page + (1 if step == 1 else -1))
 
     @rx.event(background=True)
     async def set_level(self, chosen: str, level: str) -> None:
@@ -72,7 +78,7 @@ class AllowedFixesState(OperatorState):
                 return await table.set_level(who, rows, FIX_LEVELS[FIX_LEVELS.index(level)], action)
             finally:
                 async with self:
-                    await self._read(self.view.page)
+                    await self._read_page(self.view.page)
 
         await run_control(self, SET_LEVEL + chosen, work)
 
@@ -84,21 +90,13 @@ class AllowedFixesState(OperatorState):
             inventory = operations.allowed_fixes.inventory
             await inventory.update(MAX_CHECK_SECONDS, anew=True)
             async with self:
-                await self._read(self.view.page)
+                await self._read_page(self.view.page)
             return "Some systems have not answered yet." if inventory.is_surveying else "The table is up to date."
 
         await run_control(self, CHECK_AGAIN, work)
 
-    async def _read(self, page: int) -> None:
-        try:
+    async def _read_page(self, page: int) -> None:
+        with show_trouble(self):
             operations, accounts = get_running_services().operations, get_access_service().identity.accounts
             view = await build_allowed_fixes_view(operations, accounts, CALLER.get(), self.search, page)
-        except NotRunning as error:
-            self.trouble = format_clause_as_sentence(str(error))
-            return
-        except (SQLAlchemyError, DatabaseClosed) as error:
-            self.trouble = f"The database query failed: {type(error).__name__}."
-            return
-        for name, value in {"ready": True, "trouble": "", "view": localise_for_viewer(self, view)}.items():
-            if getattr(self, name) != value:  # Reflex sends every var that is assigned
-                setattr(self, name, value)
+            assign_changed_vars(self, {"ready": True, "trouble": "", "view": localise_for_viewer(self, view)})

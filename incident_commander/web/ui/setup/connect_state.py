@@ -11,7 +11,7 @@ from incident_commander.web.views.operations import Operations
 from incident_commander.web.views.pages.address import MAX_PARAMETER_LENGTH
 
 from ..hosting.links import find_server_url
-from ..operator import CALLER, Form, handle_form, read_form_answers, run_control
+from ..operator import CALLER, Form, handle_form, refresh_on_success
 from .state import SetupState
 
 CHOOSE, INSTRUCT, CONNECT = "choose system", "instruct system", "connect system"
@@ -88,28 +88,21 @@ class ConnectState(SetupState):
             await self._read()
         return tested.result
 
-    @rx.event(background=True)
-    async def check(self, form: Form) -> None:
+    @handle_form(lambda form: f"{TEST} {form['platform'][:MAX_PARAMETER_LENGTH]} {form['name'][:MAX_PARAMETER_LENGTH]}")
+    async def check(self, operations: Operations, by: str, form: Form) -> str:
         """Test a connected system."""
-        answers = read_form_answers(form)
-        platform, name = answers["platform"][:MAX_PARAMETER_LENGTH], answers["name"][:MAX_PARAMETER_LENGTH]
+        platform, name = form["platform"][:MAX_PARAMETER_LENGTH], form["name"][:MAX_PARAMETER_LENGTH]
+        async with self:
+            self.last_platform = platform
+        rows = await _build_systems(self, operations).check(platform, name)
+        async with self:
+            self.checks = [row for row in rows if row.state == "ok"]
+            await self._read()
+        return f"The test of {name} failed." if any(row.state == "down" for row in rows) else f"{name} answered."
 
-        async def work(operations: Operations, by: str) -> str:
-            async with self:
-                self.last_platform = platform
-            rows = await _build_systems(self, operations).check(platform, name)
-            async with self:
-                self.checks = [row for row in rows if row.state == "ok"]
-                await self._read()
-            return f"The test of {name} failed." if any(row.state == "down" for row in rows) else f"{name} answered."
-
-        await run_control(self, f"{TEST} {platform} {name}", work)
-
-    @handle_form(DISCONNECT)
+    @handle_form(DISCONNECT, refresh_on_success)
     async def disconnect(self, operations: Operations, by: str, form: Form) -> str:
         await _build_systems(self, operations).disconnect(form["platform"], form["name"])
-        async with self:
-            await self._read()
         return f"{form['name']} is disconnected."
 
     @handle_form(REPLACE_KEYS)

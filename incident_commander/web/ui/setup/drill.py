@@ -17,7 +17,15 @@ from ..components.operator import SIGNED_IN, has_viewer_right, render_control_ou
 from ..components.panels import render_muted_text, render_rows
 from ..components.polling import render_polling
 from ..hosting.links import render_server_link
-from ..operator import CALLER, Form, OperatorState, handle_form, localise_for_viewer
+from ..operator import (
+    CALLER,
+    Form,
+    OperatorState,
+    assign_changed_vars,
+    handle_form,
+    localise_for_viewer,
+    refresh_on_success,
+)
 from ..services import NotRunning, get_running_services
 
 LOOK_SECONDS = 2
@@ -40,23 +48,20 @@ class DrillState(OperatorState):
     async def look(self) -> None:
         # The Setup page itself says if the server or the database is away.
         with contextlib.suppress(NotRunning, SQLAlchemyError, DatabaseClosed):
-            await self._read(get_running_services().operations)
+            await self._read()
 
-    @handle_form(_CONTROL)
+    @handle_form(_CONTROL, refresh_on_success)
     async def start(self, operations: Operations, by: str, form: Form) -> str:
         await operations.drills.start(CALLER.get(), form["system"], form["person"])
-        async with self:
-            await self._read(operations)
         return ""
 
-    @handle_form(_CONTROL)
+    @handle_form(_CONTROL, refresh_on_success)
     async def cancel(self, operations: Operations, by: str, form: Form) -> str:
         await operations.drills.cancel(by)
-        async with self:
-            await self._read(operations)
         return ""
 
-    async def _read(self, operations: Operations) -> None:
+    async def _read(self) -> None:
+        operations = get_running_services().operations
         who, directory = CALLER.get(), operations.notifications.routing.directory
         own, is_admin = directory.anybody(who.name), who.rights.has("administer")
         is_pageable = not is_admin or (own is not None and own.is_reachable)
@@ -68,9 +73,7 @@ class DrillState(OperatorState):
             "is_pageable": is_pageable,
             "people": [person.name for person in others if person.is_person and person.is_reachable],
         }
-        for name, value in current.items():
-            if getattr(self, name) != value:  # Reflex sends every var that is assigned
-                setattr(self, name, value)
+        assign_changed_vars(self, current)
 
 
 def render_drill() -> rx.Component:

@@ -2,19 +2,18 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from functools import partial
+from functools import partial, wraps
 from typing import cast
 from urllib.parse import urlsplit
 
 import reflex as rx
-from sqlalchemy.exc import SQLAlchemyError
+from reflex.event import EventHandler
 
 from incident_commander.core.access.bind import is_loopback
 from incident_commander.core.access.open_reading import check_visitor_access, is_open_by_default
 from incident_commander.core.base import Value
 from incident_commander.core.configuration.origins import describe_setting_origin, find_program_command
 from incident_commander.core.health import HealthRow
-from incident_commander.core.store import DatabaseClosed
 from incident_commander.core.texts import wording as text
 from incident_commander.oncall.pager_testing import Tested
 from incident_commander.telemetry.connected import get_file_topology
@@ -34,9 +33,17 @@ from incident_commander.web.views.setup.services import SetupServicesView, build
 from incident_commander.web.views.setup.team import TeamView, build_team_view
 
 from ..hosting.links import find_server_url
-from ..operator import CALLER, Form, OperatorState, localise_for_viewer, run_control
+from ..operator import (
+    CALLER,
+    Form,
+    OperatorState,
+    assign_changed_vars,
+    handle_form,
+    localise_for_viewer,
+    show_trouble,
+)
 from ..reflex_internals import create_browser_state, set_in_browser
-from ..services import NotRunning, get_access_service, get_running_services
+from ..services import get_access_service, get_running_services
 
 
 class SetupResult(Value):
@@ -57,6 +64,29 @@ class ShownSecret(Value):
 
 _SECRET_STATE = create_browser_state("ShownSecretState", __name__, ShownSecret())
 ShownSecretState = cast(ShownSecret, _SECRET_STATE)
+
+
+def _handle_change(
+    control: str | Callable[[Form], str],
+) -> Callable[[Callable[["SetupState", Setup, str, Form], Awaitable[SetupResult]]], EventHandler]:
+    """Turn a method into the handler of a form, which shows the method's result in its step and reads Setup again."""
+
+    def decorate(method: Callable[["SetupState", Setup, str, Form], Awaitable[SetupResult]]) -> EventHandler:
+        @wraps(method)
+        async def apply(state: "SetupState", operations: Operations, by: str, form: Form) -> str:
+            async with state:
+                state.outcome, state.progress = SetupResult(), []
+            outcome = await method(state, operations.setup, by, form)
+            await operations.setup.connections.reload()
+            async with state:
+                state.outcome = localise_for_viewer(state, outcome)
+                state.saves += state.busy.startswith("save")
+                await state._read()
+            return ""
+
+        return handle_form(control)(apply)
+
+    return decorate
 
 
 class SetupState(OperatorState):
@@ -111,132 +141,118 @@ class SetupState(OperatorState):
         """Load the status of each step. This handler runs on page load and every few seconds."""
         await self._read()
 
-    @rx.event(background=True)
-    async def test(self, form: Form) -> None:
-        step = _field(form, "step")[:MAX_PARAMETER_LENGTH]
-        control = f"test {step} {_field(form, 'name')[:MAX_PARAMETER_LENGTH]}"
-        await _apply(self, step, control, partial(_test, step, form, partial(_report, self)))
+    @_handle_change(lambda form: f"test {form['step'][:MAX_PARAMETER_LENGTH]} {form['name'][:MAX_PARAMETER_LENGTH]}")
+    async def test(self, setup: Setup, by: str, form: Form) -> SetupResult:
+        result = await _test(form["step"], form, partial(_report, self), setup, by)
+        return result.updated({"step": form["step"]})
 
-    @rx.event(background=True)
-    async def connect_model(self, form: Form) -> None:
+    @_handle_change("save ai")
+    async def connect_model(self, setup: Setup, by: str, form: Form) -> SetupResult:
         """Test a language model with a recorded incident, and save it if it can be used."""
+        entered = ModelForm(*(form[name] for name in ("provider", "url", "model", "key", "region")))
+        text_in_messages = None if setup.settings.is_given("ai_text_in_messages") else _text_answer(form)
+        result = await setup.connect_model(by, entered, text_in_messages, partial(_report, self))
+        return SetupResult(step="ai", summary=f"The model is saved. {result}")
 
-        async def change(setup: Setup, by: str) -> SetupResult:
-            entered = ModelForm(*(_field(form, name) for name in ("provider", "url", "model", "key", "region")))
-            text_in_messages = None if setup.settings.is_given("ai_text_in_messages") else _text_answer(form)
-            result = await setup.connect_model(by, entered, text_in_messages, partial(_report, self))
-            return SetupResult(summary=f"The model is saved. {result}")
+    @_handle_change("toast:disconnect model")
+    async def disconnect_model(self, setup: Setup, by: str, form: Form) -> SetupResult:
+        await setup.changes.disconnect_model(by)
+        return SetupResult(step="ai", summary="The model is disconnected, and its key is deleted.")
 
-        await _apply(self, "ai", "save ai", change)
-
-    @rx.event(background=True)
-    async def disconnect_model(self, form: Form) -> None:
-
-        async def change(setup: Setup, by: str) -> SetupResult:
-            await setup.changes.disconnect_model(by)
-            return SetupResult(summary="The model is disconnected, and its key is deleted.")
-
-        await _apply(self, "ai", "toast:disconnect model", change)
-
-    @rx.event(background=True)
-    async def choose_message_text(self, form: Form) -> None:
+    @_handle_change("save ai text")
+    async def choose_message_text(self, setup: Setup, by: str, form: Form) -> SetupResult:
         """Save whether messages may contain the model's own text."""
+        await setup.changes.choose_message_text(by, _text_answer(form))
+        return SetupResult(step="ai", summary=describe_model_text_choice(_text_answer(form)))
 
-        async def change(setup: Setup, by: str) -> SetupResult:
-            await setup.changes.choose_message_text(by, _text_answer(form))
-            return SetupResult(summary=describe_model_text_choice(_text_answer(form)))
-
-        await _apply(self, "ai", "save ai text", change)
-
-    @rx.event(background=True)
-    async def connect_prometheus(self, form: Form) -> None:
+    @_handle_change("save metrics")
+    async def connect_prometheus(self, setup: Setup, by: str, form: Form) -> SetupResult:
         """Test the connection to Prometheus, and save it if the test succeeds."""
+        entered = (form[name] for name in ("url", "token", "user", "password"))
+        found = await setup.changes.connect_prometheus(by, *entered)
+        return SetupResult(step="metrics", summary=f"Prometheus is saved. {found.summary if found else ''}")
 
-        async def change(setup: Setup, by: str) -> SetupResult:
-            entered = (_field(form, name) for name in ("url", "token", "user", "password"))
-            found = await setup.changes.connect_prometheus(by, *entered)
-            return SetupResult(summary=f"Prometheus is saved. {found.summary if found else ''}")
+    @_handle_change("toast:disconnect")
+    async def disconnect_prometheus(self, setup: Setup, by: str, form: Form) -> SetupResult:
+        await setup.changes.disconnect_prometheus(by)
+        return SetupResult(step="metrics", summary="Prometheus is disconnected, and its credentials are deleted.")
 
-        await _apply(self, "metrics", "save metrics", change)
-
-    @rx.event(background=True)
-    async def disconnect_prometheus(self, form: Form) -> None:
-
-        async def change(setup: Setup, by: str) -> SetupResult:
-            await setup.changes.disconnect_prometheus(by)
-            return SetupResult(summary="Prometheus is disconnected, and its credentials are deleted.")
-
-        await _apply(self, "metrics", "toast:disconnect", change)
-
-    @rx.event(background=True)
-    async def add_channel(self, form: Form) -> None:
+    @_handle_change("save notifications")
+    async def add_channel(self, setup: Setup, by: str, form: Form) -> SetupResult:
         """Send a test notification to a URL, and save the URL if the test succeeds."""
+        taken = tuple(setup.notifications.routing.by_name)
+        added = await setup.changes.add_channel(by, form["url"], form["name"], taken=taken)
+        return SetupResult(step="notifications", summary=f"{added.name} accepted a test notification and is saved.")
 
-        async def change(setup: Setup, by: str) -> SetupResult:
-            taken = tuple(setup.notifications.routing.by_name)
-            added = await setup.changes.add_channel(by, _field(form, "url"), _field(form, "name"), taken=taken)
-            return SetupResult(summary=f"{added.name} accepted a test notification and is saved.")
+    @_handle_change("toast:remove channel")
+    async def remove_channel(self, setup: Setup, by: str, form: Form) -> SetupResult:
+        await setup.changes.remove_channel(by, form["name"])
+        return SetupResult(step="notifications", summary=f"{form['name']} is removed, and its URL is deleted.")
 
-        await _apply(self, "notifications", "save notifications", change)
-
-    @rx.event(background=True)
-    async def remove_channel(self, form: Form) -> None:
-
-        async def change(setup: Setup, by: str) -> SetupResult:
-            await setup.changes.remove_channel(by, _field(form, "name"))
-            return SetupResult(summary=f"{_field(form, 'name')} is removed, and its URL is deleted.")
-
-        await _apply(self, "notifications", "toast:remove channel", change)
-
-    @rx.event(background=True)
-    async def change_services(self, form: Form) -> None:
+    @_handle_change(lambda form: "toast:correct" if "about" in form else "save services")
+    async def change_services(self, setup: Setup, by: str, form: Form) -> SetupResult:
         """Confirm the inferred items that the page shows, save a correction, or undo a saved item."""
-        control = "toast:correct" if "about" in form else "save services"
-        await _apply(self, "services", control, lambda *of: _change_services(form, *of))
+        coverage = setup.latest.coverage
+        if "about" in form:
+            name, about, value = (form[name] for name in ("service", "about", "value"))
+            claims = [
+                validate_correction_entry(name, about, value, coverage, get_file_topology(setup.connections.sources))
+            ]
+        elif "undo" in form:
+            await setup.changes.undo(by, form["undo"])
+            return SetupResult(step="services", summary="The change is undone.")
+        elif form["shown"] != hash_unconfirmed_claims(coverage):
+            raise ValueError("The services have changed since they were shown. Review them and confirm again.")
+        elif not (claims := list_unconfirmed_claims(coverage, assumed=bool(form.get("assumed")))):
+            raise ValueError("Only assumed calls are left. To confirm them, select the checkbox.")
+        await setup.changes.state(by, claims)
+        return SetupResult(
+            step="services",
+            summary=f"Saved: {claims[0]}." if len(claims) == 1 else f"You confirmed {len(claims)} items.",
+        )
 
-    @rx.event(background=True)
-    async def change_senders(self, form: Form) -> None:
+    @_handle_change("save senders")
+    async def change_senders(self, setup: Setup, by: str, form: Form) -> SetupResult:
         """Require the alert secret, stop requiring it, revoke it, or forget a sender."""
-        await _apply(self, "senders", "save senders", partial(_change_senders, form))
+        match form["do"]:
+            case "require":
+                await setup.senders.sync()
+                at_risk = build_senders_view(setup).at_risk
+                if at_risk and not (form.get("confirmed") and at_risk == form["at_risk"]):
+                    raise ValueError(
+                        "A sender without a valid secret would be refused. Review the list and confirm again."
+                    )
+                await setup.senders.secret.set_required(by, True)
+            case "allow":
+                await setup.senders.secret.set_required(by, False)
+            case "revoke":
+                await setup.senders.secret.revoke(by)
+            case "forget":
+                await setup.senders.forget(by, form["sender"])
+            case _:
+                raise ValueError("There is no such change.")
+        return SetupResult(step="senders", summary="The change is saved.")
 
     async def _read(self) -> None:
         who = CALLER.get()
         is_admin = who.rights.has("administer")
-        try:
+        with show_trouble(self):
             operations = get_running_services().operations
             view = localise_for_viewer(self, await build_setup_view(operations, is_for_admin=is_admin))
             services = await asyncio.to_thread(build_services_step_view, operations.setup)
             team = await build_team_view(operations, who) if is_admin else TeamView()
             secret = await operations.setup.provide_alert_secret(who.name) if is_admin else ""
             senders = build_senders_view(operations.setup) if is_admin else SendersView()
-        except NotRunning as error:
-            self.trouble = text.format_clause_as_sentence(str(error))
-            return
-        except (SQLAlchemyError, DatabaseClosed) as error:
-            self.trouble = f"The database query failed: {type(error).__name__}."
-            return
-        await set_in_browser(self.router.session.session_id, _SECRET_STATE, {"loaded": True, "secret": secret})
-        values = {"ready": True, "trouble": "", "view": view, "services": services, "team": team, "senders": senders}
-        for name, value in values.items():
-            if getattr(self, name) != value:  # Reflex sends every var that is assigned
-                setattr(self, name, value)
-
-
-async def _apply(
-    state: SetupState, step: str, control: str, work: Callable[[Setup, str], Awaitable[SetupResult]]
-) -> None:
-    async def run(operations: Operations, by: str) -> str:
-        async with state:
-            state.outcome, state.progress = SetupResult(), []
-        outcome = await work(operations.setup, by)
-        await operations.setup.connections.reload()
-        async with state:
-            state.outcome = localise_for_viewer(state, outcome.updated({"step": step}))
-            state.saves += control.startswith("save")
-            await state._read()
-        return ""
-
-    await run_control(state, control, run)
+            await set_in_browser(self.router.session.session_id, _SECRET_STATE, {"loaded": True, "secret": secret})
+            values = {
+                "ready": True,
+                "trouble": "",
+                "view": view,
+                "services": services,
+                "team": team,
+                "senders": senders,
+            }
+            assign_changed_vars(self, values)
 
 
 async def _report(state: SetupState, progress: str) -> None:
@@ -245,7 +261,7 @@ async def _report(state: SetupState, progress: str) -> None:
 
 
 def _text_answer(form: Form) -> bool:
-    if (answer := _field(form, "text")) not in ("yes", "no"):
+    if (answer := form["text"]) not in ("yes", "no"):
         raise ValueError("Choose whether messages may contain the model's text.")
     return answer == "yes"
 
@@ -270,11 +286,11 @@ async def _test(step: str, form: Form, report: Callable[[str], Awaitable[None]],
         case "address":
             return SetupResult(summary=(await check_public_address(setup.changes.database, setup.settings)).detail)
         case "notifications" | "team":
-            rows = tuple(map(_notification_row, await setup.test_notifications(by, _field(form, "name"))))
+            rows = tuple(map(_notification_row, await setup.test_notifications(by, form["name"])))
             return _summarise_tests(rows, "No channel is set up to receive all notifications.")
         case "infrastructure":
             return _summarise_tests(await setup.test_infrastructure(), "No system is connected yet.")
-        case "ai" if _field(form, "name") == "aws":
+        case "ai" if form["name"] == "aws":
             return _summarise_tests(await setup.test_aws_ai_services(), "Amazon Bedrock is not connected.")
         case "ai":
             checked = await setup.test_model(report)
@@ -282,41 +298,6 @@ async def _test(step: str, form: Form, report: Callable[[str], Awaitable[None]],
                 raise ValueError(checked.detail)
             return SetupResult(summary=checked.detail)
     raise ValueError("There is no such step.")
-
-
-async def _change_senders(form: Form, setup: Setup, by: str) -> SetupResult:
-    match _field(form, "do"):
-        case "require":
-            await setup.senders.sync()
-            at_risk = build_senders_view(setup).at_risk
-            if at_risk and not (form.get("confirmed") and at_risk == _field(form, "at_risk")):
-                raise ValueError("A sender without a valid secret would be refused. Review the list and confirm again.")
-            await setup.senders.secret.set_required(by, True)
-        case "allow":
-            await setup.senders.secret.set_required(by, False)
-        case "revoke":
-            await setup.senders.secret.revoke(by)
-        case "forget":
-            await setup.senders.forget(by, _field(form, "sender"))
-        case _:
-            raise ValueError("There is no such change.")
-    return SetupResult(summary="The change is saved.")
-
-
-async def _change_services(form: Form, setup: Setup, by: str) -> SetupResult:
-    coverage = setup.latest.coverage
-    if "about" in form:
-        name, about, value = (_field(form, name) for name in ("service", "about", "value"))
-        claims = [validate_correction_entry(name, about, value, coverage, get_file_topology(setup.connections.sources))]
-    elif "undo" in form:
-        await setup.changes.undo(by, _field(form, "undo"))
-        return SetupResult(summary="The change is undone.")
-    elif _field(form, "shown") != hash_unconfirmed_claims(coverage):
-        raise ValueError("The services have changed since they were shown. Review them and confirm again.")
-    elif not (claims := list_unconfirmed_claims(coverage, assumed=bool(form.get("assumed")))):
-        raise ValueError("Only assumed calls are left. To confirm them, select the checkbox.")
-    await setup.changes.state(by, claims)
-    return SetupResult(summary=f"Saved: {claims[0]}." if len(claims) == 1 else f"You confirmed {len(claims)} items.")
 
 
 def _summarise_discovery(found: SourceDiscovery) -> SetupResult:
@@ -334,7 +315,3 @@ def _summarise_tests(rows: tuple[HealthRow, ...], if_empty: str) -> SetupResult:
     passed = sum(row.state == "ok" for row in tested)
     of_one = "The test passed." if passed else "The test failed."
     return SetupResult(summary=of_one if len(tested) == 1 else f"{passed} of {len(tested)} tests passed.", rows=rows)
-
-
-def _field(form: Form, name: str) -> str:
-    return str(form.get(name) or "")

@@ -1,6 +1,5 @@
 """The state of a viewer's own demo run on /transparency, with the faults chosen for its agents."""
 
-import logging
 from collections.abc import Mapping
 
 import reflex as rx
@@ -19,13 +18,12 @@ from incident_commander.web.views.vote.faults import FAULT_EFFECTS, FAULT_WORDS,
 from incident_commander.web.views.vote.model import VoteView
 from incident_commander.web.views.vote.rounds import list_votes
 
-from ..components.seed import SeedState, pick_random_seed
+from ..components.seed import pick_random_seed
 from ..demo.state import ScenarioCard
 from ..demo.view import format_scenario_label
-from ..following import Presence, ThrottledProgress
+from ..following import FollowedRun, ThrottledProgress
 from ..ops.state import parse_seed
 from ..services import get_recording_services
-from ..viewers import stream_while_wanted
 from .address import PATH
 from .agents import (
     AgentFaultRow,
@@ -35,8 +33,6 @@ from .agents import (
     parse_voter_fault,
     parse_voter_name,
 )
-
-log = logging.getLogger(__name__)
 
 
 class OwnRecording:
@@ -61,7 +57,7 @@ class OwnRunEnding(Value):
     right: bool = False
 
 
-class OwnRunState(SeedState, rx.State):
+class OwnRunState(FollowedRun, rx.State):
     """One viewer's own run with faulty agents. The state lasts as long as the browser tab is open.
 
     Attributes:
@@ -70,26 +66,17 @@ class OwnRunState(SeedState, rx.State):
         beyond: Whether more agents have a fault than the quorum rule tolerates.
         running: Whether a run is being computed.
         rounds: The voting rounds that the current run has produced so far.
-        written_anew: A counter that increases whenever the server fills the form fields. Each increase makes the
-            browser show the new values.
         ending: The result of the last complete run, which can be viewed like any recording.
     """
 
     scenarios: list[ScenarioCard] = []
-    scenario: str = ""
-    problem: str = ""
     agents: list[AgentFaultRow] = []
-    written_anew: int = 0
     bears: str = ""
     beyond: bool = False
-    step: str = ""
-    share: float = 0
-    lines: list[str] = []
     rounds: list[VoteView] = []
     ending: OwnRunEnding = OwnRunEnding()
     _faults: dict[Voter, VoterFault] = {}
     _kept: OwnRecording | None = None
-    _turn: int = 0
 
     @rx.event()
     def enter(self) -> None:
@@ -149,42 +136,30 @@ class OwnRunState(SeedState, rx.State):
                 self.seed_problem = str(error)
                 return None
             self._turn += 1
-            turn, token = self._turn, self.router.session.client_token
+            turn = self._turn
             self._faults, self.scenario, self.seed, self.seed_problem = faults, scenario, str(seed), ""
             self._update_agents()
             self.running, self.problem, self.lines, self.rounds, self.share = True, "", [], [], 0
             self.step = "Starting the run"
-        progress, presence = ThrottledProgress(), Presence(token)
-
-        async def wanted() -> bool:
-            async with self:
-                return self._turn == turn and presence.lasts()
-
-        recording, problem = None, ""
-        try:
-            async for each in stream_while_wanted(
-                get_recording_services().demo_runs.run(scenario, seed, None, faults), wanted
-            ):
-                if isinstance(each, Recording):
-                    recording = each
-                elif progress.hear(each):
-                    async with self:
-                        if self._turn == turn:
-                            self.step, self.share = progress.step, progress.share
-                            self.lines, self.rounds = list(progress.lines), list(progress.rounds)
-        except Exception as error:  # show any error to the viewer, and enable the controls again
-            log.exception("scenario=<%s>, seed=<%s> | own run did not come to its end", scenario, seed)
-            problem = f"The run failed: {error}"
+        recording, problem = await self._follow_run(
+            turn,
+            f"scenario=<{scenario}>, seed=<{seed}> | own run",
+            lambda: get_recording_services().demo_runs.run(scenario, seed, None, faults),
+        )
         async with self:
             if self._turn != turn:
                 return None
             self.running, self.lines = False, []
             if recording is None:
-                self.problem = problem or "The run was stopped because the page was closed. Run it again."
+                self.problem = problem
                 return None
             self._kept, self.ending = OwnRecording(recording), ending_of(recording)
             self.rounds = list(list_votes(recording.record, recording.run.faults))
         return rx.scroll_to("own-vote")
+
+    def _show_progress(self, progress: ThrottledProgress) -> None:
+        self.step, self.share = progress.step, progress.share
+        self.lines, self.rounds = list(progress.lines), list(progress.rounds)
 
     def _asked(self, form: Mapping[str, object]) -> tuple[str, int]:
         """Return the scenario and the seed in a form.

@@ -63,7 +63,7 @@ def render_bulk_silence_dialog(ids: str, names: rx.Component) -> rx.Component:
 
 
 def _bar() -> rx.Component:
-    acknowledge = BulkState.run({"do": "acknowledge", "incidents": _SELECTED.ids})  # type: ignore[misc]
+    acknowledge = BulkState.run({"do": "acknowledge", "incidents": _SELECTED.ids})
     buttons = rx.fragment(
         render_event_button(render_icon("check"), "Acknowledge", on_click=acknowledge, data_acknowledges=""),
         render_dialog_button(rx.fragment(render_icon("bell-off"), "Silence"), "bulk-silence"),

@@ -3,10 +3,9 @@
 import reflex as rx
 from reflex.event import EventSpec
 
-from incident_commander.web.ui.operator import CALLER, TOAST, OperatorState, run_control
+from incident_commander.web.ui.operator import CALLER, TOAST, Form, OperatorState, handle_form
 from incident_commander.web.views.operations import Operations
 
-from ...operator import Form
 from .commands import run_bulk_command
 
 BULK = f"{TOAST}bulk-"
@@ -29,20 +28,16 @@ class BulkState(OperatorState):
     partial: int = -1
     _undo: Form = {}
 
-    @rx.event(background=True)
-    async def run(self, form: Form) -> None:
+    @handle_form(lambda form: BULK + form["do"][:40])
+    async def run(self, operations: Operations, by: str, form: Form) -> str:
         """Run the submitted command on each incident that the form lists."""
-
-        async def work(operations: Operations, by: str) -> str:
-            result = await run_bulk_command(operations, CALLER.get(), form)
-            async with self:
-                self.about, self.finished, self._undo = result.about, result.done, result.undo
-                self.commands += 1
-                self.undoable = self.done + 1 if result.undo else 0
-                self.partial = self.done + 1 if result.is_partial else -1
-            return result.notice
-
-        await run_control(self, BULK + str(form.get("do"))[:40], work)
+        result = await run_bulk_command(operations, CALLER.get(), form)
+        async with self:
+            self.about, self.finished, self._undo = result.about, result.done, result.undo
+            self.commands += 1
+            self.undoable = self.done + 1 if result.undo else 0
+            self.partial = self.done + 1 if result.is_partial else -1
+        return result.notice
 
     @rx.event()
     def undo(self, number: int) -> EventSpec | None:

@@ -7,7 +7,7 @@ from reflex.event import EventSpec
 
 from incident_commander.core.base import IncidentId
 from incident_commander.core.store import UnknownIncident
-from incident_commander.web.ui.operator import CALLER, TOAST, OperatorState, run_control
+from incident_commander.web.ui.operator import CALLER, TOAST, OperatorState, handle_form, run_control
 from incident_commander.web.views.operations import Operations
 from incident_commander.web.views.recording.what_if import TriedRow, build_tried_variant_row
 
@@ -69,19 +69,15 @@ class InquiryState(OperatorState):
     repeated: str = ""
     variants: list[TriedRow] = []
 
-    @rx.event(background=True)
-    async def repeat_vote(self, form: Form) -> None:
+    @handle_form("what-if")
+    async def repeat_vote(self, operations: Operations, by: str, form: Form) -> str:
         """Repeat the last vote several times, each time without one agent or one kind of telemetry.
 
         Only operators may repeat a vote, because doing so queries the telemetry sources.
         """
-        incident = IncidentId(str(form.get("incident"))[:200])
-
-        async def work(operations: Operations, by: str) -> str:
-            found, differs = await operations.stored_votes.repeat(incident)
-            async with self:
-                self.repeated = incident
-                self.variants = [build_tried_variant_row(variant) for variant in found]
-            return f"{sum(each.flips for each in found)} of {len(found) - 1} variations change the decision. {differs}"
-
-        await run_control(self, "what-if", work)
+        incident = IncidentId(form["incident"][:200])
+        found, differs = await operations.stored_votes.repeat(incident)
+        async with self:
+            self.repeated = incident
+            self.variants = [build_tried_variant_row(variant) for variant in found]
+        return f"{sum(each.flips for each in found)} of {len(found) - 1} variations change the decision. {differs}"
