@@ -16,6 +16,7 @@ from incident_commander.telemetry.case_folder.logs import read_logs
 from incident_commander.telemetry.log_parsing.lines import read_line
 from incident_commander.telemetry.log_parsing.search_words import PATTERN
 from incident_commander.telemetry.opensearch.documents import convert_log_document
+from tests.telemetry.case_folder.cases import read_file
 
 AT = datetime(2026, 3, 4, 5, 6, 7, tzinfo=UTC)
 NOW, MILLISECONDS = AT.isoformat(), int(AT.timestamp() * 1000)
@@ -127,7 +128,7 @@ CRASHES = {
 
 def from_file(folder: Path, line: JsonValue) -> LogRecord:
     (folder / "logs.ndjson").write_text(json.dumps(line))
-    (record,), skipped = read_logs(folder / "logs.ndjson")
+    (record,), skipped = read_file(read_logs, folder / "logs.ndjson")
     assert not skipped.list_gaps()
     return record
 

@@ -17,6 +17,7 @@ from incident_commander.telemetry.log_parsing.continuations import join_header_l
 from incident_commander.telemetry.log_parsing.lines import read_line
 from incident_commander.telemetry.log_parsing.search_words import PATTERN
 from incident_commander.telemetry.opensearch.documents import convert_log_document
+from tests.telemetry.case_folder.cases import read_file
 
 from .log_files.logs import AT, messages, read
 
@@ -65,7 +66,7 @@ def syslog(text: str) -> list[str]:
 def from_case(folder: Path, *documents: dict[str, str]) -> list[tuple[str, str]]:
     lines = (json.dumps({"time": STAMP, "service": "web", **each}) for each in documents)
     (folder / "logs.ndjson").write_text("\n".join(lines))
-    return [(record.level, record.message) for record in read_logs(folder / "logs.ndjson")[0]]
+    return [(record.level, record.message) for record in read_file(read_logs, folder / "logs.ndjson")[0]]
 
 
 @pytest.mark.parametrize(("level", "line"), LEVELS)

@@ -1,6 +1,6 @@
 """Reads the context of an incident: deployments, commits and flags as changes, and the topology."""
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from datetime import datetime
 from pathlib import Path
 from typing import get_args
@@ -43,48 +43,43 @@ _ENDS = (("caller", "callee"), ("from", "to"), ("source", "target"), ("client", 
 _KINDS: tuple[ServiceKind, ...] = get_args(ServiceKind)
 
 
-def read_deploys(path: Path) -> tuple[tuple[Change, ...], Skipped]:
+def read_deploys(path: Path, skipped: Skipped) -> Iterable[Change]:
     """Read the deployments. Each `reference` is the deployed commit, if the file gives one."""
-    return _read_changes(path, _DEPLOYED, _deploy)
+    return _read_changes(path, skipped, _DEPLOYED, _deploy)
 
 
-def read_commits(path: Path) -> tuple[tuple[Change, ...], Skipped]:
+def read_commits(path: Path, skipped: Skipped) -> Iterable[Change]:
     """Read the commits, each with its diff and changed files."""
-    return _read_changes(path, _COMMITS, _commit)
+    return _read_changes(path, skipped, _COMMITS, _commit)
 
 
-def read_flags(path: Path) -> tuple[tuple[Change, ...], Skipped]:
-    return _read_changes(path, _FLAGS, _flag)
+def read_flags(path: Path, skipped: Skipped) -> Iterable[Change]:
+    return _read_changes(path, skipped, _FLAGS, _flag)
 
 
-def read_topology(path: Path) -> tuple[tuple[Topology, ...], Skipped]:
-    """Read the services and the calls between them. The result is empty if the file is invalid.
+def read_topology(path: Path, skipped: Skipped) -> Iterable[Topology]:
+    """Read the services and the calls between them. Raises UnusableFile.
 
     The file may contain lists of services and calls, or a mapping from each service to its dependencies.
     """
-    skipped = Skipped(f"context/{path.name}", "topology", "entries")
-    try:
-        return (_topology(read_document(path), skipped),), skipped
-    except UnusableFile as error:
-        skipped.break_off(error)
-    return (), skipped
+    return (_topology(read_document(path), skipped),)
 
 
 def _read_changes(
-    path: Path, references: Sequence[str], build: Callable[[CaseFileEntry, datetime, str, Skipped], Change]
-) -> tuple[tuple[Change, ...], Skipped]:
+    path: Path,
+    skipped: Skipped,
+    references: Sequence[str],
+    build: Callable[[CaseFileEntry, datetime, str, Skipped], Change],
+) -> Iterator[Change]:
     """Build a change from each entry that has a time, and a reference in one of the given fields."""
-    skipped = Skipped(f"context/{path.name}", "changes", "entries")
-    changes = []
     for entry in read_entries(path, skipped):
         written = pick_field(entry.fields, TIMES)
         if (at := parse_time_field(written)) is None:
             skipped.skip(entry.place, f"the time {format_field_value(written)} cannot be read")
         elif reference := coerce_text(pick_field(entry.fields, references)):
-            changes.append(build(entry, at, reference, skipped))
+            yield build(entry, at, reference, skipped)
         else:
             skipped.skip(entry.place, f"it has no {references[0]!r}")
-    return tuple(changes), skipped
 
 
 def _deploy(entry: CaseFileEntry, at: datetime, reference: str, skipped: Skipped) -> Change:

@@ -182,14 +182,14 @@ def read_entries(path: Path, skipped: Skipped) -> Iterator[CaseFileEntry]:
 
 
 def read_lines(path: Path, skipped: Skipped) -> Iterator[CaseFileEntry]:
-    """Yield the objects in an NDJSON file, skipping invalid lines. A JSON array is also accepted."""
-    try:
-        content = read_bytes(path)
-        if not content.strip():
-            raise UnusableFile("the file is empty")
-    except UnusableFile as error:
-        skipped.break_off(error)
-        return
+    """Yield the objects in an NDJSON file, skipping invalid lines. A JSON array is also accepted.
+
+    Raises:
+        UnusableFile: The file cannot be read, or is empty.
+    """
+    content = read_bytes(path)
+    if not content.strip():
+        raise UnusableFile("the file is empty")
     if content.lstrip().startswith(b"["):
         yield from read_entries(path, skipped)
         return

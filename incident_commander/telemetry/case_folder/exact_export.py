@@ -3,7 +3,7 @@
 They are reading.json, alert_signals.ndjson, series.ndjson, aws.json and aws_lookups.ndjson.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from datetime import datetime
 from pathlib import Path
@@ -165,28 +165,20 @@ class ReadingFile(_Stored):
 Line = TypeVar("Line", bound=Value)
 
 
-def read_reading(path: Path) -> tuple[tuple[ReadingFile, ...], Skipped]:
-    """Read reading.json. The result is empty if the file is invalid."""
-    skipped = Skipped(path.name, "alerts", "entries")
+def read_reading(path: Path, skipped: Skipped) -> Iterable[ReadingFile]:
+    """Read reading.json. Raises UnusableFile."""
     try:
-        return (ReadingFile.model_validate(read_object(path)),), skipped
-    except UnusableFile as error:
-        skipped.break_off(error)
+        return (ReadingFile.model_validate(read_object(path)),)
     except ValidationError as error:
-        skipped.break_off(UnusableFile(_first_mistake(error)))
-    return (), skipped
+        raise UnusableFile(_first_mistake(error)) from error
 
 
-def read_accounts(path: Path) -> tuple[tuple[AccountSnapshot, ...], Skipped]:
-    """Read the state of AWS resources in aws.json. The result is empty if the file is invalid."""
-    skipped = Skipped(path.name, "account", "resources")
+def read_accounts(path: Path, skipped: Skipped) -> Iterable[AccountSnapshot]:
+    """Read the state of AWS resources in aws.json. Raises UnusableFile."""
     try:
-        return TypeAdapter(tuple[AccountSnapshot, ...]).validate_python(read_document(path)), skipped
-    except UnusableFile as error:
-        skipped.break_off(error)
+        return TypeAdapter(tuple[AccountSnapshot, ...]).validate_python(read_document(path))
     except ValidationError as error:
-        skipped.break_off(UnusableFile(_first_mistake(error)))
-    return (), skipped
+        raise UnusableFile(_first_mistake(error)) from error
 
 
 def format_aws_accounts(states: tuple[AccountSnapshot, ...]) -> str:
@@ -194,22 +186,19 @@ def format_aws_accounts(states: tuple[AccountSnapshot, ...]) -> str:
     return TypeAdapter(tuple[AccountSnapshot, ...]).dump_json(states, exclude_defaults=True).decode() if states else ""
 
 
-def read_signals(path: Path) -> tuple[tuple[AlertSignal, ...], Skipped]:
-    """Return the firing alerts with their rules and signals, and a record of the skipped lines."""
-    skipped = Skipped(path.name, "alerts", "lines")
-    return tuple(alert.signal() for alert in read_valid_lines(path, ExportedAlert, skipped)), skipped
+def read_signals(path: Path, skipped: Skipped) -> Iterable[AlertSignal]:
+    """Return the firing alerts with their rules and signals."""
+    return (alert.signal() for alert in read_valid_lines(path, ExportedAlert, skipped))
 
 
-def read_series(path: Path) -> tuple[tuple[GroupedSeries, ...], Skipped]:
-    """Return the per-instance and discovered series, and a record of the skipped lines."""
-    skipped = Skipped(path.name, "metrics", "lines")
-    return tuple(each for each in read_valid_lines(path, GroupedSeries, skipped) if each.values), skipped
+def read_series(path: Path, skipped: Skipped) -> Iterable[GroupedSeries]:
+    """Return the per-instance and discovered series."""
+    return (each for each in read_valid_lines(path, GroupedSeries, skipped) if each.values)
 
 
-def read_lookups(path: Path) -> tuple[tuple[AwsLookup, ...], Skipped]:
-    """Return the results of the calls that a model made to AWS, and a record of the skipped lines."""
-    skipped = Skipped(path.name, "account", "lines")
-    return tuple(read_valid_lines(path, AwsLookup, skipped)), skipped
+def read_lookups(path: Path, skipped: Skipped) -> Iterable[AwsLookup]:
+    """Return the results of the calls that a model made to AWS."""
+    return read_valid_lines(path, AwsLookup, skipped)
 
 
 def restore_log_record(fields: Fields, at: datetime, service: ServiceName) -> LogRecord:

@@ -1,9 +1,9 @@
 """Reads a case folder, and reports each missing or invalid file as a gap."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
-from operator import itemgetter
+from operator import attrgetter, itemgetter
 from pathlib import Path
 from typing import TypeVar
 
@@ -14,11 +14,9 @@ from incident_commander.core.marks import mark_text
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.telemetry import (
     Gap,
-    LogRecord,
     MetricSeries,
     Observations,
     Signal,
-    Span,
     Topology,
     Window,
     convert_epoch_to_utc,
@@ -29,13 +27,13 @@ from ..platform import RecordedPlatform
 from .alert import FILE as ALERT
 from .alert import CaseAlert, read_alert
 from .context import read_commits, read_deploys, read_flags, read_topology
-from .documents import COMPRESSED, CaseFolderError, Skipped
+from .documents import COMPRESSED, CaseFolderError, Skipped, UnusableFile
 from .dump.files import NAMES, find_dump_files
 from .exact_export import ReadingFile, read_accounts, read_lookups, read_reading, read_series, read_signals
 from .hosts import read_hosts
 from .instances import combine_series_by_service
 from .logs import read_logs, read_patterns
-from .metrics import DAYS_AFTER, DAYS_BEFORE, read_metrics
+from .metrics import DAYS_AFTER, DAYS_BEFORE, TOO_DISTANT, read_metrics
 from .status import read_status
 from .traces import read_traces
 
@@ -45,9 +43,25 @@ DEPLOYS, COMMITS, FLAGS, TOPOLOGY = (f"context/{name}.json" for name in ("deploy
 READING, SIGNALS, SERIES = "reading.json", "alert_signals.ndjson", "series.ndjson"
 CLUSTER, ACCOUNTS, HOSTS = NAMES[0], "aws.json", "hosts.ndjson"
 LOOKUPS = "aws_lookups.ndjson"
-KNOWN = frozenset(
-    (ALERT, METRICS, LOGS, PATTERNS, TRACES, STATUS, DEPLOYS, COMMITS, FLAGS, TOPOLOGY, READING, SIGNALS, SERIES)
-) | {CLUSTER, ACCOUNTS, HOSTS, LOOKUPS}
+_CONTENTS: dict[str, tuple[Signal, str]] = {
+    READING: ("alerts", "entries"),
+    METRICS: ("metrics", "rows"),
+    LOGS: ("logs", "lines"),
+    PATTERNS: ("logs", "entries"),
+    TRACES: ("traces", "entries"),
+    STATUS: ("alerts", "entries"),
+    DEPLOYS: ("changes", "entries"),
+    COMMITS: ("changes", "entries"),
+    FLAGS: ("changes", "entries"),
+    TOPOLOGY: ("topology", "entries"),
+    SIGNALS: ("alerts", "lines"),
+    SERIES: ("metrics", "lines"),
+    ACCOUNTS: ("account", "resources"),
+    HOSTS: ("host", "lines"),
+    LOOKUPS: ("account", "lines"),
+}
+"""The signal of each file, and the word for its entries. Both appear in the gap for what cannot be read."""
+KNOWN = frozenset((ALERT, CLUSTER, *_CONTENTS))
 _ANSWERS = ("ground_truth", "ground-truth")
 """The name prefixes of ground truth files. These files are never opened."""
 _DATA = (".json", ".ndjson", ".jsonl", ".csv", ".log", ".txt")
@@ -56,7 +70,6 @@ _LAG = timedelta(minutes=5)
 """The metrics still count as covering an alert that fired up to this long after the last sample."""
 
 T = TypeVar("T")
-Timed = TypeVar("Timed", LogRecord, Span)
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,10 +106,12 @@ def read_case(folder: Path) -> CaseFolder:
     fired_at = alert.fired_at
     files = _Files(folder)
     reading = next(iter(files.read(READING, read_reading)), None)
-    series = files.read(METRICS, lambda path: read_metrics(path, fired_at.timestamp()))
-    logs = files.read(LOGS, lambda path: _near(read_logs(path), fired_at, lambda record: record.at))
+    series = files.read(METRICS, lambda path, skipped: read_metrics(path, skipped, fired_at.timestamp()))
+    logs = files.read(LOGS, lambda path, skipped: _near(read_logs(path, skipped), fired_at, attrgetter("at"), skipped))
     summaries = files.read(PATTERNS, read_patterns)
-    traces = files.read(TRACES, lambda path: _near(read_traces(path), fired_at, lambda span: span.start))
+    traces = files.read(
+        TRACES, lambda path, skipped: _near(read_traces(path, skipped), fired_at, attrgetter("start"), skipped)
+    )
     providers = files.read(STATUS, read_status)
     changes = (*files.read(DEPLOYS, read_deploys), *files.read(COMMITS, read_commits), *files.read(FLAGS, read_flags))
     metrics, instances = combine_series_by_service(series, changes)
@@ -167,11 +182,16 @@ class _Files:
         self._present = {name.removesuffix(COMPRESSED): name for name in sorted(_names(folder), reverse=True)}
         self.gaps: list[Gap] = []
 
-    def read(self, name: str, reader: Callable[[Path], tuple[tuple[T, ...], Skipped]]) -> tuple[T, ...]:
-        """Return the parsed content of a file, or an empty tuple if the file does not exist."""
+    def read(self, name: str, reader: Callable[[Path, Skipped], Iterable[T]]) -> tuple[T, ...]:
+        """Return the parsed content of a file, or an empty tuple if the file does not exist or is unusable."""
         if name not in self._present:
             return ()
-        found, skipped = reader(self._folder / self._present[name])
+        skipped = Skipped(self._present[name], *_CONTENTS[name])
+        try:
+            found = tuple(reader(self._folder / self._present[name], skipped))
+        except UnusableFile as error:
+            skipped.break_off(error)
+            found = ()
         self.gaps.extend(skipped.list_gaps())
         return found
 
@@ -245,17 +265,14 @@ def _names(folder: Path) -> Sequence[str]:
     ]
 
 
-def _near(
-    read: tuple[tuple[Timed, ...], Skipped], fired_at: datetime, at: Callable[[Timed], datetime]
-) -> tuple[tuple[Timed, ...], Skipped]:
-    """Return the items whose time is close enough to the alert, and count the others as skipped."""
-    found, skipped = read
+def _near(items: Iterable[T], fired_at: datetime, at: Callable[[T], datetime], skipped: Skipped) -> tuple[T, ...]:
+    """Return the items whose time is close enough to the alert, in time order, and count the others as skipped."""
+    found = sorted(items, key=at)
     earliest, latest = fired_at - timedelta(days=DAYS_BEFORE), fired_at + timedelta(days=DAYS_AFTER)
     near = tuple(each for each in found if earliest <= at(each) <= latest)
     if len(near) < len(found):
-        reason = f"the time is more than {DAYS_BEFORE} days before the alert, or more than {DAYS_AFTER} day after it"
-        skipped.skip("some line", reason, len(found) - len(near))
-    return near, skipped
+        skipped.skip("some line", TOO_DISTANT, len(found) - len(near))
+    return near
 
 
 def _window(fired_at: datetime, metrics: tuple[MetricSeries, ...], others: tuple[datetime, ...]) -> Window:

@@ -19,9 +19,8 @@ class _StoredHost(HostState):
     model_config = ConfigDict(extra="ignore")
 
 
-def read_hosts(path: Path) -> tuple[tuple[HostState, ...], Skipped]:
-    """Return the hosts, and a record of the skipped lines. A report has the same limits as a probe's answer."""
-    skipped = Skipped(path.name, "host", "lines")
+def read_hosts(path: Path, skipped: Skipped) -> list[HostState]:
+    """Return the hosts. A report has the same limits as a probe's answer."""
     hosts: dict[str, HostState] = {}
     for host in read_valid_lines(path, _StoredHost, skipped):
         if host.name in hosts:
@@ -30,4 +29,4 @@ def read_hosts(path: Path) -> tuple[tuple[HostState, ...], Skipped]:
             skipped.skip(f"the host {host.name[:80]!a}", f"a case may have at most {MAX_HOSTS} hosts")
         else:
             hosts[host.name] = HostState(**dict(host))
-    return tuple(hosts.values()), skipped
+    return list(hosts.values())

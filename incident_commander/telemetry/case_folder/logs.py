@@ -21,10 +21,8 @@ _NEGATIVE = frozenset(("negative", "bad", "error", "warn", "warning", "critical"
 _DELTA = re.compile(r"^\s*([+-]?)\s*([0-9][0-9,_]*\.?[0-9]*)\s*(%|x)?\s*$")
 
 
-def read_logs(path: Path) -> tuple[tuple[LogRecord, ...], Skipped]:
-    """Return the log lines of a file in time order, and a record of the skipped lines."""
-    skipped = Skipped(path.name, "logs", "lines")
-    records: list[LogRecord] = []
+def read_logs(path: Path, skipped: Skipped) -> Iterator[LogRecord]:
+    """Yield the log lines of a file."""
     lines = ((entry.place, fields) for entry in read_lines(path, skipped) for fields in _unpack_batch(entry.fields))
     for place, fields in join_split_documents(lines):
         (clock, at), (owner, named) = find_time_field(fields), find_service_field(fields, LOGGERS)
@@ -34,16 +32,13 @@ def read_logs(path: Path) -> tuple[tuple[LogRecord, ...], Skipped]:
         elif named is None:
             skipped.skip(place, "the line names no service")
         elif fields.get(VERBATIM) is True:
-            records.append(restore_log_record(fields, at, named))
+            yield restore_log_record(fields, at, named)
         else:
-            records.append(read_fields(fields, at, named, used=(owner, clock)))
-    return tuple(sorted(records, key=lambda record: record.at)), skipped
+            yield read_fields(fields, at, named, used=(owner, clock))
 
 
-def read_patterns(path: Path) -> tuple[tuple[LogSummary, ...], Skipped]:
-    """Return the message templates that the log source counted, and a record of the skipped entries."""
-    skipped = Skipped(path.name, "logs", "entries")
-    summaries: list[LogSummary] = []
+def read_patterns(path: Path, skipped: Skipped) -> Iterator[LogSummary]:
+    """Yield the message templates that the log source counted."""
     for entry in read_entries(path, skipped):
         named, count = parse_service_field(pick_field(entry.fields, SERVICES)), coerce_number(entry.fields.get("count"))
         template = coerce_text(pick_field(entry.fields, _TEMPLATES))
@@ -54,8 +49,7 @@ def read_patterns(path: Path) -> tuple[tuple[LogSummary, ...], Skipped]:
         else:
             mood = coerce_text(pick_field(entry.fields, ("sentiment", "severity", "level"))).lower()
             usual = _usual(count, entry.fields.get("delta_vs_baseline"), coerce_number(entry.fields.get("baseline")))
-            summaries.append(LogSummary(named, redact_text(template), round(count), round(usual), mood in _NEGATIVE))
-    return tuple(summaries), skipped
+            yield LogSummary(named, redact_text(template), round(count), round(usual), mood in _NEGATIVE)
 
 
 def _unpack_batch(fields: Fields) -> Iterator[Fields]:

@@ -33,6 +33,7 @@ DAYS_BEFORE, DAYS_AFTER = 366, 1
 
 Other samples are skipped, because a timestamp from an incorrectly set clock would distort every time window.
 """
+TOO_DISTANT = f"the time is more than {DAYS_BEFORE} days before the alert, or more than {DAYS_AFTER} day after it"
 SMALL_BYTES = 2**20
 """Below this size, reading row by row is faster than importing Arrow."""
 _BLOCK_BYTES = 8 * 2**20
@@ -42,13 +43,12 @@ _FIRST_LINES = 2_000
 _DAY = 86400.0
 
 
-def read_metrics(path: Path, fired_at: float) -> tuple[tuple[MetricSeries, ...], Skipped]:
-    """Return the series in a file and a record of the skipped rows. If a sample is duplicated, the last one is used.
+def read_metrics(path: Path, skipped: Skipped, fired_at: float) -> tuple[MetricSeries, ...]:
+    """Return the series in a file. If a sample is duplicated, the last one is used.
 
     Args:
         fired_at: When the alert fired, in Unix seconds.
     """
-    skipped = Skipped(path.name, "metrics", "rows")
     builder = SeriesBuilder()
     try:
         for rows in _read(path, fired_at, skipped):
@@ -57,11 +57,10 @@ def read_metrics(path: Path, fired_at: float) -> tuple[tuple[MetricSeries, ...],
         skipped.break_off(error)
     series, n_outside = builder.build(fired_at - DAYS_BEFORE * _DAY, fired_at + DAYS_AFTER * _DAY)
     if n_outside:
-        reason = f"the time is more than {DAYS_BEFORE} days before the alert, or more than {DAYS_AFTER} day after it"
-        skipped.skip("some line", reason, n_outside)
+        skipped.skip("some line", TOO_DISTANT, n_outside)
     if not series and not skipped.gaps and not skipped.count:
         skipped.break_off(UnusableFile("it has no samples"))
-    return series, skipped
+    return series
 
 
 def _read(path: Path, fired_at: float, skipped: Skipped) -> Iterator[Rows]:

@@ -1,6 +1,6 @@
 """Reads incidents of third-party providers from status_feed.json, in the usual format of hosted status pages."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime
 from pathlib import Path
 
@@ -17,17 +17,11 @@ _NAMES = ("name", "title", "summary", "description")
 _HEALTHY = frozenset(("operational", "ok", "healthy", "up", "available", "none", ""))
 
 
-def read_status(path: Path) -> tuple[tuple[ProviderIncident, ...], Skipped]:
-    """Return the incidents on the status pages in a file, and a record of the skipped entries."""
-    skipped = Skipped(path.name, "alerts", "entries")
-    try:
-        document = read_document(path)
-        pages = document if isinstance(document, list) else [document]
-        incidents = tuple(incident for page in pages for incident in _incidents(page, skipped))
-    except UnusableFile as error:
-        skipped.break_off(error)
-        return (), skipped
-    return incidents, skipped
+def read_status(path: Path, skipped: Skipped) -> Iterable[ProviderIncident]:
+    """Return the incidents on the status pages in a file. Raises UnusableFile."""
+    document = read_document(path)
+    pages = document if isinstance(document, list) else [document]
+    return tuple(incident for page in pages for incident in _incidents(page, skipped))
 
 
 def _incidents(page: JsonValue, skipped: Skipped) -> Iterator[ProviderIncident]:

@@ -1,5 +1,6 @@
 """Reads the traces of a case from traces.json, which contains a list of OpenTelemetry-style spans."""
 
+from collections.abc import Iterator
 from pathlib import Path
 
 from pydantic import JsonValue
@@ -16,7 +17,7 @@ from ..fields import (
     parse_time_field,
     pick_field,
 )
-from .documents import CaseFileEntry, Skipped, read_entries, read_lines
+from .documents import CaseFileEntry, Skipped, read_entries
 
 _TRACES = ("trace_id", "traceId", "traceID")
 _SPANS = ("span_id", "spanId", "spanID", "id")
@@ -28,15 +29,11 @@ _STATUS = ("status", "status_code", "statusCode")
 _FAILED = frozenset(("error", "status_code_error", "failed", "2"))
 
 
-def read_traces(path: Path) -> tuple[tuple[Span, ...], Skipped]:
-    """Return the spans of a file in time order, and a record of the skipped entries."""
-    skipped = Skipped(path.name, "traces", "entries")
-    spans: list[Span] = []
-    entries = read_lines(path, skipped) if path.suffix == ".ndjson" else read_entries(path, skipped)
-    for entry in entries:
+def read_traces(path: Path, skipped: Skipped) -> Iterator[Span]:
+    """Yield the spans of a file."""
+    for entry in read_entries(path, skipped):
         if (span := _span(entry, skipped)) is not None:
-            spans.append(span)
-    return tuple(sorted(spans, key=lambda span: span.start)), skipped
+            yield span
 
 
 def _span(entry: CaseFileEntry, skipped: Skipped) -> Span | None:

@@ -88,6 +88,21 @@ def test_a_missing_file_is_a_gap_that_names_it(folder: Path, name: str, signal: 
     assert name in gap.remedy
 
 
+@pytest.mark.parametrize(
+    ("name", "signal"),
+    [
+        ("context/topology.json", "topology"),
+        ("context/commits.json", "changes"),
+        ("status_feed.json", "alerts"),
+        ("logs.ndjson", "logs"),
+    ],
+)
+def test_an_unusable_file_is_a_gap_that_names_it(folder: Path, name: str, signal: str) -> None:
+    (folder / name).write_text("")
+    (gap,) = read_case(folder).observations.gaps
+    assert (gap.signal, gap.reason) == (signal, f"{name}: the file is empty")
+
+
 def test_an_alert_alone_is_a_case_with_a_gap_for_each_kind_of_telemetry(tmp_path: Path) -> None:
     (tmp_path / "alert.json").write_text('{"service": "orders", "fired_at": "2026-03-02T10:00:00Z"}')
     gaps = read_case(tmp_path).observations.gaps

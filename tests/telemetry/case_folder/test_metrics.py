@@ -28,7 +28,8 @@ def read(folder: Path, text: str | bytes) -> tuple[tuple[MetricSeries, ...], lis
     """The series of a file with this content, and the reasons of its gaps."""
     path = folder / "metrics.csv"
     path.write_bytes(text if isinstance(text, bytes) else text.encode())
-    series, skipped = read_metrics(path, FIRED_AT)
+    skipped = Skipped(path.name, "metrics", "rows")
+    series = read_metrics(path, skipped, FIRED_AT)
     return series, [gap.reason for gap in skipped.list_gaps()]
 
 

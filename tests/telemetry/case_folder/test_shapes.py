@@ -2,6 +2,7 @@
 
 import json
 import tempfile
+from contextlib import suppress
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -11,6 +12,7 @@ from hypothesis import strategies as st
 from pydantic import JsonValue
 
 from incident_commander.telemetry.case_folder.context import read_commits, read_deploys, read_topology
+from incident_commander.telemetry.case_folder.documents import UnusableFile
 from incident_commander.telemetry.case_folder.logs import read_logs, read_patterns
 from incident_commander.telemetry.case_folder.status import read_status
 from incident_commander.telemetry.case_folder.traces import read_traces
@@ -21,6 +23,8 @@ from incident_commander.telemetry.fields import (
     parse_time_field,
     parse_unix_seconds,
 )
+
+from .cases import read_file
 
 NOON = datetime(2026, 3, 2, 12, tzinfo=UTC)
 
@@ -74,7 +78,7 @@ def test_texts_and_numbers_are_taken_as_far_as_they_go() -> None:
     ],
 )
 def test_a_topology_is_understood_in_several_shapes(tmp_path: Path, document: JsonValue) -> None:
-    (topology,), skipped = read_topology(written(tmp_path, document))
+    (topology,), skipped = read_file(read_topology, written(tmp_path, document))
     assert [(each.name, each.kind) for each in topology.services] == [("a", "unknown"), ("b", "database")]
     assert topology.calls == (("a", "b"),)
     assert skipped.list_gaps() == ()
@@ -84,15 +88,15 @@ def test_a_topology_is_understood_in_several_shapes(tmp_path: Path, document: Js
     "document", [[["a", "b"], ["b", "a"]], {"a": ["b"], "b": "a"}, {"calls": [{"from": "a", "to": "b"}, ["b", "a"]]}]
 )
 def test_calls_alone_name_their_services(tmp_path: Path, document: JsonValue) -> None:
-    (topology,), _ = read_topology(written(tmp_path, document))
+    (topology,), _ = read_file(read_topology, written(tmp_path, document))
     assert {each.name for each in topology.services} == {"a", "b"}
     assert set(topology.calls) == {("a", "b"), ("b", "a")}
 
 
 def test_calls_that_are_none_are_skipped_and_counted(tmp_path: Path) -> None:
-    (topology,), skipped = read_topology(written(tmp_path, {"calls": [["a", "b"], ["a"], 5, {"from": "a"}]}))
+    (topology,), skipped = read_file(read_topology, written(tmp_path, {"calls": [["a", "b"], ["a"], 5, {"from": "a"}]}))
     assert topology.calls == (("a", "b"),)
-    assert skipped.list_gaps()[0].reason.startswith("context/file.json: 3 entries skipped, the first at call 2")
+    assert skipped.list_gaps()[0].reason.startswith("file.json: 3 entries skipped, the first at call 2")
 
 
 @pytest.mark.parametrize(
@@ -117,7 +121,7 @@ def test_what_is_usual_is_reckoned_from_how_the_count_changed(tmp_path: Path, de
         "delta_vs_baseline": delta,
         "sentiment": "negative",
     }
-    (summary,), _ = read_patterns(written(tmp_path, [entry]))
+    (summary,), _ = read_file(read_patterns, written(tmp_path, [entry]))
     assert (summary.usual, summary.bad) == (usual, True)
 
 
@@ -137,7 +141,7 @@ def test_levels_are_known_by_how_they_begin(tmp_path: Path, written_level: JsonV
     path.write_text(
         json.dumps({"time": NOON.isoformat(), "service.name": "a", "level": written_level, "body": "b", "k": 1})
     )
-    ((record,), skipped) = read_logs(path)
+    ((record,), skipped) = read_file(read_logs, path)
     assert (record.level, record.message, record.attributes) == (level, "b", (("k", "1"),))
     assert skipped.list_gaps() == ()
 
@@ -145,7 +149,7 @@ def test_levels_are_known_by_how_they_begin(tmp_path: Path, written_level: JsonV
 def test_logs_given_as_an_array_are_read_as_such(tmp_path: Path) -> None:
     path = tmp_path / "logs.ndjson"
     path.write_text(json.dumps([{"timestamp": NOON.timestamp(), "service": "a", "msg": "m"}]))
-    (record,), _ = read_logs(path)
+    (record,), _ = read_file(read_logs, path)
     assert (record.at, record.service, record.message) == (NOON, "a", "m")
 
 
@@ -155,21 +159,21 @@ def test_spans_in_the_spelling_of_otel_are_read(tmp_path: Path) -> None:
         "startTimeUnixNano": str(int(NOON.timestamp()) * 10**9), "durationMs": 12.5, "status": {"code": 2},
         "attributes": {"http.status_code": 500},
     }  # fmt: skip
-    (read,), _ = read_traces(written(tmp_path, {"spans": [span]}))
+    (read,), _ = read_file(read_traces, written(tmp_path, {"spans": [span]}))
     assert (read.trace_id, read.parent_id, read.start, read.duration_ms, read.error) == ("t", None, NOON, 12.5, True)
     assert ("http.status_code", "500") in read.attributes
 
 
 def test_changes_in_an_object_and_with_other_names_are_read_and_useless_ones_named(tmp_path: Path) -> None:
-    (deploy,), _ = read_deploys(
-        written(tmp_path, {"deploys": [{"at": NOON.isoformat(), "service": "a", "version": "v1"}]})
+    (deploy,), _ = read_file(
+        read_deploys, written(tmp_path, {"deploys": [{"at": NOON.isoformat(), "service": "a", "version": "v1"}]})
     )
     assert (deploy.reference, deploy.summary) == ("v1", "deploy v1")
     document: JsonValue = [{"commit": "c1", "date": NOON.isoformat(), "title": "t", "patch": "+x"}, {"sha": "c2"}, 7]
-    (commit,), skipped = read_commits(written(tmp_path, document))
+    (commit,), skipped = read_file(read_commits, written(tmp_path, document))
     assert (commit.reference, commit.summary, commit.detail) == ("c1", "t", "+x")
     assert skipped.list_gaps()[0].reason == (
-        "context/file.json: 2 entries skipped, the first at line 8: the time nothing cannot be read"
+        "file.json: 2 entries skipped, the first at line 8: the time nothing cannot be read"
     )
 
 
@@ -179,7 +183,7 @@ def test_a_status_page_in_the_shape_of_hosted_ones_is_read(tmp_path: Path) -> No
         "incidents": [{"name": "down", "impact": "critical", "created_at": NOON.isoformat(),
                        "resolved_at": NOON.replace(hour=13).isoformat(), "incident_updates": [{"body": "fixed"}]}, "x"],
     }  # fmt: skip
-    (incident,), skipped = read_status(written(tmp_path, page))
+    (incident,), skipped = read_file(read_status, written(tmp_path, page))
     assert (incident.provider, incident.summary, incident.ended_at) == ("acme", "down: fixed", NOON.replace(hour=13))
     assert "1 entry skipped, at incident 2: it does not say when it started" in skipped.list_gaps()[0].reason
 
@@ -190,5 +194,6 @@ def test_any_text_as_a_file_gives_entries_or_says_why_not(content: str) -> None:
         path = Path(name) / "file.json"
         path.write_text(content, encoding="utf-8", errors="replace")
         for read in (read_commits, read_topology, read_status, read_traces, read_logs):
-            found, skipped = read(path)
-            assert found or skipped.list_gaps() or content.strip() in ("[]", "{}")
+            with suppress(UnusableFile):  # `read_case` reports it as a gap
+                found, skipped = read_file(read, path)
+                assert found or skipped.list_gaps() or content.strip() in ("[]", "{}")
