@@ -127,13 +127,11 @@ class Participants:
     is_choosing_fix: bool = False
 
 
-async def ask_model(participants: Participants, question: ModelQuestion[A, T]) -> T | None:
-    """Return the model's answer, or None if no answer was accepted. Check `allowance.spent` before asking again."""
-    return await _ask(participants, question, is_short=False)
+async def ask_model(participants: Participants, question: ModelQuestion[A, T], *, is_short: bool = False) -> T | None:
+    """Return the model's answer, or None if no answer was accepted. Check `allowance.spent` before asking again.
 
-
-async def _ask(participants: Participants, question: ModelQuestion[A, T], *, is_short: bool) -> T | None:
-    """Ask a question. If it is too long for the model or for the budget, ask it again with less data."""
+    If the question is too long for the model or for the budget, it is asked again with less data.
+    """
     context_tokens = await participants.chat.context_tokens()
     conversation = _Conversation(participants, question, context_tokens)
     if opening := await conversation.open(is_short=is_short):
@@ -146,7 +144,7 @@ async def _ask(participants: Participants, question: ModelQuestion[A, T], *, is_
     if not (is_too_long or is_too_expensive):
         return None
     participants.allowance.spent = ""
-    return await _ask(participants, question, is_short=is_short or is_too_expensive)
+    return await ask_model(participants, question, is_short=is_short or is_too_expensive)
 
 
 def explain_missing_answer(steps: Sequence[ConversationStep]) -> str:

@@ -35,32 +35,17 @@ _MIN_FACTOR = 3.0
 
 
 @dataclass(frozen=True, slots=True)
-class CountedValue:
-    """A word that only some lines of a group have, with the number of those lines before and since the onset."""
+class Difference:
+    """A value that differs between the lines of a group.
 
-    word: str
-    before: int
-    since: int
+    Attributes:
+        text: The value, and how it compares before and since the onset.
+        words: The words of the lines that `text` quotes.
+    """
+
+    text: str
+    words: tuple[str, ...]
     has_shifted: bool
-
-    def __str__(self) -> str:
-        word = shorten_text(self.word, _MAX_VALUE_LENGTH, "...")
-        return f"{word} in {self.before} before and {self.since} since"
-
-
-@dataclass(frozen=True, slots=True)
-class ShiftedNumber:
-    """A number at the same place in a group's lines, as its median line before and since the onset writes it."""
-
-    before: str
-    since: str
-    has_shifted: bool = True
-
-    def __str__(self) -> str:
-        return f"a number whose median is {self.before} before and {self.since} since"
-
-
-Difference = CountedValue | ShiftedNumber
 
 
 def find_log_differences(group: SimilarLogLines) -> list[Difference]:
@@ -75,18 +60,18 @@ def find_log_differences(group: SimilarLogLines) -> list[Difference]:
         having = [text for text, own in zip(texts, words, strict=True) if word in own]
         return all(word in Masks().mask(each) for each in {having[0], having[-1]})
 
-    numbers = (
-        each for each in _shifted_numbers(words, group.before) if is_public(each.before) and is_public(each.since)
-    )
-    counted = (each for each in _counted_values(words, group.before) if is_public(each.word))
-    found: list[Difference] = [*islice(numbers, _MAX_VALUES // 2)]
+    numbers = (each for each in _shifted_numbers(words, group.before) if all(map(is_public, each.words)))
+    counted = (each for each in _counted_values(words, group.before) if all(map(is_public, each.words)))
+    found = [*islice(numbers, _MAX_VALUES // 2)]
     found += islice(counted, _MAX_VALUES - len(found))
     return found
 
 
 def format_log_differences(group: SimilarLogLines, found: Sequence[Difference]) -> list[str]:
     """Return the line that follows a group's own line, or no line if nothing differs."""
-    return [f"{group.service}: Those lines differ, for example: {'; '.join(map(str, found))}"] if found else []
+    return (
+        [f"{group.service}: Those lines differ, for example: {'; '.join(each.text for each in found)}"] if found else []
+    )
 
 
 def _text(line: LogRecord) -> str:
@@ -99,7 +84,7 @@ def _words(text: str) -> list[str]:
     return words[:-1] if len(text) > _MAX_READ_CHARACTERS else words
 
 
-def _counted_values(words: Sequence[Sequence[str]], before: int) -> Iterator[CountedValue]:
+def _counted_values(words: Sequence[Sequence[str]], before: int) -> Iterator[Difference]:
     """Yield the frequent words that some lines lack. Of words that always appear together, one is enough."""
     since = len(words) - before
     early, late = (Counter(word for line in part for word in set(line)) for part in (words[:before], words[before:]))
@@ -126,10 +111,11 @@ def _counted_values(words: Sequence[Sequence[str]], before: int) -> Iterator[Cou
     for word in sorted(filter(is_telling, early.keys() | late.keys()), key=rank):
         if (lines := tuple(word in line for line in words)) not in covered:
             covered.add(lines)
-            yield CountedValue(word, early[word], late[word], has_shifted(word))
+            text = f"{shorten_text(word, _MAX_VALUE_LENGTH, '...')} in {early[word]} before and {late[word]} since"
+            yield Difference(text, (word,), has_shifted(word))
 
 
-def _shifted_numbers(words: Sequence[Sequence[str]], before: int) -> Iterator[ShiftedNumber]:
+def _shifted_numbers(words: Sequence[Sequence[str]], before: int) -> Iterator[Difference]:
     places: defaultdict[tuple[int, int], tuple[list[tuple[float, str]], ...]] = defaultdict(lambda: ([], []))
     for index, line in enumerate(words):
         for place, word in enumerate(line):
@@ -140,7 +126,8 @@ def _shifted_numbers(words: Sequence[Sequence[str]], before: int) -> Iterator[Sh
         if is_typical and not _is_counter([value for value, _ in (*early, *late)]):
             usual, now = sorted(early), sorted(late)
             if _is_far_below(usual, now) or _is_far_below(now, usual):
-                yield ShiftedNumber(usual[len(usual) // 2][1], now[len(now) // 2][1])
+                old, new = usual[len(usual) // 2][1], now[len(now) // 2][1]
+                yield Difference(f"a number whose median is {old} before and {new} since", (old, new), has_shifted=True)
 
 
 def _is_far_below(low: Sequence[tuple[float, str]], high: Sequence[tuple[float, str]]) -> bool:
