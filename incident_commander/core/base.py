@@ -25,6 +25,11 @@ def get_utc_now() -> datetime:
     return datetime.now(UTC)
 
 
+def assume_utc(moment: datetime) -> datetime:
+    """Return a time unchanged if it has a time zone, and otherwise as a time in UTC."""
+    return moment if moment.tzinfo else moment.replace(tzinfo=UTC)
+
+
 def find_day_start(moment: datetime) -> datetime:
     """Return the midnight in UTC with which the day of a time begins."""
     return moment.astimezone(UTC).replace(hour=0, minute=0, second=0, microsecond=0)

@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 
 from pydantic import JsonValue
 
-from incident_commander.core.base import ServiceName
+from incident_commander.core.base import ServiceName, assume_utc
 
 Fields = dict[str, JsonValue]
 
@@ -117,10 +117,7 @@ def format_field_value(value: JsonValue) -> str:
 def _iso_seconds(value: str) -> float | None:
     written = value.strip().removesuffix("UTC").rstrip()
     try:
-        read = datetime.fromisoformat(written)
-        if read.tzinfo is None:
-            read = read.replace(tzinfo=UTC)
-        since = read.timestamp()
+        since = assume_utc(datetime.fromisoformat(written)).timestamp()
     except (ValueError, OverflowError):
         return None
     return since if _MIN_EPOCH_SECONDS <= since <= _MAX_EPOCH_SECONDS else None

@@ -1,8 +1,11 @@
-"""Reads and changes the texts inside a JSON value."""
+"""Reads and changes the texts inside a JSON value, and skips the white space between values."""
 
+import re
 from collections.abc import Callable, Iterator
 
 from pydantic import JsonValue
+
+_SPACE = re.compile(r"[ \t\n\r]*")
 
 
 def map_json_texts(value: JsonValue, change: Callable[[str], JsonValue], *, in_keys: bool = False) -> JsonValue:
@@ -30,3 +33,9 @@ def list_json_texts(value: JsonValue) -> Iterator[str]:
             yield from list_json_texts(item)
     else:
         yield str(value)
+
+
+def skip_json_space(text: str, at: int) -> int:
+    """Return the position of the next character that is not white space."""
+    space = _SPACE.match(text, at)
+    return space.end() if space else at

@@ -3,7 +3,7 @@
 import re
 from datetime import UTC, datetime, time, timedelta
 
-from incident_commander.core.base import UtcDatetime, Value, find_day_start
+from incident_commander.core.base import UtcDatetime, Value, assume_utc, find_day_start
 
 ALL = "all"
 EXAMPLES = "all, 7d, week, last-month, 2026-W47, 2026-11, 2026-Q4, 2026-11-23 or 2026-11-01..2026-11-15"
@@ -125,7 +125,7 @@ def _moment(written: str, *, end: bool = False) -> datetime:
     if not re.fullmatch(r"\d{4}-\d\d-\d\d(T\d\d:\d\d(:\d\d)?(Z|[-+]\d\d:\d\d)?)?", written):
         raise ValueError(written)
     found = datetime.fromisoformat(written)
-    return (found.astimezone(UTC) if found.tzinfo else found.replace(tzinfo=UTC)) + _DAY * (end and "T" not in written)
+    return assume_utc(found).astimezone(UTC) + _DAY * (end and "T" not in written)
 
 
 def _between(start: datetime, end: datetime) -> Period:

@@ -2,7 +2,6 @@
 
 import gzip
 import json
-import re
 import zlib
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -12,6 +11,7 @@ from pydantic import JsonValue
 
 from incident_commander.core.files.text import convert_blocks_to_utf8
 from incident_commander.core.telemetry import Gap, Signal
+from incident_commander.core.utilities.json_texts import skip_json_space
 
 COMPRESSED = ".gz"
 """The suffix of files that are compressed with gzip."""
@@ -22,7 +22,6 @@ An hour of data from 1,000 services is about half this size.
 """
 _BLOCK_BYTES = 8 * 2**20
 _DECODER = json.JSONDecoder()
-_SPACE = re.compile(r"[ \t\r\n]*")
 
 
 class CaseFolderError(Exception):
@@ -172,7 +171,7 @@ def read_entries(path: Path, skipped: Skipped) -> Iterator[CaseFileEntry]:
     """
     try:
         text = read_text(path)
-        start = _after_space(text, 0)
+        start = skip_json_space(text, 0)
         if text[start] == "[":
             yield from _elements(text, start, skipped)
         else:
@@ -207,7 +206,7 @@ def read_lines(path: Path, skipped: Skipped) -> Iterator[CaseFileEntry]:
 
 def _elements(text: str, start: int, skipped: Skipped) -> Iterator[CaseFileEntry]:
     """Yield the objects of the array that begins at `start`. They are decoded one by one to track line numbers."""
-    position, line, counted = _after_space(text, start + 1), 1, 0
+    position, line, counted = skip_json_space(text, start + 1), 1, 0
     if text[position : position + 1] == "]":
         return
     while True:
@@ -217,10 +216,10 @@ def _elements(text: str, start: int, skipped: Skipped) -> Iterator[CaseFileEntry
         except (ValueError, RecursionError) as error:
             raise UnusableFile(_why_no_json(error, text, position)) from error
         yield from _accept_object(f"line {line}", value, skipped)
-        position = _after_space(text, position)
+        position = skip_json_space(text, position)
         if text[position : position + 1] != ",":
             break
-        position = _after_space(text, position + 1)
+        position = skip_json_space(text, position + 1)
     if text[position : position + 1] != "]":
         line += text.count("\n", counted, position)
         end = "ends before its array does" if position >= len(text) else "has something else where a comma belongs"
@@ -242,11 +241,6 @@ def _accept_object(place: str, value: JsonValue, skipped: Skipped) -> Iterator[C
         yield CaseFileEntry(place, value)
     else:
         skipped.skip(place, f"this is {_kind(value)}, not a JSON object")
-
-
-def _after_space(text: str, position: int) -> int:
-    found = _SPACE.match(text, position)
-    return found.end() if found else position
 
 
 def _why_no_json(error: Exception, text: str, position: int) -> str:

@@ -1,6 +1,5 @@
 """The business figures and the statistics of the agents, as rows."""
 
-import math
 from collections.abc import Sequence
 
 from incident_commander.core.base import Value
@@ -8,6 +7,7 @@ from incident_commander.core.event import AgentRun
 from incident_commander.core.fixes.ballot import VOTERS, AgentName
 from incident_commander.core.provenance import Figure
 from incident_commander.core.texts import wording as text
+from incident_commander.incidents.impact.usage import compute_rank_percentile
 
 NOTHING = "-"
 """The placeholder for a value that is not available yet."""
@@ -68,6 +68,7 @@ def build_agent_statistics_row(name: AgentName, agent_runs: Sequence[AgentRun]) 
     """Summarise the given runs of an agent as a row."""
     runs = [run for run in agent_runs if run.agent == name]
     durations = sorted(run.duration_ms for run in runs if not run.error)
+    p50, p95 = compute_rank_percentile(durations, 0.5), compute_rank_percentile(durations, 0.95)
     return AgentRow(
         name=name,
         label=text.format_as_label(name),
@@ -75,11 +76,6 @@ def build_agent_statistics_row(name: AgentName, agent_runs: Sequence[AgentRun]) 
         votes=name in VOTERS,
         runs=len(runs),
         failures=len(runs) - len(durations),
-        p50_text=text.format_milliseconds(_quantile(durations, 0.5)) if durations else NOTHING,
-        p95_text=text.format_milliseconds(_quantile(durations, 0.95)) if durations else NOTHING,
+        p50_text=NOTHING if p50 is None else text.format_milliseconds(p50),
+        p95_text=NOTHING if p95 is None else text.format_milliseconds(p95),
     )
-
-
-def _quantile(ascending: Sequence[float], q: float) -> float:
-    """Return the nearest-rank quantile, which is always a measured value."""
-    return ascending[max(0, math.ceil(q * len(ascending) - 1e-9) - 1)]

@@ -6,10 +6,15 @@ from datetime import UTC, datetime
 from pydantic_core import to_json
 from sqlalchemy import DateTime, LargeBinary, RowMapping, Table
 
+from ...base import assume_utc
+
 
 def serialise_row(table: Table, row: RowMapping) -> bytes:
     """Serialise a row and the name of its table as one line of JSON."""
-    values = {str(name): _in_utc(value) if isinstance(value, datetime) else value for name, value in row.items()}
+    values = {
+        str(name): assume_utc(value).astimezone(UTC) if isinstance(value, datetime) else value
+        for name, value in row.items()
+    }
     return to_json({"table": str(table.name), "row": values}, bytes_mode="hex") + b"\n"
 
 
@@ -23,7 +28,3 @@ def deserialise_row(table: Table, values: Mapping[str, object]) -> dict[str, obj
             elif isinstance(column.type, LargeBinary):
                 row[column.name] = bytes.fromhex(text)
     return row
-
-
-def _in_utc(moment: datetime) -> datetime:
-    return moment.astimezone(UTC) if moment.tzinfo else moment.replace(tzinfo=UTC)

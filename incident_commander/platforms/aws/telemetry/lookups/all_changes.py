@@ -10,7 +10,7 @@ from incident_commander.core.aws.lookups.calls import load_allowed_calls
 from incident_commander.core.aws.lookups.ports import CallBudget, LookupRefused
 from incident_commander.core.aws.lookups.results import LookupFindings
 from incident_commander.core.aws.sdk import Pascal
-from incident_commander.core.base import JsonObject, get_utc_now
+from incident_commander.core.base import JsonObject, assume_utc, get_utc_now
 from incident_commander.core.texts.messages import format_shortened_list
 
 from ..place import AccountRegion
@@ -63,14 +63,10 @@ def _parse_period(parameters: JsonObject) -> tuple[datetime, datetime]:
     except ValidationError as error:
         raise LookupRefused("StartTime and EndTime must be times such as 2026-03-02T12:00:00Z.") from error
     now = get_utc_now()
-    start, end = _assume_utc(period.start_time or now - TRAIL_RETENTION), _assume_utc(period.end_time or now)
+    start, end = assume_utc(period.start_time or now - TRAIL_RETENTION), assume_utc(period.end_time or now)
     if start >= end:
         raise LookupRefused("StartTime must be before EndTime, and CloudTrail covers only the last 90 days.")
     return start, end
-
-
-def _assume_utc(at: datetime) -> datetime:
-    return at if at.tzinfo else at.replace(tzinfo=UTC)
 
 
 def _describe_omissions(writes: WriteEvents, start: datetime) -> list[str]:
