@@ -18,7 +18,7 @@ from incident_commander.core.utilities.grouping import group_pairs
 
 from .channels import Channel, Message
 from .channels.answers import OptedOut
-from .channels.twilio import TwilioLine, compute_address_key
+from .channels.twilio import TwilioLine, compute_address_key, find_number
 from .channels.twilio_errors import OPTED_OUT, DeliveryReport, explain_error
 from .delivery.publishing import build_installation_notice
 from .routes.routing import Routing
@@ -127,8 +127,7 @@ class PhoneHealth:
     async def _put_failure(self, unit: Unit, key: str, failure: PhoneFailure) -> bool:
         """Store a failure unless something later is known. Return whether the phone had no such failure before."""
         stored = await unit.values.get(_FAILURES) or {}
-        known_at = stored[key].at if key in stored else await _read_recovery(unit, key)
-        if self._is_outdated(failure.at, known_at):
+        if await self._is_outdated(unit, stored, key, failure.at):
             return False
         await unit.values.put(_FAILURES, {**stored, key: failure})
         return key not in stored
@@ -136,8 +135,7 @@ class PhoneHealth:
     async def _end_failure(self, unit: Unit, key: str, at: datetime) -> bool:
         """Store that a phone worked at a time, unless something later is known. Return whether a failure ended."""
         stored = await unit.values.get(_FAILURES) or {}
-        known_at = stored[key].at if key in stored else await _read_recovery(unit, key)
-        if self._is_outdated(at, known_at):
+        if await self._is_outdated(unit, stored, key, at):
             return False
         await unit.values.put(_RECOVERIES.of(key), _Recovery(at=at))
         if stored.pop(key, None) is None:
@@ -145,14 +143,17 @@ class PhoneHealth:
         await unit.values.put(_FAILURES, stored)
         return True
 
-    def _is_outdated(self, at: datetime, known_at: datetime | None) -> bool:
+    async def _is_outdated(self, unit: Unit, stored: Mapping[str, PhoneFailure], key: str, at: datetime) -> bool:
+        known_at = stored[key].at if key in stored else await _read_recovery(unit, key)
         # A time in the future was stored before the clock was set back.
         return known_at is not None and at < known_at <= self.database.now()
 
     async def _announce_opt_out(self, unit: Unit, line: TwilioLine, number: str) -> None:
         channels, failing = self._routing.channels, await self.read_failures(unit)
         blocked = (channels[name] for name, failure in failing.items() if failure.is_opt_out)
-        people = {channel.person for channel in blocked if channel.twilio and channel.twilio.find_number(number)}
+        people = {
+            channel.person for channel in blocked if channel.twilio and find_number(channel.twilio.numbers, number)
+        }
         # A call reads out only the subject.
         subject = f"Your text pages are blocked until you send START to {line.sender}"
         body = "Your phone sent a word such as STOP, so Twilio no longer delivers text messages to it."

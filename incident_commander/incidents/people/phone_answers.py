@@ -162,7 +162,9 @@ class PhoneAnswers:
     def _find_channels(self, account: TwilioAccount, number: str) -> list[tuple[str, TwilioLine]]:
         """Return the person and the line of each channel through which an account currently pages a number."""
         lines = ((channel.person, channel.twilio) for channel in self._routing.channels.values() if channel.twilio)
-        return [(person, line) for person, line in lines if line.account == account and line.find_number(number)]
+        return [
+            (person, line) for person, line in lines if line.account == account and find_number(line.numbers, number)
+        ]
 
     def _find_lines(self, account: TwilioAccount, phones: Phones, *, is_call: bool) -> list[TwilioLine]:
         """Return the lines between two phones. A messaging service may use another of its numbers than a line's."""

@@ -31,18 +31,13 @@ class ContactAddress:
 
     @property
     def written(self) -> str:
-        """The address as an entry of a `notify` list."""
-        return written_address(self.method, self.recipient)
-
-
-def written_address(method: Method, address: str) -> str:
-    """Return an entry of a `notify` list, such as `ana@example.com`, `sms:+14155550123` or `call:+14155550123`."""
-    return address if method == "email" else f"{method}:{address}"
+        """The address as an entry of a `notify` list, such as `ana@example.com` or `sms:+14155550123`."""
+        return self.recipient if self.method == "email" else f"{self.method}:{self.recipient}"
 
 
 def build_contact_entry(method: Method, address: str) -> str:
     """Normalise a phone number or an email address, and return it as an entry of a `notify` list. Raises BadAddress."""
-    return written_address(method, normalise_recipient(method, address))
+    return ContactAddress(method, normalise_recipient(method, address)).written
 
 
 def normalise_recipient(method: Method, address: str) -> str:

@@ -76,10 +76,6 @@ class TwilioLine:
     sender: str
     login: TwilioLogin
 
-    def find_number(self, written: str) -> str | None:
-        """Return the recipient whose number Twilio or a carrier has written in this way, or None if there is none."""
-        return find_number(self.numbers, written)
-
     def shorten_subjects(self, subjects: Sequence[str]) -> tuple[str, ...]:
         """Return the first subjects of a page, shortened, for which a text or a call has room."""
         short = [

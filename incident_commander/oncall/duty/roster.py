@@ -16,6 +16,7 @@ from pydantic import SecretStr
 
 from incident_commander.core.oncall import absence as domain
 from incident_commander.core.oncall.override import Override
+from incident_commander.core.utilities.grouping import group_by
 
 from ..routes.routing_file import NotifiedPerson
 from ..schedules.backup import CoveredPeriod, clip_backup_override, compute_backup_covers
@@ -144,9 +145,7 @@ class OnCall:
 
     def set_away(self, absences: Sequence[domain.Absence]) -> None:
         """Replace the absences of all people."""
-        self.away, self._away_by_person = tuple(absences), {}
-        for each in absences:
-            self._away_by_person.setdefault(each.person, []).append(each)
+        self.away, self._away_by_person = tuple(absences), group_by(absences, lambda absence: absence.person)
         if (stand_ins := StandIns.of(absences, self.people)) != self._stand_ins:
             self._stand_ins, self._turns = stand_ins, {}
             self.revision += 1
