@@ -5,6 +5,7 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from ..files.documents import walk_values
 from ..files.file_copy import FileCopy
 from ..files.sections import SECTIONS, SectionFile
 from ..files.toml import TomlError, parse_toml, read_file_copy
@@ -124,9 +125,10 @@ class SectionFiles:
 
     def _add_references(self, file: FileCopy, keys: Sequence[str]) -> FileCopy:
         try:
-            named = list(_find_values(parse_toml(file.text), keys)) if keys else []
+            content = parse_toml(file.text) if keys else {}
         except TomlError:
-            named = []  # The section's loader reports the mistake.
+            content = {}  # The section's loader reports the mistake.
+        named = [value for path, value in walk_values(content, ()) if isinstance(value, str) and path[-1] in keys]
         paths = [Path(name) if name.startswith("~") else file.parent / name for name in named]
         states = {path: read_file_state(path) for path in paths}
         self._states |= states
@@ -141,11 +143,3 @@ def read_file_state(path: Path) -> Hashable:
         return tuple((stat.st_ino, stat.st_size, stat.st_ctime_ns) for stat in map(Path.stat, files))
     except (OSError, RuntimeError, ValueError) as error:
         return str(error)
-
-
-def _find_values(table: dict[str, object], keys: Sequence[str]) -> Iterator[str]:
-    for key, value in table.items():
-        if isinstance(value, dict):
-            yield from _find_values(value, keys)
-        elif key in keys and isinstance(value, str):
-            yield value

@@ -1,1 +1,1 @@
-"""Reads text and TOML files in the encodings that editors and shells produce, and writes private files."""
+"""Reads text and TOML files in the encodings that editors and shells produce, and writes TOML and private files."""

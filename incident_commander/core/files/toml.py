@@ -2,6 +2,7 @@
 
 import re
 import tomllib
+from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from difflib import get_close_matches
@@ -11,9 +12,10 @@ from typing import Any, TypeVar, get_args
 from pydantic import BaseModel, ValidationError
 from pydantic_core import ErrorDetails
 
+from .documents import KeyPath, walk_values
 from .file_copy import FileCopy, FileSource
 from .text import decode_and_clean_text
-from .toml_text import find_toml_line, suggest_similar_word
+from .toml_text import suggest_similar_word
 
 MAX_TOML_BYTES = 4 * 1024 * 1024
 _CAUSES = (
@@ -26,6 +28,10 @@ _CAUSES = (
     (r"=\s*[^\s\"'\[{\d+-]", "put text in straight quotes"),
 )
 """The likely causes of a TOML syntax error, each with a pattern. The first pattern that matches the line is used."""
+
+_KEY = r"""(?:[\w-]+|"(?:[^"\\]|\\.)*"|'[^']*')"""
+_DOTTED_KEY = rf"{_KEY}(?:\s*\.\s*{_KEY})*"
+_STATEMENT = re.compile(rf"\s*(?:(?P<open>\[\[?)\s*(?P<table>{_DOTTED_KEY})\s*]]?\s*(#|$)|(?P<key>{_DOTTED_KEY})\s*=)")
 
 Model = TypeVar("Model", bound=BaseModel)
 Location = Sequence[int | str]
@@ -127,7 +133,7 @@ class TomlFile:
         """Return the exception for a wrong value, such as `policy.toml:7: rules.1.decision: it is missing`."""
         is_saved = isinstance(self.path, FileCopy) and self.path.is_saved
         parts = (
-            str(self.path) if is_saved else f"{self.path}:{line or find_toml_line(self.text, location) or 1}",
+            str(self.path) if is_saved else f"{self.path}:{line or find_key_line(self.text, location)}",
             ".".join(map(str, location)),
             problem,
         )
@@ -140,6 +146,41 @@ def explain_validation_error(error: ValidationError, model: type[BaseModel], con
     # A misspelt key is reported twice, as unknown and as missing; the unknown one shows where the mistake is.
     first = min(error.errors(), key=lambda found: found["type"] != "extra_forbidden")
     return tuple(_keys_in(content, first["loc"])), _problem(first, model)
+
+
+def find_key_line(text: str, path: Location) -> int:
+    """Return the line that defines a path, or else the first line that shares the most keys with it."""
+    best_line, best_length = 1, 0
+    for number, defined in _list_definitions(text):
+        shared = next((at for at, pair in enumerate(zip(defined, path, strict=False)) if pair[0] != pair[1]), None)
+        length = min(len(defined), len(path)) if shared is None else shared
+        if length > best_length:
+            best_line, best_length = number, length
+    return best_line
+
+
+def _list_definitions(text: str) -> Iterator[tuple[int, KeyPath]]:
+    table: KeyPath = ()
+    lengths = Counter[KeyPath]()
+    for number, line in enumerate(text.split("\n"), 1):
+        if (statement := _STATEMENT.match(line[:1000])) is None:
+            continue
+        if statement["key"]:
+            yield number, (*table, *_split_key(statement["key"]))
+            continue
+        table, keys = (), _split_key(statement["table"])
+        for depth, key in enumerate(keys, 1):
+            table = (*table, key)
+            lengths[table] += depth == len(keys) and statement["open"] == "[["
+            table = (*table, lengths[table] - 1) if lengths[table] else table
+        yield number, table
+
+
+def _split_key(dotted: str) -> KeyPath:
+    try:
+        return next(walk_values(parse_toml(f"{dotted} = 0"), ()))[0]
+    except TomlError:  # The line is inside a text of several lines.
+        return ()
 
 
 def _problem(found: ErrorDetails, model: type[BaseModel]) -> str:

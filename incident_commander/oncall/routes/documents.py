@@ -1,13 +1,13 @@
 """Converts routes to and from documents: plain values with the keys of the routes file, as JSON or as TOML."""
 
-import json
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from datetime import date, time
 from typing import Any, cast
 
 from pydantic import BaseModel, ValidationError
 
+from incident_commander.core.files.documents import format_toml_tables
 from incident_commander.core.files.toml import explain_validation_error
 from incident_commander.core.utilities.hours import WeeklyHours
 
@@ -71,7 +71,7 @@ def replace_urls(document: Document, replace: Callable[[str, str], str]) -> Docu
 
 def format_routes_toml(document: Document) -> str:
     """Return a document whose URLs are placeholders as the text of a routes file."""
-    return _HEADING + "".join(_table(document, ""))
+    return _HEADING + "\n".join((*format_toml_tables(document, heads_lists=True), ""))
 
 
 def _plain(value: object) -> object:
@@ -90,26 +90,3 @@ def _plain(value: object) -> object:
     if isinstance(value, date | time):
         return value.isoformat() if isinstance(value, date) else f"{value:%H:%M}"
     return int(value) if isinstance(value, float) and value.is_integer() else value
-
-
-def _table(table: Document, prefix: str) -> Iterator[str]:
-    inner = {
-        key: value
-        for key, value in table.items()
-        if isinstance(value, dict) or (isinstance(value, list) and value and isinstance(value[0], dict))
-    }
-    yield from (f"{_key(key)} = {_value(value)}\n" for key, value in table.items() if key not in inner)
-    for key, value in inner.items():
-        name = prefix + _key(key)
-        for each in value if isinstance(value, list) else [value]:
-            if not all(isinstance(part, dict) for part in each.values()):
-                yield f"\n[[{name}]]\n" if isinstance(value, list) else f"\n[{name}]\n"
-            yield from _table(each, f"{name}.")
-
-
-def _key(key: str) -> str:
-    return key if re.fullmatch(r"[A-Za-z0-9_-]+", key) else _value(key)
-
-
-def _value(value: object) -> str:
-    return json.dumps(value, ensure_ascii=False).replace("\x7f", "\\u007f")

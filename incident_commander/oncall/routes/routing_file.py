@@ -13,14 +13,14 @@ from incident_commander.core.base import Value
 from incident_commander.core.configuration.doubtful_values import list_doubtful_values
 from incident_commander.core.files.file_copy import FileSource
 from incident_commander.core.files.toml import TomlFile, explain_validation_error
-from incident_commander.core.files.toml_text import find_toml_line, suggest_similar_word
+from incident_commander.core.files.toml_text import suggest_similar_word
 
 from ..channels.addresses import normalise_notify_entry, parse_contact_address
 from ..importable import Importable
 from ..matching import (
     Matcher,
 )
-from ..schedules.mistakes import check_people, find_layer_line
+from ..schedules.mistakes import check_people
 from ..schedules.model import Schedule as Schedule
 from ..schedules.model import Zone
 from .route import Names, Route, wrap_single_string
@@ -200,10 +200,7 @@ def load_routing(path: FileSource) -> RoutingFile:
         return RoutingFile.model_validate(file.content)
     except ValidationError as error:
         location, said = explain_validation_error(error, RoutingFile, file.content)
-        line = (
-            find_layer_line(file.text, location) or find_toml_line(file.text, location) or _line_with(file.text, error)
-        )
-        raise file.mistake(location, said, line) from None
+        raise file.mistake(location, said, None if location else _line_with(file.text, error)) from None
 
 
 def _check_teams(teams: dict[str, Team], known: Counter[str]) -> None:

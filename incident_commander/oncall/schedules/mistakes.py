@@ -1,6 +1,5 @@
-"""Finds mistakes in the schedules of a routes file, and determines their line numbers."""
+"""Finds mistakes in the schedules of a routes file."""
 
-import re
 from collections.abc import Collection, Mapping, Sequence
 from datetime import UTC, date, datetime, time, timedelta
 from functools import lru_cache
@@ -8,14 +7,13 @@ from functools import lru_cache
 from pydantic import ValidationError
 from pydantic_core import InitErrorDetails, PydanticCustomError
 
-from incident_commander.core.files.toml_text import find_toml_line, suggest_similar_word
+from incident_commander.core.files.toml_text import suggest_similar_word
 
 from .model import Layer, Schedule
 from .rotation import MAX_CACHED_SCHEDULES, compute_rotation_covers, find_people_outside_hours
 from .turns import compute_turns
 from .wording import format_people
 
-Location = Sequence[int | str]
 _MAX_CYCLE_DURATION = timedelta(days=5 * 366)
 """A layer with a longer cycle is not checked for people without shifts, because the check would be slow."""
 
@@ -78,11 +76,3 @@ def _why_no_shifts(schedule: Schedule, layer: Layer, people: Sequence[str]) -> s
     if layer.count_days != "covered" and find_people_outside_hours(schedule, layer).intersection(people):
         return "all of their turns are outside its hours. Set count_days = 'covered' in that layer"
     return "later layers take priority during all of their turns. Change the order of the layers, or their 'hours'"
-
-
-def find_layer_line(text: str, location: Location) -> int | None:
-    """Return the line number of a location in a `[[schedules.NAME.layers]]` table, or None if it is elsewhere."""
-    if len(location) <= 3 or (location[0], location[2]) != ("schedules", "layers"):
-        return None
-    header = rf"""(?m)^[ \t]*\[\[\s*schedules\s*\.\s*["']?{re.escape(str(location[1]))}["']?\s*\.\s*layers\s*]]"""
-    return find_toml_line(re.sub(header, "[[layers]]", text), location[2:]) if re.search(header, text) else None

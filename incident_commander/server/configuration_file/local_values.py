@@ -6,10 +6,19 @@ from collections.abc import Set
 from pathlib import Path
 
 from incident_commander.core.entries import NotSaved
+from incident_commander.core.files.documents import (
+    BadContent,
+    Content,
+    KeyPath,
+    is_under,
+    list_keys,
+    map_texts,
+    walk_table_texts,
+    walk_values,
+)
 from incident_commander.oncall.channels.url_entry import validate_channel_url
 
 from ..operating.parts import ESSENTIAL
-from .documents import BadContent, Content, KeyPath, is_under, list_keys, map_texts, walk_table_texts, walk_values
 from .references import DESTINATIONS, PlacedText, is_secret_value
 from .schema import has_format
 

@@ -9,11 +9,10 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
 
+from incident_commander.core.files.documents import Content, KeyPath, format_key_path, format_toml_value, map_texts
 from incident_commander.core.utilities.shortening import shorten_text
 from incident_commander.oncall.routes.documents import build_routes_document
 from incident_commander.oncall.routes.route import Route
-
-from .documents import Content, KeyPath, format_key_path, format_toml_value, map_texts
 
 MAX_SHOWN_CHARACTERS = 500
 """The length at which a value in the difference is cut, so that a long list does not hide the other changes."""

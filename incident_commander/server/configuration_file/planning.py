@@ -7,9 +7,16 @@ from pathlib import Path
 from incident_commander.core.configuration.applying import ConfigurationRequest
 from incident_commander.core.configuration.doubtful_values import find_unfilled_placeholder, list_doubtful_values
 from incident_commander.core.entries import NotSaved
+from incident_commander.core.files.documents import (
+    BadContent,
+    Content,
+    KeyPath,
+    format_key_path,
+    list_keys,
+    walk_table_texts,
+)
 from incident_commander.core.texts.messages import format_shortened_list
 
-from .documents import BadContent, Content, KeyPath, format_key_path, list_keys, walk_table_texts
 from .local_values import require_safe_from_api, resolve_local_paths
 from .merging import ContentComparison, ContentMerger, explain_single_brackets
 from .parts.part import ConfigurationDraft, TableChange, TableInEffect, TablePart

@@ -6,12 +6,7 @@ from dataclasses import dataclass, field
 from difflib import get_close_matches
 from itertools import count, takewhile
 
-from incident_commander.core.privacy.redaction import redact_secrets
-from incident_commander.core.privacy.secret_names import is_secret_field
-from incident_commander.core.privacy.secret_values import is_random
-from incident_commander.core.store.encrypted import EncryptedKey
-
-from .documents import (
+from incident_commander.core.files.documents import (
     REFERENCE_KEY,
     BadContent,
     Content,
@@ -22,6 +17,11 @@ from .documents import (
     map_texts,
     walk_table_texts,
 )
+from incident_commander.core.privacy.redaction import redact_secrets
+from incident_commander.core.privacy.secret_names import is_secret_field
+from incident_commander.core.privacy.secret_values import is_random
+from incident_commander.core.store.encrypted import EncryptedKey
+
 from .schema import REFERENCE_PATTERN, has_format, is_table
 
 WrittenReferences = dict[str, dict[str, str]]

@@ -8,11 +8,11 @@ from typing import Any
 from pydantic.json_schema import GenerateJsonSchema
 from pydantic_core import core_schema
 
+from incident_commander.core.files.documents import REFERENCE_KEY, KeyPath
 from incident_commander.core.files.toml import read_toml
 from incident_commander.core.utilities.hours import WeeklyHours
 from incident_commander.core.utilities.json_schema import inline_references
 
-from .documents import REFERENCE_KEY, KeyPath
 from .tables import TABLES, load_table_adapter
 
 Schema = dict[str, Any]

@@ -18,11 +18,11 @@ from incident_commander.core.configuration.editor import SectionEditor
 from incident_commander.core.configuration.permission import explain_editing_off, has_fresh_sign_in
 from incident_commander.core.configuration.stored import read_sections
 from incident_commander.core.entries import NotSaved
+from incident_commander.core.files.documents import SecretReference, format_toml_tables, format_toml_value, walk_values
 from incident_commander.core.store import Unit
 from incident_commander.core.store.encrypted import EncryptedValues, Unreadable
 from incident_commander.core.texts.wording import format_count, join_with_and
 
-from .documents import SecretReference, format_toml_tables, format_toml_value, walk_values
 from .parts.access import AccountsPart, TrustPart
 from .parts.paging import ChannelsPart, HeartbeatsPart, IntegrationsPart, RoutesPart, TemplatesPart, TrialModePart
 from .parts.part import ConfigurationDraft, ConfiguredInstallation, TableInEffect, TablePart

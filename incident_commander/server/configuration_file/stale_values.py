@@ -10,10 +10,10 @@ from pathlib import PurePath
 from typing import Self
 
 from incident_commander.core.base import Value
+from incident_commander.core.files.documents import Content, format_toml_value
 from incident_commander.core.store import Unit
 from incident_commander.core.store.keys import ValueKey
 
-from .documents import Content, format_toml_value
 from .parts.part import FormerValue, OverridablePart, TablePart
 
 MAX_APPLIED_VALUES = 2000

@@ -4,11 +4,11 @@ import re
 from dataclasses import dataclass, field
 
 from incident_commander.core.entries import NotSaved
+from incident_commander.core.files.documents import BadContent, Content, KeyPath, format_key_path
 from incident_commander.core.files.text import decode_and_clean_text
-from incident_commander.core.files.toml import MAX_TOML_BYTES, TomlError, parse_toml
+from incident_commander.core.files.toml import MAX_TOML_BYTES, TomlError, find_key_line, parse_toml
 from incident_commander.core.files.toml_text import suggest_similar_word
 
-from .documents import BadContent, Content, KeyPath, find_key_line, format_key_path
 from .references import replace_references
 from .tables import TABLES
 

@@ -12,7 +12,7 @@ from pydantic_settings import PydanticBaseSettingsSource
 from incident_commander.core.aws.permission import Where
 from incident_commander.core.base import Value
 from incident_commander.core.files.toml import TomlFile, explain_validation_error
-from incident_commander.core.files.toml_text import find_toml_line, suggest_similar_word
+from incident_commander.core.files.toml_text import suggest_similar_word
 from incident_commander.core.settings import Settings
 
 from .regions import GLOBAL_REGION, REGIONS
@@ -139,7 +139,7 @@ def load_stage(path: Path, name: str) -> DeploymentStage:
         raise StageError(f"{path} has no stage {name!r}{suggest_similar_word(name, list(stages)) if stages else ''}")
 
     def mistake(problem: str, *keys: int | str) -> Exception:
-        return source.mistake((name, *keys), problem, find_toml_line(source.text, (name, *keys, "")))
+        return source.mistake((name, *keys), problem)
 
     try:
         stage = DeploymentStage.model_validate(stages[name] | {"name": name})

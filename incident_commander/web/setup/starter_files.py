@@ -1,10 +1,10 @@
 """Generates an initial routes file, topology file and policy for the discovered services."""
 
-import json
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 from incident_commander.core.base import ServiceName
+from incident_commander.core.files.documents import format_toml_value
 from incident_commander.core.telemetry import Service, Topology
 from incident_commander.core.texts.wording import format_as_one_line
 from incident_commander.fixes.catalogue import load_catalogue
@@ -73,7 +73,7 @@ def ask_first_policy() -> str:
 
 
 def _routes(services: Sequence[str]) -> str:
-    own = "".join(f"\n[[routes]]\nservices = [{_string(_literal(name))}]\nnotify = []\n" for name in services)
+    own = "".join(f"\n[[routes]]\nservices = [{format_toml_value(_literal(name))}]\nnotify = []\n" for name in services)
     return f"{_ROUTES}{own}\n# All other alerts\n[[routes]]\nnotify = []\n"
 
 
@@ -96,7 +96,7 @@ def _topology(services: Sequence[str], topology: Topology) -> str:
 
     def array(key: str, items: Iterable[TopologyClaim]) -> str:
         texts = {of: f"{of.service} -> {of.value}" if "call" in of.about else of.value or of.service for of in items}
-        lines = "".join(line(f"{_string(text)},", of, "  ") for of, text in texts.items())
+        lines = "".join(line(f"{format_toml_value(text)},", of, "  ") for of, text in texts.items())
         return f"{key} = [\n{lines}]\n" if lines else ""
 
     parts = [_TOPOLOGY, array("calls", claims.get(("", "call"), ())) or "calls = []\n"]
@@ -104,7 +104,7 @@ def _topology(services: Sequence[str], topology: Topology) -> str:
     parts.append(array("not_services", (of for of in claims.get(("", "tool"), ()) if of.service not in services)))
     for name in (name for name in services if TopologyClaim(name, "service").can_be_stated):
         service = known.get(name) or Service(name=ServiceName(name), kind="unknown")
-        parts.append(line(f"\n[services.{_string(name)}]", TopologyClaim(name, "service")))
+        parts.append(line(f"\n[services.{format_toml_value(name)}]", TopologyClaim(name, "service")))
         parts.append(
             line(f'kind = "{service.kind}"', TopologyClaim(name, "kind", service.kind)) + f"tier = {service.tier}\n"
         )
@@ -113,15 +113,12 @@ def _topology(services: Sequence[str], topology: Topology) -> str:
 
 
 def _list(values: Sequence[str], per_line: int) -> str:
-    lines = (", ".join(map(_string, values[start : start + per_line])) for start in range(0, len(values), per_line))
+    lines = (
+        ", ".join(map(format_toml_value, values[start : start + per_line])) for start in range(0, len(values), per_line)
+    )
     return "[\n" + "".join(f"  {line},\n" for line in lines) + "]"
 
 
 def _literal(name: str) -> str:
     """Return a pattern that matches only this name."""
     return "".join(f"[{each}]" if each in "*?[" else each for each in name)
-
-
-def _string(text: str) -> str:
-    """Quote text as a TOML string. This uses JSON's string syntax, but also escapes the DEL character."""
-    return json.dumps(text, ensure_ascii=False).replace("\x7f", "\\u007f")

@@ -143,6 +143,7 @@ async def test_pagerduty_says_who_is_on_call(tmp_path: Path, there: Site) -> Non
         ("https://calendar", "http://calendar", r"toml:13: schedules.shop.ical"),
         ('notify = "chat"\n', 'notify = "chat"\nservices = "x"\n', r"toml:27: the last route has conditions"),
         ("[channels]\nchat", "[channels]\nben", r"'ben' is used twice"),
+        ("[people.ana]", "[peple.ana]", r"toml:2: peple: unknown key; do you mean 'people'"),
         ("[people.ana]", "[people.ana", "is not TOML"),
     ],
 )

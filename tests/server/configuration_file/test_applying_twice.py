@@ -6,8 +6,8 @@ import pytest
 
 from incident_commander.core.configuration.applying import ConfigurationRequest
 from incident_commander.core.entries import NotSaved
+from incident_commander.core.files.documents import format_toml_tables
 from incident_commander.core.files.toml import parse_toml
-from incident_commander.server.configuration_file.documents import format_toml_tables
 from tests.server.cli.test_mistakes import run
 
 from .installations import CANARY, installed

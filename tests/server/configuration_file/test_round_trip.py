@@ -9,6 +9,7 @@ import pytest
 
 from incident_commander.core.configuration.saved_variables import SAVED_VARIABLES
 from incident_commander.core.configuration.stored import read_sections
+from incident_commander.core.files.documents import format_toml_tables
 from incident_commander.core.files.toml import parse_toml
 from incident_commander.core.settings import Settings
 from incident_commander.fixes.policy.policy_file import load_policy
@@ -17,7 +18,6 @@ from incident_commander.oncall.matching import RouteCriteria
 from incident_commander.platforms.aws.actions.resources_file import load_resources
 from incident_commander.platforms.hosts.client.hosts_file import load_hosts_file
 from incident_commander.platforms.kubernetes.client.clusters_file import load_clusters
-from incident_commander.server.configuration_file.documents import format_toml_tables
 from incident_commander.server.configuration_file.schema import build_configuration_schema
 from incident_commander.server.configuration_file.tables import TABLES
 from incident_commander.web.setup.saved import SAVED_MODEL, SAVED_PROMETHEUS, load_saved

@@ -11,6 +11,7 @@ from incident_commander.core.configuration.applying import ConfigurationRequest,
 from incident_commander.core.configuration.installed import read_installed_settings
 from incident_commander.core.configuration.secret_key import read_secrets_manager
 from incident_commander.core.entries import NotSaved
+from incident_commander.core.files.documents import format_toml_value
 from incident_commander.core.files.env_file import read_env_file
 from incident_commander.core.files.private_files import open_atomic_file
 from incident_commander.core.files.text import decode_text
@@ -19,7 +20,6 @@ from incident_commander.core.privacy.redaction import redact_secrets
 from incident_commander.core.settings import BadSettings, Settings
 from incident_commander.core.terminal.exits import exit_on_error, exit_with_message
 from incident_commander.core.texts.wording import format_count
-from incident_commander.server.configuration_file.documents import format_toml_value
 from incident_commander.server.configuration_file.schema import build_configuration_schema
 from incident_commander.server.configuration_file.written_file import WrittenFile
 

@@ -5,6 +5,7 @@ from typing import get_args
 from incident_commander.core.access.accounts import Accounts, BadAccount, validate_account_name
 from incident_commander.core.access.rights import BadRole, parse_roles
 from incident_commander.core.entries import NotSaved
+from incident_commander.core.files.documents import BadContent, Content
 from incident_commander.core.fixes.operator import TrustChange
 from incident_commander.core.fixes.plan import TRUST_LEVELS, ActionName
 from incident_commander.core.store import Unit
@@ -14,7 +15,6 @@ from incident_commander.oncall.channels import BadChannel
 from incident_commander.oncall.personal.stored import PersonalAddress, PersonalValues
 from incident_commander.oncall.personal.templates import ChannelTemplate
 
-from ..documents import BadContent, Content
 from ..tables import AccountEntry
 from .part import (
     MAX_FORMER_VALUES,

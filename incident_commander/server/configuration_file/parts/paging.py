@@ -7,6 +7,7 @@ from itertools import count
 from incident_commander.alerts.grafana_oncall.integrations import load_integrations, store_integrations
 from incident_commander.alerts.opsgenie.imported_heartbeats import load_imported_heartbeats, store_imported_heartbeats
 from incident_commander.core.entries import NotSaved
+from incident_commander.core.files.documents import BadContent, Content
 from incident_commander.core.oncall.trial_mode import TrialMode
 from incident_commander.core.store import Unit
 from incident_commander.core.store.repositories.trial_mode import load_active_trial_mode, load_last_trial_mode
@@ -35,12 +36,11 @@ from incident_commander.oncall.trial_mode.switch import BadEnd, TrialModeSwitch,
 from incident_commander.web.setup.entries import MAX_NAME_LENGTH
 from incident_commander.web.setup.saved import SAVED_CHANNELS, SavedChannel
 
-from ..documents import BadContent, Content
-from ..tables import load_table_adapter
 from .part import (
     MAX_FORMER_VALUES,
     ConfigurationDraft,
     FormerValue,
+    ModelPart,
     OverridablePart,
     TableChange,
     TableInEffect,
@@ -230,16 +230,13 @@ class TrialModePart(OverridablePart):
         return TableChange(write, warnings=["Real alerts page nobody until trial mode ends."])
 
 
-class HeartbeatsPart(TablePart):
+class HeartbeatsPart(ModelPart):
     """The definitions of the heartbeats that were imported from another on-call tool."""
 
     name = "heartbeats"
 
     async def read(self, unit: Unit) -> TableInEffect:
-        return TableInEffect(self._dump(await load_imported_heartbeats(unit)))
-
-    def normalise(self, before: TableInEffect, content: Content, draft: ConfigurationDraft) -> Content:
-        return self._dump(self.validate(content))
+        return TableInEffect(self.dump(await load_imported_heartbeats(unit)))
 
     def prepare(self, before: TableInEffect, content: Content, draft: ConfigurationDraft) -> TableChange:
         heartbeats = self.validate(content)
@@ -248,20 +245,14 @@ class HeartbeatsPart(TablePart):
                 raise BadContent((self.name, name, "definition", "name"), "it must equal the name of its table")
         return TableChange(lambda unit: store_imported_heartbeats(unit, heartbeats))
 
-    def _dump(self, heartbeats: Content) -> Content:
-        return load_table_adapter(self.name).dump_python(heartbeats, mode="json", by_alias=True, exclude_defaults=True)
 
-
-class IntegrationsPart(TablePart):
+class IntegrationsPart(ModelPart):
     """The URLs that were imported from Grafana OnCall, with the hashes of their tokens."""
 
     name = "integrations"
 
     async def read(self, unit: Unit) -> TableInEffect:
-        return TableInEffect(self._dump(await load_integrations(unit)))
-
-    def normalise(self, before: TableInEffect, content: Content, draft: ConfigurationDraft) -> Content:
-        return self._dump(self.validate(content))
+        return TableInEffect(self.dump(await load_integrations(unit)))
 
     def prepare(self, before: TableInEffect, content: Content, draft: ConfigurationDraft) -> TableChange:
         integrations = self.validate(content)
@@ -271,9 +262,6 @@ class IntegrationsPart(TablePart):
                 raise BadContent((self.name, key, "token_sha256"), "each integration needs a token of its own")
         earlier = {entry["token_sha256"] for entry in before.content.values()}
         return TableChange(lambda unit: store_integrations(unit, integrations), widens=not hashes.keys() <= earlier)
-
-    def _dump(self, integrations: Content) -> Content:
-        return load_table_adapter(self.name).dump_python(integrations, mode="json", exclude_defaults=True)
 
 
 def _name_service(url: str) -> str:

@@ -10,6 +10,7 @@ from pydantic import ValidationError
 from incident_commander.core.base import Value
 from incident_commander.core.configuration.saved_value import SavedValue
 from incident_commander.core.entries import NotSaved
+from incident_commander.core.files.documents import BadContent, Content
 from incident_commander.core.files.toml import explain_validation_error
 from incident_commander.core.files.toml_text import suggest_similar_word
 from incident_commander.core.settings import Settings
@@ -18,7 +19,6 @@ from incident_commander.core.store.encrypted import Unreadable
 from incident_commander.fixes.policy.ladder import Ladder
 from incident_commander.oncall.service import Notifications
 
-from ..documents import BadContent, Content
 from ..schema import list_allowed_keys
 from ..tables import load_table_adapter
 
@@ -128,6 +128,17 @@ class TablePart(ABC):
                 hint = suggest_similar_word(str(path[-1]), known)
                 problem += hint if len(hint) < MAX_HINT_CHARACTERS else ""
             raise BadContent(path, problem) from None
+
+
+class ModelPart(TablePart):
+    """A table that is stored as its validated models. Its content is their dump, without the default values."""
+
+    def normalise(self, before: TableInEffect, content: Content, draft: ConfigurationDraft) -> Content:
+        return self.dump(self.validate(content))
+
+    def dump(self, validated: object) -> Content:
+        """Return a value of the table's type as content."""
+        return load_table_adapter(self.name).dump_python(validated, mode="json", by_alias=True, exclude_defaults=True)
 
 
 class FormerValue(NamedTuple):

@@ -6,6 +6,7 @@ from dataclasses import replace
 from incident_commander.alerts.webhooks.sender_file import SenderFileError, find_sender_files
 from incident_commander.core.configuration.stored import read_sections, write_sections
 from incident_commander.core.entries import NotSaved
+from incident_commander.core.files.documents import BadContent, Content, format_key_path, format_toml_tables
 from incident_commander.core.files.file_copy import FileCopy
 from incident_commander.core.files.sections import SECTIONS, SectionName
 from incident_commander.core.files.toml import TomlFile, parse_toml, read_file_text
@@ -17,7 +18,6 @@ from incident_commander.telemetry.repositories.mapping import read_repositories_
 from incident_commander.telemetry.source import SourceMisconfigured
 
 from ...operating.parts import find_section_problem
-from ..documents import BadContent, Content, format_key_path, format_toml_tables
 from ..local_values import resolve_local_paths
 from .part import ConfigurationDraft, ConfiguredInstallation, TableChange, TableInEffect, TablePart
 

@@ -1,24 +1,21 @@
 """The tables of what admins have chosen about services: corrections of the topology, and the scans for risks."""
 
+from incident_commander.core.files.documents import Content
 from incident_commander.core.store import Unit
 from incident_commander.incidents.risks.scan_progress import SWITCHES
 from incident_commander.telemetry.topology_file import Statements
 from incident_commander.web.setup.saved import SAVED_CORRECTIONS
 
-from ..documents import Content
-from .part import ConfigurationDraft, TableChange, TableInEffect, TablePart
+from .part import ConfigurationDraft, ModelPart, TableChange, TableInEffect, TablePart
 
 
-class CorrectionsPart(TablePart):
+class CorrectionsPart(ModelPart):
     """What was confirmed or corrected on the Setup page."""
 
     name = "corrections"
 
     async def read(self, unit: Unit) -> TableInEffect:
-        return TableInEffect(_dump(await self.read_saved(SAVED_CORRECTIONS, unit) or Statements()))
-
-    def normalise(self, before: TableInEffect, content: Content, draft: ConfigurationDraft) -> Content:
-        return _dump(self.validate(content))
+        return TableInEffect(self.dump(await self.read_saved(SAVED_CORRECTIONS, unit) or Statements()))
 
     def prepare(self, before: TableInEffect, content: Content, draft: ConfigurationDraft) -> TableChange:
         statements = Statements.model_validate(self.validate(content).model_dump())  # as it will be read back
@@ -37,7 +34,3 @@ class RiskScansPart(TablePart):
     def prepare(self, before: TableInEffect, content: Content, draft: ConfigurationDraft) -> TableChange:
         switches = self.validate(content)
         return TableChange(lambda unit: unit.values.put(SWITCHES, switches))
-
-
-def _dump(statements: Statements) -> Content:
-    return statements.model_dump(mode="json", exclude_defaults=True, exclude_none=True)

@@ -15,6 +15,7 @@ from incident_commander.core.configuration.origins import describe_setting_origi
 from incident_commander.core.configuration.saved_value import SavedValue
 from incident_commander.core.configuration.saved_variables import SAVED_VARIABLES, UNSAVED_SETTINGS
 from incident_commander.core.entries import NotSaved
+from incident_commander.core.files.documents import BadContent, Content, walk_values
 from incident_commander.core.files.sections import SECTIONS
 from incident_commander.core.settings import Settings, get_setting_default, get_setting_variable
 from incident_commander.core.store import Unit
@@ -34,7 +35,6 @@ from incident_commander.web.setup.saved import (
 
 from ...operating.parts import ESSENTIAL, PARTS
 from ...operating.preflight import require_startable
-from ..documents import BadContent, Content, walk_values
 from ..tables import SettingsTable
 from .part import ConfigurationDraft, TableChange, TableInEffect, TablePart
 

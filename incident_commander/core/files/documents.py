@@ -1,14 +1,11 @@
-"""Walks through the content of the configuration file, writes it as TOML, and finds the line of a key."""
+"""Walks through the content of a configuration file, and writes it as TOML."""
 
 import json
 import re
-from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from datetime import date, time
 from typing import Any
-
-from incident_commander.core.files.toml import TomlError, parse_toml
 
 Content = Any
 """A value of TOML: a table, a list, or a single value."""
@@ -16,9 +13,6 @@ KeyPath = tuple[str | int, ...]
 """The keys and list positions that lead to a value. The first key is the name of a top-level table."""
 
 REFERENCE_KEY = "secret_ref"
-_KEY = r"""(?:[\w-]+|"(?:[^"\\]|\\.)*"|'[^']*')"""
-_DOTTED_KEY = rf"{_KEY}(?:\s*\.\s*{_KEY})*"
-_STATEMENT = re.compile(rf"\s*(?:(?P<open>\[\[?)\s*(?P<table>{_DOTTED_KEY})\s*]]?\s*(#|$)|(?P<key>{_DOTTED_KEY})\s*=)")
 
 
 class BadContent(ValueError):
@@ -96,8 +90,12 @@ def format_toml_value(content: Content) -> str:
     return re.sub("[\x7f-\x9f\u200b\u2028\u2029\ufeff]", _escape, json.dumps(content, ensure_ascii=False))
 
 
-def format_toml_tables(table: dict[str, Content], prefix: str = "") -> Iterator[str]:
-    """Yield the lines of a table, followed by those of the tables in it."""
+def format_toml_tables(table: dict[str, Content], prefix: str = "", *, heads_lists: bool = False) -> Iterator[str]:
+    """Yield the lines of a table, followed by those of the tables in it.
+
+    Args:
+        heads_lists: Whether a table gets a header for its lists of tables, although TOML needs none.
+    """
     yield from (f"{_format_key(key)} = {format_toml_value(inner)}" for key, inner in table.items() if _is_inline(inner))
     for key, inner in table.items():
         if _is_inline(inner):
@@ -106,44 +104,13 @@ def format_toml_tables(table: dict[str, Content], prefix: str = "") -> Iterator[
         for entry in inner if isinstance(inner, list) else [inner]:
             if isinstance(inner, list):
                 yield f"\n[[{name}]]"
-            elif not entry or any(map(_is_inline, entry.values())):
+            elif _needs_header(entry, heads_lists=heads_lists):
                 yield f"\n[{name}]"
-            yield from format_toml_tables(entry, f"{name}.")
+            yield from format_toml_tables(entry, f"{name}.", heads_lists=heads_lists)
 
 
-def find_key_line(text: str, path: KeyPath) -> int:
-    """Return the line that defines a path, or else the first line that shares the most keys with it."""
-    best_line, best_length = 1, 0
-    for number, defined in _list_definitions(text):
-        shared = next((at for at, pair in enumerate(zip(defined, path, strict=False)) if pair[0] != pair[1]), None)
-        length = min(len(defined), len(path)) if shared is None else shared
-        if length > best_length:
-            best_line, best_length = number, length
-    return best_line
-
-
-def _list_definitions(text: str) -> Iterator[tuple[int, KeyPath]]:
-    table: KeyPath = ()
-    lengths = Counter[KeyPath]()
-    for number, line in enumerate(text.split("\n"), 1):
-        if (statement := _STATEMENT.match(line[:1000])) is None:
-            continue
-        if statement["key"]:
-            yield number, (*table, *_split_key(statement["key"]))
-            continue
-        table, keys = (), _split_key(statement["table"])
-        for depth, key in enumerate(keys, 1):
-            table = (*table, key)
-            lengths[table] += depth == len(keys) and statement["open"] == "[["
-            table = (*table, lengths[table] - 1) if lengths[table] else table
-        yield number, table
-
-
-def _split_key(dotted: str) -> KeyPath:
-    try:
-        return next(walk_values(parse_toml(f"{dotted} = 0"), ()))[0]
-    except TomlError:  # The line is inside a text of several lines.
-        return ()
+def _needs_header(table: dict[str, Content], *, heads_lists: bool) -> bool:
+    return not table or any(_is_inline(inner) or (heads_lists and isinstance(inner, list)) for inner in table.values())
 
 
 def _is_inline(content: Content) -> bool:
