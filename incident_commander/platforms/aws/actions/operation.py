@@ -10,10 +10,11 @@ import math
 import re
 from abc import ABC, abstractmethod
 from collections import ChainMap
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
+from types import GenericAlias
 from typing import Annotated, ClassVar, Generic, Protocol, Self, TypeVar, cast, get_type_hints
 
-from pydantic import PrivateAttr, StringConstraints, model_validator
+from pydantic import Field, PrivateAttr, StringConstraints, create_model, model_validator
 
 from incident_commander.core.aws.arn import get_arn_name, parse_arn
 from incident_commander.core.aws.sdk import Aws, NotFound
@@ -311,9 +312,18 @@ class AwsOperation(ABC, Generic[R, S, G]):
     async def sent(self, now: JsonObject, goal: JsonObject, token: str) -> str:
         return await self.send(self._state(now), self._goal(goal), token)
 
-    def _require_first(self, items: Sequence[T], call: str) -> T:
+    async def _read_list(
+        self, item: type[T], key: str, call: str, parameters: Mapping[str, object], *, all_pages: bool = False
+    ) -> tuple[T, ...]:
+        """Make a call, written as `service:Operation`, and return the list under a key of its answer, if it has one."""
+        answer = create_model("Answer", items=(GenericAlias(tuple, (item, ...)), Field(default=(), alias=key)))
+        read = self.aws.read_all if all_pages else self.aws.read
+        service, _, operation = call.partition(":")
+        return tuple(dict(await read(answer, service, operation, parameters))["items"])
+
+    async def _read_first(self, item: type[T], key: str, call: str, parameters: Mapping[str, object]) -> T:
         """Return the resource in the answer to a call. Raises NotFound if the answer has none."""
-        if not items:
+        if not (items := await self._read_list(item, key, call, parameters)):
             raise build_not_found_error(call, self.resource)
         return items[0]
 

@@ -21,6 +21,7 @@ from ..operation import (
     Operations,
     Progress,
     WholeService,
+    build_not_found_error,
     multiply_by_factor,
     require_within_limits,
 )
@@ -59,7 +60,9 @@ class ScaleGroup(AwsOperation[AutoScalingGroup, GroupCapacity, GroupCapacity]):
     async def read(self, token: str, goal: GroupCapacity | None) -> GroupCapacity:
         asked = {"AutoScalingGroupNames": [self.resource.name]}
         answer = await self.aws.read(_Groups, "autoscaling", "DescribeAutoScalingGroups", asked)
-        group = self._require_first(answer.groups, "autoscaling:DescribeAutoScalingGroups")
+        if not answer.groups:
+            raise build_not_found_error("autoscaling:DescribeAutoScalingGroups", self.resource)
+        group = answer.groups[0]
         serving = [each for each in group.instances if each.lifecycle_state == "InService"]
         healthy = [each.weighted_capacity for each in serving if each.health_status.lower() == "healthy"]
         return GroupCapacity(
@@ -120,8 +123,8 @@ class RefreshInstances(AwsOperation[AutoScalingGroup, Refresh, RefreshedAfter]):
 
     async def read(self, token: str, goal: RefreshedAfter | None) -> Refresh:
         asked = {"AutoScalingGroupName": self.resource.name}
-        answer = await self.aws.read(_Refreshes, "autoscaling", "DescribeInstanceRefreshes", asked)
-        newest = max(answer.instance_refreshes, key=lambda each: each.start_time, default=None)
+        refreshes = await self._read_list(_Refresh, "InstanceRefreshes", "autoscaling:DescribeInstanceRefreshes", asked)
+        newest = max(refreshes, key=lambda each: each.start_time, default=None)
         if newest is None:
             return Refresh(id="", status="", percent=0)
         return Refresh(id=newest.instance_refresh_id, status=newest.status, percent=newest.percentage_complete)
@@ -200,8 +203,9 @@ class RaiseLimits(AwsOperation[ScalableTarget, ScalingRange, ScalingRange]):
     async def read(self, token: str, goal: ScalingRange | None) -> ScalingRange:
         asked = {**self._identify(), "ResourceIds": [self.resource.resource_id]}
         del asked["ResourceId"]
-        answer = await self.aws.read(_Targets, "application-autoscaling", "DescribeScalableTargets", asked)
-        target = self._require_first(answer.scalable_targets, "application-autoscaling:DescribeScalableTargets")
+        target = await self._read_first(
+            _Target, "ScalableTargets", "application-autoscaling:DescribeScalableTargets", asked
+        )
         return ScalingRange(least=target.min_capacity, most=target.max_capacity)
 
     def aim(self, start: ScalingRange, action: Action) -> ScalingRange:
@@ -257,14 +261,6 @@ class _Refresh(Pascal):
     percentage_complete: int = 0
 
 
-class _Refreshes(Pascal):
-    instance_refreshes: tuple[_Refresh, ...] = ()
-
-
 class _Target(Pascal):
     min_capacity: int
     max_capacity: int
-
-
-class _Targets(Pascal):
-    scalable_targets: tuple[_Target, ...] = ()

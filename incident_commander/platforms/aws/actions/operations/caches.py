@@ -53,8 +53,7 @@ class FailOverShard(AwsOperation[CacheGroup, ShardState, AnyOtherPrimary]):
 
     async def read(self, token: str, goal: AnyOtherPrimary | None) -> ShardState:
         asked = {"ReplicationGroupId": self.resource.name}
-        answer = await self.aws.read(_Groups, "elasticache", "DescribeReplicationGroups", asked)
-        group = self._require_first(answer.replication_groups, "elasticache:DescribeReplicationGroups")
+        group = await self._read_first(_Group, "ReplicationGroups", "elasticache:DescribeReplicationGroups", asked)
         shard = next((each for each in group.node_groups if each.node_group_id == self.resource.node_group), None)
         if shard is None:
             shards = ", ".join(each.node_group_id for each in group.node_groups) or "none"
@@ -109,7 +108,3 @@ class _Group(Pascal):
     status: str
     automatic_failover: str = "disabled"
     node_groups: tuple[_Shard, ...] = ()
-
-
-class _Groups(Pascal):
-    replication_groups: tuple[_Group, ...] = ()

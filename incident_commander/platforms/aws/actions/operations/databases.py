@@ -82,10 +82,9 @@ class _OfInstance(AwsOperation[RdsInstance, InstanceState, G], Generic[G]):
     wait_seconds = 900.0
 
     async def read(self, token: str, goal: G | None) -> InstanceState:
-        answer = await self.aws.read(
-            _Instances, "rds", "DescribeDBInstances", {"DBInstanceIdentifier": self.resource.name}
+        instance = await self._read_first(
+            _Instance, "DBInstances", "rds:DescribeDBInstances", {"DBInstanceIdentifier": self.resource.name}
         )
-        instance = self._require_first(answer.instances, "rds:DescribeDBInstances")
         return InstanceState(
             status=instance.status,
             zone=instance.availability_zone,
@@ -117,7 +116,7 @@ class RebootInstance(_OfInstance[RestartedAfter]):
         state = await super().read(token, goal)
         day = 24 * 60
         asked = {"SourceIdentifier": self.resource.name, "SourceType": "db-instance", "Duration": day}
-        events = (await self.aws.read_all(_Events, "rds", "DescribeEvents", asked)).events
+        events = await self._read_list(_Event, "Events", "rds:DescribeEvents", asked, all_pages=True)
         restarts = [each.date.isoformat() for each in events if "restarted" in each.message.lower()]
         return state.model_copy(update={"restarted": max(restarts, default="")})
 
@@ -246,16 +245,15 @@ class FailOverCluster(AwsOperation[AuroraCluster, DbClusterState, Writer]):
     wait_seconds = 600.0
 
     async def read(self, token: str, goal: Writer | None) -> DbClusterState:
-        answer = await self.aws.read(
-            _Clusters, "rds", "DescribeDBClusters", {"DBClusterIdentifier": self.resource.name}
+        cluster = await self._read_first(
+            _Cluster, "DBClusters", "rds:DescribeDBClusters", {"DBClusterIdentifier": self.resource.name}
         )
-        cluster = self._require_first(answer.clusters, "rds:DescribeDBClusters")
         writer = next((each.name for each in cluster.members if each.is_cluster_writer), "")
         if goal is not None:
             return DbClusterState(status=cluster.status, writer=writer)
         asked = {"Filters": [{"Name": "db-cluster-id", "Values": [self.resource.name]}]}
-        instances = await self.aws.read_all(_Instances, "rds", "DescribeDBInstances", asked)
-        serving = {each.name for each in instances.instances if each.status in _SERVING}
+        instances = await self._read_list(_Instance, "DBInstances", "rds:DescribeDBInstances", asked, all_pages=True)
+        serving = {each.name for each in instances if each.status in _SERVING}
         readers = sorted(
             (each.promotion_tier, each.name)
             for each in cluster.members
@@ -305,10 +303,6 @@ class _Instance(Pascal):
     )
 
 
-class _Instances(Pascal):
-    instances: tuple[_Instance, ...] = Field(default=(), alias="DBInstances")
-
-
 class _Member(Pascal):
     name: str = Field(alias="DBInstanceIdentifier")
     is_cluster_writer: bool
@@ -320,14 +314,6 @@ class _Cluster(Pascal):
     members: tuple[_Member, ...] = Field(default=(), alias="DBClusterMembers")
 
 
-class _Clusters(Pascal):
-    clusters: tuple[_Cluster, ...] = Field(default=(), alias="DBClusters")
-
-
 class _Event(Pascal):
     date: datetime
     message: str = ""
-
-
-class _Events(Pascal):
-    events: tuple[_Event, ...] = ()

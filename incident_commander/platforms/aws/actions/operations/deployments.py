@@ -56,8 +56,8 @@ class StopDeployment(AwsOperation[DeploymentGroup, DeploymentState, StoppedDeplo
             "deploymentGroupName": self.resource.name,
             "includeOnlyStatuses": list(_UNDER_WAY),
         }
-        answer = await self.aws.read_all(_Deployments, "codedeploy", "ListDeployments", asked)
-        return await self._deployment(answer.deployments[0]) if answer.deployments else DeploymentState()
+        running = await self._read_list(str, "deployments", "codedeploy:ListDeployments", asked, all_pages=True)
+        return await self._deployment(running[0]) if running else DeploymentState()
 
     async def _deployment(self, deployment: str) -> DeploymentState:
         info = await self._info(deployment)
@@ -99,7 +99,3 @@ class _Deployment(Camel):
     rollback_id: str = Field(
         default="", validation_alias=AliasPath("deploymentInfo", "rollbackInfo", "rollbackDeploymentId")
     )
-
-
-class _Deployments(Camel):
-    deployments: tuple[str, ...] = ()

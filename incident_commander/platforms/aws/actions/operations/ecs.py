@@ -99,10 +99,9 @@ class _OfService(AwsOperation[EcsService, EcsState, G], Generic[G]):
 
     async def _service(self) -> "_Service":
         asked = {"cluster": self.resource.cluster, "services": [self.resource.name]}
-        answer = await self.aws.read(_Services, "ecs", "DescribeServices", asked)
-        if not answer.services or answer.services[0].status == "INACTIVE":
+        service = await self._read_first(_Service, "services", "ecs:DescribeServices", asked)
+        if service.status == "INACTIVE":
             raise build_not_found_error("ecs:DescribeServices", self.resource)
-        service = answer.services[0]
         if service.controller != "ECS":
             raise Impossible(
                 f"{self.resource.id} is deployed by {service.controller}; name its deployment group "
@@ -202,15 +201,15 @@ class PreviousDefinition(_OfService[EcsTaskDefinition]):
             if each.status == "ACTIVE" and each.task_definition != service.task_definition:
                 return each.task_definition
         asked = {"cluster": self.resource.cluster, "service": self.resource.name, "status": ["SUCCESSFUL"]}
-        found = await self.aws.read(_Deployments, "ecs", "ListServiceDeployments", asked)
-        newest_first = sorted(found.service_deployments, key=lambda each: each.created_at, reverse=True)
+        found = await self._read_list(_ServiceDeployment, "serviceDeployments", "ecs:ListServiceDeployments", asked)
+        newest_first = sorted(found, key=lambda each: each.created_at, reverse=True)
         revisions = [each.target_service_revision_arn for each in newest_first][:20]
         if not revisions:
             return ""
-        described = await self.aws.read(
-            _Revisions, "ecs", "DescribeServiceRevisions", {"serviceRevisionArns": revisions}
+        described = await self._read_list(
+            _Revision, "serviceRevisions", "ecs:DescribeServiceRevisions", {"serviceRevisionArns": revisions}
         )
-        by_arn = {each.service_revision_arn: each.task_definition for each in described.service_revisions}
+        by_arn = {each.service_revision_arn: each.task_definition for each in described}
         ran = (by_arn.get(revision, "") for revision in revisions)
         return next((arn for arn in ran if arn and arn != service.task_definition), "")
 
@@ -274,23 +273,11 @@ class _Service(Camel):
         )
 
 
-class _Services(Camel):
-    services: tuple[_Service, ...] = ()
-
-
 class _ServiceDeployment(Camel):
     target_service_revision_arn: str
     created_at: datetime
 
 
-class _Deployments(Camel):
-    service_deployments: tuple[_ServiceDeployment, ...] = ()
-
-
 class _Revision(Camel):
     service_revision_arn: str
     task_definition: str
-
-
-class _Revisions(Camel):
-    service_revisions: tuple[_Revision, ...] = ()

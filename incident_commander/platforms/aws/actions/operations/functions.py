@@ -81,8 +81,8 @@ class AliasBack(AwsOperation[LambdaAlias, AliasState, AliasTarget]):
         if goal is not None or not state.version.isdecimal():
             return state
         asked = {"FunctionName": self.resource.function}
-        answer = await self.aws.read_all(_Versions, "lambda", "ListVersionsByFunction", asked)
-        numbers = [int(each.version) for each in answer.versions if each.version.isdecimal()]
+        versions = await self._read_list(_Version, "Versions", "lambda:ListVersionsByFunction", asked, all_pages=True)
+        numbers = [int(each.version) for each in versions if each.version.isdecimal()]
         earlier = max((each for each in numbers if each < int(state.version)), default=None)
         return state.model_copy(update={"earlier": "" if earlier is None else str(earlier)})
 
@@ -201,10 +201,6 @@ class _Alias(Pascal):
 
 class _Version(Pascal):
     version: str
-
-
-class _Versions(Pascal):
-    versions: tuple[_Version, ...] = ()
 
 
 class _ReservedAnswer(Pascal):

@@ -63,8 +63,8 @@ class Redrive(AwsOperation[DeadLetterQueue, DeadLetters, TaskStartedAfter]):
         url = (await self.aws.read(_Url, "sqs", "GetQueueUrl", owner)).queue_url
         asked = {"QueueUrl": url, "AttributeNames": ["ApproximateNumberOfMessages"]}
         waiting = (await self.aws.read(_Attributes, "sqs", "GetQueueAttributes", asked)).waiting
-        tasks = await self.aws.read(_Tasks, "sqs", "ListMessageMoveTasks", {"SourceArn": arn, "MaxResults": 1})
-        newest = max(tasks.results, key=lambda each: each.started_timestamp, default=_Task())
+        tasks = await self._read_list(_Task, "Results", "sqs:ListMessageMoveTasks", {"SourceArn": arn, "MaxResults": 1})
+        newest = max(tasks, key=lambda each: each.started_timestamp, default=_Task())
         return DeadLetters(
             waiting=waiting,
             started=newest.started_timestamp,
@@ -168,10 +168,6 @@ class _Task(Pascal):
     status: str = ""
     approximate_number_of_messages_moved: int = 0
     failure_reason: str = ""
-
-
-class _Tasks(Pascal):
-    results: tuple[_Task, ...] = ()
 
 
 class _Rule(Pascal):

@@ -196,8 +196,10 @@ class RunDocument(AwsOperation[Automation, Run, Started]):
 
     async def read(self, token: str, goal: Started | None) -> Run:
         asked = {"Filters": [{"Key": "TagKey", "Values": [_tag(token)]}]}
-        found = await self.aws.read_all(_Runs, "ssm", "DescribeAutomationExecutions", asked)
-        newest = found.executions[0] if found.executions else _Run()
+        runs = await self._read_list(
+            _Run, "AutomationExecutionMetadataList", "ssm:DescribeAutomationExecutions", asked, all_pages=True
+        )
+        newest = runs[0] if runs else _Run()
         return Run(id=newest.execution_id, status=newest.status, failure=newest.failure_message)
 
     def aim(self, start: Run, action: Action) -> Started:
@@ -246,7 +248,3 @@ class _Run(Pascal):
     execution_id: str = Field(default="", alias="AutomationExecutionId")
     status: str = Field(default="", alias="AutomationExecutionStatus")
     failure_message: str = ""
-
-
-class _Runs(Pascal):
-    executions: tuple[_Run, ...] = Field(default=(), alias="AutomationExecutionMetadataList")

@@ -54,11 +54,12 @@ class GrowVolume(AwsOperation[ListedVolume, VolumeState, DesiredVolumeSize]):
 
     async def read(self, token: str, goal: DesiredVolumeSize | None) -> VolumeState:
         asked = {"VolumeIds": [self.resource.volume_id]}
-        answer = await self.aws.read(_Volumes, "ec2", "DescribeVolumes", asked)
-        volume = self._require_first(answer.volumes, "ec2:DescribeVolumes")
+        volume = await self._read_first(_Volume, "Volumes", "ec2:DescribeVolumes", asked)
         by_volume = {"Filters": [{"Name": "volume-id", "Values": [self.resource.volume_id]}]}
-        found = await self.aws.read(_Modifications, "ec2", "DescribeVolumesModifications", by_volume)
-        newest = found.modifications[-1].modification_state if found.modifications else ""
+        found = await self._read_list(
+            _Modification, "VolumesModifications", "ec2:DescribeVolumesModifications", by_volume
+        )
+        newest = found[-1].modification_state if found else ""
         return VolumeState(gib=volume.size, modification=newest)
 
     def aim(self, start: VolumeState, action: Action) -> DesiredVolumeSize:
@@ -91,13 +92,5 @@ class _Volume(Pascal):
     size: int
 
 
-class _Volumes(Pascal):
-    volumes: tuple[_Volume, ...] = ()
-
-
 class _Modification(Pascal):
     modification_state: str = ""
-
-
-class _Modifications(Pascal):
-    modifications: tuple[_Modification, ...] = Field(default=(), alias="VolumesModifications")
