@@ -182,9 +182,9 @@ class JournalExecutor(ABC):
     def irreversible(self, action: Action) -> bool:
         """Return whether this executor is unable to undo the action. Raises ActionFailed if it is not offered."""
 
-    @abstractmethod
     async def close(self) -> None:
-        """Close all connections."""
+        """Close all connections, if the executor keeps any open."""
+        return
 
     @abstractmethod
     def _lock_name(self, action: Action, known: Execution | None) -> str:
@@ -360,9 +360,7 @@ class JournalExecutor(ABC):
         task = self._task_of(execution)
         progress, now = await self._look(execution, task)
         if progress.state == "untouched" and task.repeatable:
-            async with self._database.read() as unit:
-                stopped = describe_kill_switch_block(await read_kill_switch(unit))
-            if stopped:
+            if stopped := await self._explain_kill_switch():
                 raise OutcomeUnknown(f"the action has had no visible effect and will not be retried, because {stopped}")
             return await self._act(execution, task, now, first=False)
         return await self._settle(execution, task, None)
@@ -400,7 +398,12 @@ class JournalExecutor(ABC):
         visible_by = min(deadline, begun + TRACE_WITHIN)
         while True:
             now = await self._clock.now()
-            progress = await self._progress(execution, task, is_last_attempt=now >= deadline)
+            try:
+                progress = await self._progress(execution, task)
+            except CallFailed:  # A failed read counts as still working, except in the last attempt.
+                if now >= deadline:
+                    raise
+                progress = Progress(state="working", detail="")
             if outcome := _final_outcome(progress, was_accepted=bool(taken)):
                 ended, detail = outcome
                 return await self._finish(execution, task, ended, f"{detail}{taken}")
@@ -411,14 +414,9 @@ class JournalExecutor(ABC):
                 return await self._finish(execution, task, "half_done", detail)
             await self._clock.advance_to(min(now + self._poll, deadline))
 
-    async def _progress(self, execution: Execution, task: RunningOperation, *, is_last_attempt: bool) -> Progress:
-        """Read the resource's progress. A failed read counts as still working, except in the last attempt."""
-        try:
-            progress, _ = await self._look(execution, task)
-        except CallFailed:
-            if is_last_attempt:
-                raise
-            return Progress(state="working", detail="")
+    async def _progress(self, execution: Execution, task: RunningOperation) -> Progress:
+        """Read the resource's progress. Raises CallFailed."""
+        progress, _ = await self._look(execution, task)
         return progress
 
     async def _finish_without_effect(
@@ -463,6 +461,11 @@ class JournalExecutor(ABC):
         async with self._database.write() as unit:
             await unit.executions.begin(execution)
             return await unit.executions.finish(whole)
+
+    async def _explain_kill_switch(self) -> str:
+        """Return why the kill switch stops further calls, or an empty string while it is off."""
+        async with self._database.read() as unit:
+            return describe_kill_switch_block(await read_kill_switch(unit))
 
     async def _known(self, key: str) -> Execution | None:
         async with self._database.read() as unit:

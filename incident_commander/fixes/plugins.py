@@ -98,9 +98,6 @@ class PluginExecutor(JournalExecutor):
         self._require(action)
         return not self._catalogue[action.name].reversible
 
-    async def close(self) -> None:
-        """Do nothing, because a controller lives as long as the process."""
-
     def _lock_name(self, action: Action, known: Execution | None) -> str:
         return action.listed_target
 

@@ -21,7 +21,6 @@ from incident_commander.fixes.journal import (
     RunningOperation,
     derive_idempotency_token,
 )
-from incident_commander.fixes.policy.kill_switch import describe_kill_switch_block, read_kill_switch
 
 from ..client.client import Fleet, ListedHost
 from ..client.failures import REPLACE_LOST_KEY
@@ -93,9 +92,6 @@ class HostExecutor(JournalExecutor):
         self._require_offered(action)
         return not self._catalogue.is_reversible(action)
 
-    async def close(self) -> None:
-        """Do nothing, because each request to a probe has a connection of its own."""
-
     def _explain_dry_run(self, action: Action, hosts: Iterable[ListedHost]) -> str:
         for host in hosts:
             subjects = (name_step_subject(action.name, step) for step in action.hosts if step.host == host.name)
@@ -143,19 +139,14 @@ class HostExecutor(JournalExecutor):
     def _create_rollout(self, action: Action) -> HostRollout:
         return HostFixes().list_actions()[action.name].create_operation(action, self._fleet)
 
-    async def _progress(self, execution: Execution, task: RunningOperation, *, is_last_attempt: bool) -> Progress:
+    async def _progress(self, execution: Execution, task: RunningOperation) -> Progress:
         """Read the action's progress, and go on to the next host once the previous one is done."""
-        try:
-            progress, now = await self._look(execution, task)
-            await self._confirm_step(execution, Statuses.model_validate(now))
-            if progress.state != "working" or Statuses.model_validate(now).next_position is None:
-                return progress
-            if reason := await self._why_not_continue(execution, task):
-                return Progress(state="failed", detail=f"{progress.detail} {reason}")
-        except CallFailed:
-            if is_last_attempt:
-                raise
-            return Progress(state="working", detail="")
+        progress, now = await self._look(execution, task)
+        await self._confirm_step(execution, Statuses.model_validate(now))
+        if progress.state != "working" or Statuses.model_validate(now).next_position is None:
+            return progress
+        if reason := await self._why_not_continue(execution, task):
+            return Progress(state="failed", detail=f"{progress.detail} {reason}")
         try:
             await task.sent(now, execution.goal, derive_idempotency_token(execution.key))
         except CallFailed as error:
@@ -168,15 +159,13 @@ class HostExecutor(JournalExecutor):
         """Confirm the step that waits for that, unless the kill switch is on. Its host then reverts it."""
         if statuses.unconfirmed_position is None:
             return
-        async with self._database.read() as unit:
-            if describe_kill_switch_block(await read_kill_switch(unit)):
-                return
+        if await self._explain_kill_switch():
+            return
         await self._task_of(execution).confirm(statuses.unconfirmed_position, derive_idempotency_token(execution.key))
 
     async def _why_not_continue(self, execution: Execution, task: RunningOperation) -> str:
-        async with self._database.read() as unit:
-            if stopped := describe_kill_switch_block(await read_kill_switch(unit)):
-                return f"The other hosts were left as they are, because {stopped}."
+        if stopped := await self._explain_kill_switch():
+            return f"The other hosts were left as they are, because {stopped}."
         if await self._clock.now() - execution.begun_at > timedelta(seconds=task.longest_wait()):
             return "The other hosts were left as they are, because the action was interrupted for too long."
         return ""

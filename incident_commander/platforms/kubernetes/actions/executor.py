@@ -21,7 +21,6 @@ from incident_commander.fixes.journal import (
     RunningOperation,
     derive_idempotency_token,
 )
-from incident_commander.fixes.policy.kill_switch import describe_kill_switch_block, read_kill_switch
 
 from ..client.client import Kube
 from ..client.clusters_file import ClusterSettings
@@ -134,9 +133,8 @@ class KubernetesExecutor(JournalExecutor):
         return await super()._finish(execution, task, ended, detail)
 
     async def _take_back(self, execution: Execution, task: Restart, now: JsonObject) -> tuple[Ended, str]:
-        async with self._database.read() as unit:
-            if stopped := describe_kill_switch_block(await read_kill_switch(unit)):
-                return "half_done", stopped
+        if stopped := await self._explain_kill_switch():
+            return "half_done", stopped
         try:
             await task.rehearse(execution.start, derive_idempotency_token(execution.key))
             await task.sent(now, execution.start, derive_idempotency_token(execution.key))
