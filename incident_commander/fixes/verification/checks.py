@@ -14,8 +14,7 @@ from ..agents.defect_fixes import choose_action_for_defect
 from ..agents.workloads import find_running_workload
 from ..catalogue import ActionSpec
 from .guards import MAX_GUARDS, build_action_guards, build_instance_guards, build_request_guards
-from .recovery_checks import build_any_symptom_check, build_recovery_checks
-from .samples import compute_current_value
+from .recovery_checks import build_recovery_checks, build_symptom_checks
 from .workload_checks import build_workload_guard, build_workload_recovery_check
 
 
@@ -84,13 +83,7 @@ def build_aws_fix_checks(
     metric. The result is empty if the cure cannot be verified. The cure is then only recommended.
     """
     services = tuple(dict.fromkeys((target, *relieves)))
-    now = telemetry.window.end
-    deviations = [
-        each for each in find_significant_deviations(telemetry) if compute_current_value(each.series, now) is not None
-    ]
-    checks = build_recovery_checks(services, spec, deviations, telemetry) or build_any_symptom_check(
-        services, spec, deviations
-    )
+    checks = build_symptom_checks(services, spec, telemetry)
     nearby_guards = (guard for service in services for guard in build_request_guards(service, telemetry))
     guards = build_action_guards(target, telemetry) or tuple(islice(nearby_guards, MAX_GUARDS))
     always_needs_approval = spec.approval_only or not spec.reversible

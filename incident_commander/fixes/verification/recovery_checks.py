@@ -7,14 +7,14 @@ from incident_commander.core.fixes.plan import Check
 from incident_commander.core.telemetry import Observations
 from incident_commander.core.texts.wording import infer_metric_unit
 from incident_commander.core.utilities.grouping import deduplicate_by_key
-from incident_commander.diagnosis.anomalies.deviations import Deviation
+from incident_commander.diagnosis.anomalies.deviations import Deviation, find_significant_deviations
 from incident_commander.diagnosis.meaning.lexicon import MetricKind
 from incident_commander.diagnosis.root_cause.lead_rules.stopped_services import find_service_stop
 
 from ..catalogue import ActionSpec
 from ..catalogue import MetricKind as CatalogueKind
 from .alert_check import build_alert_check
-from .samples import extend_period_for_samples
+from .samples import compute_current_value, extend_period_for_samples
 from .timing import HOLD_SECONDS, RECOVERY_SECONDS
 
 _VERIFIED_BY: dict[CatalogueKind, tuple[MetricKind, ...]] = {
@@ -52,7 +52,18 @@ def build_recovery_checks(
     return checks
 
 
-def build_any_symptom_check(
+def build_symptom_checks(services: tuple[ServiceName, ...], spec: ActionSpec, telemetry: Observations) -> list[Check]:
+    """Return the check of the alert's own signal, and those of the abnormal metrics."""
+    now = telemetry.window.end
+    deviations = [
+        each for each in find_significant_deviations(telemetry) if compute_current_value(each.series, now) is not None
+    ]
+    return build_recovery_checks(services, spec, deviations, telemetry) or _build_any_symptom_check(
+        services, spec, deviations
+    )
+
+
+def _build_any_symptom_check(
     services: tuple[ServiceName, ...], spec: ActionSpec, deviations: Sequence[Deviation]
 ) -> list[Check]:
     """Return a check of the services' first ongoing symptom of any kind, or an empty list if they have none."""

@@ -177,9 +177,7 @@ def _load_file(settings: Settings) -> HostsFile | None:
 
 
 def _load_ec2_selections(settings: Settings) -> Sequence[Ec2Selection]:
-    from .client.hosts_file import load_hosts_file
-
-    return load_hosts_file(file).ec2 if (file := settings.find_file("hosts")) else ()
+    return file.ec2 if (file := _load_file(settings)) else ()
 
 
 PLATFORM = HostsPlatform()

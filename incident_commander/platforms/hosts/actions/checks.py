@@ -8,14 +8,12 @@ import numpy as np
 from incident_commander.core.base import ServiceName
 from incident_commander.core.fixes.plan import Action, Check, HostGoal, HostStep
 from incident_commander.core.telemetry import MetricSeries, Observations
-from incident_commander.diagnosis.anomalies.deviations import find_significant_deviations
 from incident_commander.fixes.actions.platform_action import FixContext
 from incident_commander.fixes.catalogue import ActionSpec
 from incident_commander.fixes.verification.guards import MAX_GUARDS, build_error_guards, list_guarded_edges
-from incident_commander.fixes.verification.recovery_checks import build_any_symptom_check, build_recovery_checks
+from incident_commander.fixes.verification.recovery_checks import build_symptom_checks
 from incident_commander.fixes.verification.samples import (
     UP_OR_DOWN_METRICS,
-    compute_current_value,
     extend_period_for_samples,
 )
 from incident_commander.fixes.verification.timing import HOLD_SECONDS
@@ -39,7 +37,7 @@ def build_host_action_checks(
         is_down: Whether the service is down on one of the hosts, so that its state alone can verify the action.
     """
     services = tuple(dict.fromkeys((action.target, *relieves)))
-    of_symptom = [_with_short_deadline(each, telemetry) for each in _symptom_checks(services, spec, telemetry)]
+    of_symptom = [_with_short_deadline(each, telemetry) for each in build_symptom_checks(services, spec, telemetry)]
     if not of_symptom and not is_down:
         return ()
     keeps_running = Check(
@@ -69,17 +67,6 @@ def build_host_goal_checks(
     checks = build_host_action_checks(action, spec, context.telemetry, context.relieved, is_down=True)
     own = {"goal": goal, "metric": condition, "units": units}
     return tuple(check.updated(own) if check.units else check for check in checks)
-
-
-def _symptom_checks(services: tuple[ServiceName, ...], spec: ActionSpec, telemetry: Observations) -> list[Check]:
-    """Return the check of the alert's own signal, and those of the abnormal metrics."""
-    now = telemetry.window.end
-    deviations = [
-        each for each in find_significant_deviations(telemetry) if compute_current_value(each.series, now) is not None
-    ]
-    return build_recovery_checks(services, spec, deviations, telemetry) or build_any_symptom_check(
-        services, spec, deviations
-    )
 
 
 def _with_short_deadline(check: Check, telemetry: Observations) -> Check:

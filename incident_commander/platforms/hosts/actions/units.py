@@ -115,9 +115,8 @@ def list_host_components(host: HostState) -> frozenset[ServiceName]:
 
 def list_host_units(telemetry: Observations) -> Iterator[HostUnit]:
     """Yield the services of all hosts that have reported."""
-    for host in telemetry.hosts:
-        if host.report is not None:
-            yield from (HostUnit(host, host.report, each) for each in host.report.services)
+    for host, report in list_reports(telemetry):
+        yield from (HostUnit(host, report, service) for service in report.services)
 
 
 def list_service_units(service: ServiceName, telemetry: Observations) -> list[HostUnit]:
