@@ -12,7 +12,7 @@ HOW_TO_STORE = "To store the current scores, run: RECORD_ANSWERS=1 scripts/test 
 HEADER = f"""\
 # The accuracy suite fails if a count of mistakes rises above its value here, or if any other value falls below it.
 # The mistakes are confident_and_wrong, useless_actions, harmful_actions, decoys_blamed, faults_merged,
-# harmless_changes_undone, services_per_program, incidents_per_fault and most_calls.
+# harmless_changes_undone, stopped_curing, services_per_program, incidents_per_fault and most_calls.
 # {HOW_TO_STORE}"""
 
 
