@@ -27,7 +27,7 @@ THREAD_SWITCH_SECONDS = 0.001
 """The maximum time that the event loop waits for the GIL after each SQLite call. Python's default is 5 ms."""
 _BIND_REMEDIES: dict[int | None, str] = {
     errno.EADDRINUSE: "If another server is still running on this port, stop it. Or choose another with --port.",
-    errno.EACCES: "This user may not use this port. Choose one from 1024 upwards with --port.",
+    errno.EACCES: "This user has no permission to use this port. Choose one from 1024 upwards with --port.",
     errno.EADDRNOTAVAIL: "Set IC_HOST to an address that this machine has, or to 0.0.0.0 for all of them.",
     errno.EAFNOSUPPORT: "IPv6 is switched off on this machine. Set IC_HOST to an IPv4 address, such as 127.0.0.1.",
 }

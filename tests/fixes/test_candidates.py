@@ -54,14 +54,14 @@ def test_a_host_measures_what_fills_its_disk(path, is_ruled_out):
 
 def test_a_person_who_restarts_a_running_database_is_warned():
     warnings = order("restart", observed(host(state="running"), kind="database")).warnings
-    assert warnings[0] == "This fix is not recommended. It stores data, and it is still running."
+    assert warnings[0] == "This fix is not recommended. The service stores data, and it is still running."
 
 
 @pytest.mark.parametrize(
     ("name", "reason"),
     [
         ("restart", r"The host does not allow this fix. Add restart to `allow` under \[service appd\]"),
-        ("restore_file", "No file of app that its host can restore was changed before the problem began"),
+        ("restore_file", "No restorable file of app changed before the problem began"),
         ("restore_firewall", "No recorded change of a firewall blocks the traffic of app"),
         ("raise_limit", "The host probe has found no limit in the configuration files of app"),
         ("restore_release", "The host probe on app-1 is too old for restore_release"),

@@ -102,7 +102,7 @@ class ActionKind(ActionClass):
         """Explain why the action cannot help a target, whose disk `filler` may fill. It is empty if it can help."""
         machines = {machine.name for machine in telemetry.topology.machines}
         is_machine = target in machines.union(host.component for host in telemetry.hosts)
-        return f"{target} is a machine." if self.resizes_service and is_machine else ""
+        return f"{target} is a whole machine, not a service." if self.resizes_service and is_machine else ""
 
     def explain_unknown_requirement(self, target: ServiceName, telemetry: Observations) -> str:
         """Name what the action needs and a target is not known to have, or return an empty string."""

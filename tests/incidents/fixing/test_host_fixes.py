@@ -421,5 +421,5 @@ async def test_an_order_destroys_only_what_it_names(waiting, monkeypatch):
 async def test_an_order_to_restore_a_file_says_that_none_has_changed(waiting, monkeypatch):
     scripted, _ = await waiting(host())
     desk = open_order_desk(scripted, monkeypatch, observed(host()))
-    with pytest.raises(NotPossible, match="No file of app that its host can restore was changed"):
+    with pytest.raises(NotPossible, match="No restorable file of app changed"):
         await desk.draft(INCIDENT, "Ada", OrderAsked(action="restore_file", target="app", reason="Try it."))

@@ -150,7 +150,7 @@ class HostAction(PlatformAction[Fix, Fix, "Fleet"]):
         if any(component in list_host_components(host) for host, _ in list_reports(telemetry)):
             return self.no_use.format(component=component)
         silent = join_with_and([host.name for host in telemetry.hosts if host.report is None])
-        return silent and f"No host that has reported runs {component}, and there is no report from {silent}."
+        return silent and f"There is no report from {silent}, and no other host runs {component}."
 
     def plan_fix(self, fix: Fix, context: FixContext) -> Plan:
         from incident_commander.fixes.actions.touched_services import add_touched_services

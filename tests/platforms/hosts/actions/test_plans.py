@@ -318,7 +318,7 @@ def test_an_order_names_its_runbook_if_the_host_has_several():
         plan_order_on_platform(Action(name="runbook", target="app"), context)
     plan = plan_order_on_platform(CATALOGUE.action("runbook", "app", {"name": "flush"}), context)
     assert describe_action(plan.action) == "Run the runbook flush of app on app-1"
-    with pytest.raises(FixRefused, match="No file of app that its host can restore was changed"):
+    with pytest.raises(FixRefused, match="No restorable file of app changed"):
         plan_order_on_platform(Action(name="restore_file", target="app"), context)
 
 

@@ -41,7 +41,7 @@ class HostRestart(HostAction[HostFix], RestartKind):
                 cures=(DefectFix(action=self.name, resource=restarted[0].host.name),),
                 concerns=(service,),
                 ruled_out=describe_blamed_configuration(service, telemetry)
-                or ("It stores data, and it is still running." if is_live_store else ""),
+                or ("The service stores data, and it is still running." if is_live_store else ""),
             )
             if failed:
                 fix = replace(fix, sign=failed[0].state_text, since=failed[0].down_since)

@@ -39,7 +39,7 @@ class FileFix(HostFix):
 
 class HostRestoreFile(HostAction[FileFix], RestoreFileKind):
     can_restart_unit = True
-    no_use = "No file of {component} that its host can restore was changed before the problem began."
+    no_use = "There is nothing to restore. No restorable file of {component} changed before the problem began."
 
     def list_fixes(self, units: Sequence[HostUnit], telemetry: Observations) -> Iterator[FileFix]:
         """Yield a restore for each change. Only the last one of a file before the problem is offered or ordered."""
