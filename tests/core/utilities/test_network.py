@@ -2,8 +2,10 @@ import os
 import ssl
 
 import httpx
+import httpx2
 import pytest
 
+from incident_commander.core.utilities.http import RoutingTransport
 from incident_commander.core.utilities.network import (
     build_network_variables,
     describe_network,
@@ -103,3 +105,16 @@ def test_certificates_are_loaded_again_only_when_their_file_changes(write_env_fi
     create_authority(file)
     os.utime(file, (0, 0))
     assert load_trusted_certificates() is not first
+
+
+def test_on_macos_a_private_authority_is_added_to_the_context_that_reads_the_keychain(
+    write_env_file, tmp_path, monkeypatch
+):
+    create_authority(tmp_path / "company.pem")
+    write_env_file(SSL_CERT_FILE=tmp_path / "company.pem")
+    keychain = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    monkeypatch.setattr(httpx2, "create_ssl_context", lambda trust_env: keychain)
+    with monkeypatch.context() as patched:
+        patched.setattr("sys.platform", "darwin")
+        RoutingTransport(httpx2)
+    assert ((("commonName", "company"),),) in [certificate["subject"] for certificate in keychain.get_ca_certs()]
