@@ -2,6 +2,7 @@
 
 from pathlib import Path
 
+from ..files.env_file import find_invalid_env_lines
 from ..settings import BadSettings, Settings, get_setting_default, read_valid_settings
 from .origins import is_fixed_until_restart
 from .saved_variables import SAVED_VARIABLES, UNSAVED_SETTINGS
@@ -39,5 +40,9 @@ class LiveVariables:
             present, invalid = read_valid_settings(applied)
         except BadSettings:
             return  # Nothing is known of the new values. The section `settings` reports the unreadable file.
+        is_unset = any(self.settings.is_given(name) and not present.is_given(name) for name in self._names)
+        if is_unset and Path(".env").is_file() and (lines := find_invalid_env_lines(Path(".env"))):
+            self.problem = f"Line {lines[0]} of .env is not NAME=value"  # The variable is probably on that line.
+            return
         self.settings = self.settings.with_values_of(present, self._names)
         self.problem = "; ".join(invalid[name] for name in self._names if name in invalid)

@@ -146,6 +146,10 @@ async def test_the_status_file_is_named_misnamed_and_unset_without_a_restart():
         await reported(serving, "status page", "statsu.toml cannot be read")
         assert await has_title("file")
 
+        write(".env", 'IC_STATUS_FILE="status.toml')
+        await reported(serving, "status page", "Line 1 of .env is not NAME=value")
+        assert await has_title("file")
+
         write(".env", "")
         await until(lambda: has_title("saved"))
 
