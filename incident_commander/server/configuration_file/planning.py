@@ -131,16 +131,20 @@ class FilePlanner:
     def _resolve(self, path: KeyPath, source: str) -> str:
         """Return the secret that the caller has read, or else the one that the reference stands for in an export."""
         keys = list_keys(path)
+        # Only a file on the server may move a stored secret to another place.
+        known = self.masker.find_secret_at(keys, source) or (self.masker.values.get(source) if self.folder else None)
         if source in self.request.secrets:
             secret = self.request.secrets[source]
-        elif self.masker.is_known_at(path, source) or (self.folder is not None and source in self.masker.values):
-            secret = self.masker.values[source]
+        elif known:
+            secret = known
             self._unsent.add((keys, secret))
         else:
             remedy = "Make it available where you run `config apply`, or give a file of secrets with --secrets"
             cause = "is missing" if self.folder else "was not sent, and the server resolves no reference"
             raise BadContent(path, f"the secret {source} {cause}. {remedy}")
         self._sources.setdefault((keys, secret), []).append(source)
+        if self.folder is None and not is_generated_source(path, source):
+            self.masker.sent.setdefault(source, {})[keys] = secret
         return secret
 
     def _is_secret(self, path: KeyPath, text: str) -> bool:
@@ -156,10 +160,7 @@ class FilePlanner:
         return message
 
     def _remember_references(self, table: str, after: Content) -> None:
-        """Keep the file's references and the earlier ones, unless the file has read another secret from them.
-
-        The API cannot choose a name of its own, because applying an export on the server would then resolve it.
-        """
+        """Keep the file's references and the earlier ones, unless the file has read another secret from them."""
         sources = {}
         for path, text in walk_table_texts(table, after):
             placed = (list_keys(path), text)

@@ -27,7 +27,7 @@ from .schema import REFERENCE_PATTERN, has_format, is_table
 WrittenReferences = dict[str, dict[str, str]]
 """For each table, the references of each secret, by a keyed digest of its place and its value.
 
-A plus sign is added to the digest for each further reference to the same secret.
+A plus sign is added to the digest for each further reference to the same secret, and a tilde for one from the API.
 """
 PlacedText = tuple[tuple[str, ...], str]
 """A text, and the keys that lead to it."""
@@ -121,21 +121,26 @@ class SecretMasker:
         seal: Returns a keyed digest.
         values: The secret of each source that has been used.
         sources: The sources of each secret. An export shows the first one, and earlier files may have the others.
+        sent: The secret that each name from the API stands for, by that name and the keys of its place. An export
+            never shows such a name, because applying the export on the server would then resolve it.
     """
 
     seal: Callable[[bytes], str]
     written: Mapping[str, Mapping[str, str]]
     values: dict[str, str] = field(default_factory=dict, repr=False)
     sources: dict[PlacedText, list[str]] = field(default_factory=dict, repr=False)
+    sent: dict[str, dict[tuple[str, ...], str]] = field(default_factory=dict, repr=False)
 
     def mask(self, tables: Mapping[str, Content]) -> Content:
         """Return a copy of some tables without secrets."""
         # The remembered references come first, so that no generated name can take one of theirs.
         return map_texts(map_texts(dict(tables), (), self._use_written), (), self._use_generated)
 
-    def is_known_at(self, path: KeyPath, source: str) -> bool:
-        """Return whether a source stands for a secret at this place, at any position of its lists."""
-        return source in self.values and source in self.sources.get((list_keys(path), self.values[source]), ())
+    def find_secret_at(self, keys: tuple[str, ...], source: str) -> str:
+        """Return the secret that a source stands for at a place, at any position of its lists, or an empty string."""
+        secret = self.values.get(source, "")
+        is_written_here = source in self.sources.get((keys, secret), ())
+        return secret if is_written_here else self.sent.get(source, {}).get(keys, "")
 
     def list_written(self, path: KeyPath, text: str) -> list[str]:
         """Return the sources that are remembered for a text."""
@@ -144,7 +149,12 @@ class SecretMasker:
 
     def build_references(self, table: str, content: Content, sources: Mapping[PlacedText, list[str]]) -> dict[str, str]:
         """Return what to remember for a table, so that each source follows its secret wherever that moves."""
-        references = {}
+        references = {
+            self._compute_digest(keys, text) + "~": source
+            for source, places in self.sent.items()
+            for keys, text in places.items()
+            if keys[0] == table
+        }
         for path, text in walk_table_texts(table, content):
             for number, source in enumerate(dict.fromkeys(sources.get((list_keys(path), text), ()))):
                 references[self._compute_digest(path, text) + "+" * number] = source
@@ -154,6 +164,8 @@ class SecretMasker:
         return self.seal(f"reference {list_keys(path)} {text}".encode())[:32]
 
     def _use_written(self, path: KeyPath, text: str) -> Content:
+        if name := self.written.get(str(path[0]), {}).get(self._compute_digest(path, text) + "~"):
+            self.sent.setdefault(name, {})[list_keys(path)] = text
         sources = (source for source in self.list_written(path, text) if self.values.get(source, text) == text)
         references = [self._use(path, source, text) for source in sources]
         return references[0] if references else text
@@ -163,7 +175,8 @@ class SecretMasker:
             return text
         name = _generate_source(path)
         sources = (name if number == 1 else f"{name}__{number}" for number in count(1))
-        return self._use(path, next(source for source in sources if self.values.get(source, text) == text), text)
+        unused = (source for source in sources if self.values.get(source, text) == text and source not in self.sent)
+        return self._use(path, next(unused), text)
 
     def _use(self, path: KeyPath, source: str, text: str) -> SecretReference:
         self.values[source] = text

@@ -66,6 +66,26 @@ async def test_references_keep_their_secrets_through_any_edit_of_a_list(tmp_path
             assert list_steps(local) == urls
 
 
+async def test_names_from_the_api_keep_their_secrets_although_no_export_shows_them(tmp_path):
+    generated = "env:SECRET_ROUTES_PEOPLE_ANA_NOTIFY"
+    text = f"""
+    routes.people.former.notify = {{ secret_ref = "{generated}" }}
+    routes.people.ana.notify = {{ secret_ref = "env:NEW_ANA" }}
+    {TO_ANA}"""
+    secrets = {generated: f"{URL}former", "env:NEW_ANA": f"{URL}new"}
+    async with serving(tmp_path) as (client, local):
+        plan = (await post(client, text, secrets=secrets, dry_run=True)).json()
+        assert (await post(client, text, secrets=secrets, revision=plan["revision"])).json()["is_applied"]
+        exported = await local.export()
+
+        assert exported.secrets.keys().isdisjoint(secrets)
+        assert (await post(client, text, dry_run=True)).json()["changes"] == []
+        await local.apply_locally("Ada", ConfigurationRequest(text=text), tmp_path)
+        assert (await local.export()).secrets.items() >= secrets.items()
+        moved = await post(client, text.replace("people.former", "people.other"), dry_run=True)
+        assert "was not sent" in moved.text
+
+
 async def test_an_export_overrides_a_later_change_of_the_order(tmp_path):
     async with installed(tmp_path) as site:
         await site.apply(write_steps(f"{URL}quiet", f"{URL}loud"))
