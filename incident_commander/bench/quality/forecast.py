@@ -9,6 +9,7 @@ from pydantic import JsonValue
 
 from incident_commander.core.base import Value
 from incident_commander.core.telemetry import FloatArray
+from incident_commander.core.utilities.grouping import group_pairs
 from incident_commander.diagnosis.forecast.limits import Forecast, forecast_time_to_limit
 
 from ..figures import format_or_dash, format_text_table
@@ -119,10 +120,8 @@ def run_forecast(data: Path | None = None, seeds: range = REPORTED_SEEDS) -> For
         source = f"the series of {data}, four limits each"
     asked = {name: [replay_forecasts(forecaster, case) for case in cases] for name, forecaster in FORECASTERS.items()}
     scores = {name: score_forecasts(each) for name, each in asked.items()}
-    families: dict[str, ForecastScores] = {}
-    for family in dict.fromkeys(case.family for case in cases):
-        own = [each for case, each in zip(cases, asked["ours"], strict=True) if case.family == family]
-        families[family] = score_forecasts(own)
+    by_family = group_pairs(zip((case.family for case in cases), asked["ours"], strict=True))
+    families = {family: score_forecasts(own) for family, own in by_family.items()}
     return ForecastResult(source, scores, families)
 
 

@@ -3,14 +3,13 @@
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator
-from datetime import UTC, datetime
 
 import numpy as np
 from numpy.random import Generator
 
 from incident_commander.core.base import ServiceName, Value
 from incident_commander.core.diagnosis.risk import Capacity, Risk
-from incident_commander.core.telemetry import FloatArray, MetricSeries
+from incident_commander.core.telemetry import FloatArray, MetricSeries, convert_epoch_to_utc
 from incident_commander.diagnosis.risks import assess_capacity_risk
 
 from ..figures import format_or_dash, format_text_table
@@ -86,7 +85,7 @@ def _reports(values: FloatArray, scans: range) -> Iterator[Risk]:
     for scan in scans:
         seen = slice(scan - _HISTORY, scan + 1, _SCANS_PER_HOUR)
         series = MetricSeries(ServiceName("service"), "used", "ratio", times[seen], values[seen])
-        if risk := assess_capacity_risk(Capacity(series, "other", 1.0), datetime.fromtimestamp(times[scan], UTC)):
+        if risk := assess_capacity_risk(Capacity(series, "other", 1.0), convert_epoch_to_utc(times[scan])):
             yield risk
 
 
@@ -100,7 +99,7 @@ def _first_report(rng: Generator, pattern: Pattern, power: float, days: tuple[fl
     risk = next(_reports(_noisy(rng, course), range(start, (start + crossing) // 2 + 1)), None)
     if risk is None:
         return None
-    at = datetime.fromtimestamp(_EPOCH + 3600 * _HOURS[crossing], UTC)
+    at = convert_epoch_to_utc(_EPOCH + 3600 * _HOURS[crossing])
     return risk.earliest <= at and (risk.latest is None or at <= risk.latest)
 
 

@@ -1,7 +1,7 @@
 """Measures how often the response is right over many seeds, compared with two guessing strategies."""
 
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from datetime import UTC, datetime
 from statistics import fmean, median
 from typing import Literal, get_args
@@ -227,24 +227,24 @@ def _summary(scenario: str, runs: Sequence[WatchedRun], catalogue: Catalogue) ->
             for run in runs
         ),
         right_cause=RightAnswerShare(
-            ours=_mean([_right_service(run) for run in faulty]),
-            random_guesser=_mean([guess.cause for guess in random]),
-            oldest_alert_guesser=_mean([guess.cause for guess in oldest]),
+            ours=_average_known(fmean, [_right_service(run) for run in faulty]),
+            random_guesser=_average_known(fmean, [guess.cause for guess in random]),
+            oldest_alert_guesser=_average_known(fmean, [guess.cause for guess in oldest]),
         ),
         verdicts=verdicts,
         confirmed_wrongly=verdicts.get("confirmed", VerdictCount()).wrong,
         acceptable_plan=RightAnswerShare(
-            ours=_mean([report.plan.acceptable for report in reports]),
-            random_guesser=_mean([guess.plan for guess in random]),
-            oldest_alert_guesser=_mean([guess.plan for guess in oldest]),
+            ours=_average_known(fmean, [report.plan.acceptable for report in reports]),
+            random_guesser=_average_known(fmean, [guess.plan for guess in random]),
+            oldest_alert_guesser=_average_known(fmean, [guess.plan for guess in oldest]),
         ),
         acted_wrongly=sum(report.plan.executed and not report.plan.acceptable for report in reports),
         named_without_fault=sum(
             run.answer.service is None and run.report.root_cause.service is not None for run in runs
         ),
         statuses=dict(Counter(report.status for report in reports)),
-        median_mttr_seconds=_median([r.clock.mttr_seconds for r in reports]),
-        median_baseline_mttr_seconds=_median([r.clock.baseline_mttr_seconds for r in reports]),
+        median_mttr_seconds=_average_known(median, [r.clock.mttr_seconds for r in reports]),
+        median_baseline_mttr_seconds=_average_known(median, [r.clock.baseline_mttr_seconds for r in reports]),
         predictions_made=sum(report.predictions.made for report in reports),
         predictions_hit=sum(report.predictions.hits for report in reports),
         median_wall_seconds=median(walls),
@@ -262,14 +262,9 @@ def count_verdicts(runs: Iterable[tuple[Outcome, bool]]) -> dict[Outcome, Verdic
     return {verdict: VerdictCount(right=counts[verdict, True], wrong=counts[verdict, False]) for verdict, _ in counts}
 
 
-def _mean(values: Sequence[float | None]) -> float | None:
+def _average_known(average: Callable[[list[float]], float], values: Sequence[float | None]) -> float | None:
     known = [value for value in values if value is not None]
-    return fmean(known) if known else None
-
-
-def _median(values: Sequence[float | None]) -> float | None:
-    known = [value for value in values if value is not None]
-    return median(known) if known else None
+    return average(known) if known else None
 
 
 def _shares(share: RightAnswerShare) -> tuple[str, str, str]:

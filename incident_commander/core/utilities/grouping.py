@@ -9,10 +9,7 @@ K = TypeVar("K", bound=Hashable)
 
 def group_by(items: Iterable[T], key: Callable[[T], K]) -> dict[K, list[T]]:
     """Return the items that have each key. Both the keys and the items keep their order."""
-    groups: dict[K, list[T]] = {}
-    for item in items:
-        groups.setdefault(key(item), []).append(item)
-    return groups
+    return group_pairs((key(item), item) for item in items)
 
 
 def group_pairs(pairs: Iterable[tuple[K, T]]) -> dict[K, list[T]]:
@@ -25,7 +22,4 @@ def group_pairs(pairs: Iterable[tuple[K, T]]) -> dict[K, list[T]]:
 
 def deduplicate_by_key(items: Iterable[T], key: Callable[[T], Hashable]) -> list[T]:
     """Return the first item for each key, in order."""
-    first: dict[Hashable, T] = {}
-    for item in items:
-        first.setdefault(key(item), item)
-    return list(first.values())
+    return [group[0] for group in group_by(items, key).values()]

@@ -5,7 +5,7 @@
 
 import re
 from datetime import UTC, datetime, timedelta
-from typing import Annotated, TypeVar
+from typing import Annotated
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError, available_timezones
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict
@@ -45,8 +45,6 @@ _CITIES_BY_OFFSET = {
 """An example of a zone for the usual standard times, by their hours ahead of UTC."""
 _WITHOUT_SUMMER_TIME = {"EST": -5, "MST": -7, "GMT": 0}
 """The zones with a fixed offset whose names people also use for a region with daylight saving time."""
-
-T = TypeVar("T")
 
 
 class WeeklyHours(BaseModel):
@@ -134,11 +132,11 @@ def describe_doubtful_zone(name: str) -> str:
     return f"The time zone {name!r} {problem}. Use the zone of your city, such as {city!r}."
 
 
-def _read(value: T) -> T | WeeklyHours:
+def _read(value: object) -> object:
     return parse_weekly_hours(value) if isinstance(value, str) else value
 
 
-def _read_all(value: T) -> T | tuple[T]:
+def _read_all(value: object) -> object:
     return (value,) if isinstance(value, str) else value
 
 

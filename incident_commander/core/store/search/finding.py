@@ -27,12 +27,11 @@ from incident_commander.core.utilities.shortening import flatten_text
 
 from ..masked_values import MaskingRepository
 from ..sqlite import SCANS
-from .index import TEXTS, has_term
+from .index import ALERTS, EVENTS, INCIDENTS, IS_ITS_ALERT, TEXTS, has_term
 from .words import Term, build_pair_term, build_search_terms, fold_case_and_accents, hash_label
 from .writing import NOTE
 
 MAX_SEARCH_LENGTH, MAX_SEARCH_WORDS = 200, 8
-_INCIDENTS, _ALERTS, _EVENTS = (TEXTS.metadata.tables[name] for name in ("incidents", "alerts", "ledger_events"))
 _OWN = TEXTS.alias()
 _FEW = 200
 """The number of incidents whose texts can be read in less time than it may take to look up a common word."""
@@ -86,8 +85,7 @@ class Matches(MaskingRepository):
         has_all = _has_all(_OWN, [term for word in words for term in _terms(word)])
         # With min(id) alone, PostgreSQL may walk through all texts in the order of their ids.
         first = select(func.min(_OWN.c.id + 0)).where(_OWN.c.incident_id == incident_id, has_all).scalar_subquery()
-        is_alert = (_ALERTS.c.incident_id == TEXTS.c.incident_id) & (_ALERTS.c.fingerprint == TEXTS.c.source)
-        query = select(TEXTS.c.source, _ALERTS.c.document).outerjoin(_ALERTS, is_alert)
+        query = select(TEXTS.c.source, ALERTS.c.document).outerjoin(ALERTS, IS_ITS_ALERT)
         query = query.where(TEXTS.c.id == first)
         if (row := (await self._session.execute(query, execution_options={SCANS: True})).first()) is None:
             return None
@@ -98,7 +96,7 @@ class Matches(MaskingRepository):
 
 async def read_note(session: AsyncSession, source: str) -> str:
     """Return the text of the note that a row of the index was made from, as it is stored."""
-    query = select(_EVENTS.c.payload).where(_EVENTS.c.sequence == int(source.removeprefix(NOTE)))
+    query = select(EVENTS.c.payload).where(EVENTS.c.sequence == int(source.removeprefix(NOTE)))
     return str(json.loads(await session.scalar(query) or "{}").get("text", ""))
 
 
@@ -109,14 +107,14 @@ async def _with_word(session: AsyncSession, word: str, among: set[str] | None) -
     if (among is None or len(among) > _FEW) and not await _is_in_most_rows(session, word):
         certain, possible = await _look_up(session, word)
         to_read = _among(session, possible - certain)
-    has_word: ColumnElement[bool] = exists().where(_OWN.c.incident_id == _INCIDENTS.c.id, _has_all(_OWN, _terms(word)))
-    directly: ColumnElement[bool] = _INCIDENTS.c.words.contains(fold_case_and_accents(word) or word, autoescape=True)
+    has_word: ColumnElement[bool] = exists().where(_OWN.c.incident_id == INCIDENTS.c.id, _has_all(_OWN, _terms(word)))
+    directly: ColumnElement[bool] = INCIDENTS.c.words.contains(fold_case_and_accents(word) or word, autoescape=True)
     if is_label(word):
         name, value = _label(word)
-        alerts = exists().where(_ALERTS.c.incident_id == _INCIDENTS.c.id)
+        alerts = exists().where(ALERTS.c.incident_id == INCIDENTS.c.id)
         stored = json.dumps({name: value}, ensure_ascii=False, separators=(",", ":"))[1:-1]
-        has_word |= alerts.where(_ALERTS.c.document.icontains(stored, autoescape=True))
-        directly = alerts.where(_ALERTS.c[name] == value.lower()) if name in _COLUMNS else false()
+        has_word |= alerts.where(ALERTS.c.document.icontains(stored, autoescape=True))
+        directly = alerts.where(ALERTS.c[name] == value.lower()) if name in _COLUMNS else false()
     matches = directly | case((to_read, has_word), else_=false())
     if among is not None:
         certain, matches = certain & among, _among(session, among - certain) & matches
@@ -124,7 +122,7 @@ async def _with_word(session: AsyncSession, word: str, among: set[str] | None) -
 
 
 async def _select_ids(session: AsyncSession, condition: ColumnElement[bool]) -> set[str]:
-    query = select(func.aggregate_strings(_INCIDENTS.c.id, "\n")).where(condition)
+    query = select(func.aggregate_strings(INCIDENTS.c.id, "\n")).where(condition)
     return _ids(await session.scalar(query, execution_options={SCANS: True}))
 
 
@@ -177,7 +175,7 @@ def _among(session: AsyncSession, ids: Collection[str]) -> ColumnElement[bool]:
     listed = json.dumps(list(ids))
     is_sqlite = session.get_bind().dialect.name == "sqlite"
     rows = func.json_each(listed) if is_sqlite else func.json_array_elements_text(cast(literal(listed, Text), JSON))
-    return _INCIDENTS.c.id.in_(select(rows.table_valued("value").c.value)) if ids else false()
+    return INCIDENTS.c.id.in_(select(rows.table_valued("value").c.value)) if ids else false()
 
 
 def _terms(word: str) -> list[Term]:

@@ -9,7 +9,10 @@ from sqlalchemy.dialects.postgresql import TSQUERY
 from ..tables import SearchTextRow
 from .words import Term
 
-TEXTS = SearchTextRow.metadata.tables["search_texts"]
+TEXTS, INCIDENTS, ALERTS, EVENTS = (
+    SearchTextRow.metadata.tables[name] for name in ("search_texts", "incidents", "alerts", "ledger_events")
+)
+IS_ITS_ALERT = (ALERTS.c.incident_id == TEXTS.c.incident_id) & (ALERTS.c.fingerprint == TEXTS.c.source)
 _NAME = "search_index"
 _FTS5 = table(_NAME, column("rowid"), column(_NAME))
 _ADD = f"INSERT INTO {_NAME} (rowid, words) VALUES (NEW.id, NEW.words);"

@@ -11,16 +11,14 @@ from incident_commander.core.privacy.redaction import redact_secrets, redact_tex
 from ..repositories.alerts import Alerts
 from ..repositories.incidents import Incidents
 from .finding import read_note
-from .index import TEXTS
+from .index import ALERTS, INCIDENTS, IS_ITS_ALERT, TEXTS
 from .writing import NOTE, replace_note
 
 MAX_ROWS_PER_TRANSACTION = 200
-_INCIDENTS, _ALERTS = (TEXTS.metadata.tables[name] for name in ("incidents", "alerts"))
-_IS_ITS_ALERT = (_ALERTS.c.incident_id == TEXTS.c.incident_id) & (_ALERTS.c.fingerprint == TEXTS.c.source)
 _ROWS = (
-    select(TEXTS.c.id, TEXTS.c.incident_id, TEXTS.c.source, _ALERTS.c.document, _INCIDENTS.c.title)
-    .outerjoin(_ALERTS, _IS_ITS_ALERT)
-    .outerjoin(_INCIDENTS, _INCIDENTS.c.id == TEXTS.c.incident_id)
+    select(TEXTS.c.id, TEXTS.c.incident_id, TEXTS.c.source, ALERTS.c.document, INCIDENTS.c.title)
+    .outerjoin(ALERTS, IS_ITS_ALERT)
+    .outerjoin(INCIDENTS, INCIDENTS.c.id == TEXTS.c.incident_id)
     .order_by(TEXTS.c.id)
     .limit(MAX_ROWS_PER_TRANSACTION)
 )

@@ -14,7 +14,7 @@ from incident_commander.web.ui.demo.address import DemoUrlParameters, choose_def
 from incident_commander.web.ui.demo.slides import FRAMES_A_SECOND, Deck
 from incident_commander.web.views.recording.demo_runs import DemoRuns, RunFailed
 from incident_commander.web.views.recording.folder import RecordingsFolder
-from incident_commander.web.views.reports.typesetting import typeset_pdf, typeset_png_pages
+from incident_commander.web.views.reports.typesetting import typeset_files, typeset_pdf
 from incident_commander.web.views.reports.video import NoVideo, encode_video, require_ffmpeg
 
 from .output import write_file
@@ -79,6 +79,6 @@ async def _recording(address: DemoUrlParameters, scenarios: list[str]) -> Record
 
 def _video(deck: Deck) -> bytes:
     pages, counts = zip(*deck.frames(), strict=True)
-    pictures = typeset_png_pages("slides", deck.document(pages), _PIXELS_PER_INCH)
+    pictures = typeset_files("slides", deck.document(pages), _PIXELS_PER_INCH)
     frames = (picture for picture, count in zip(pictures, counts, strict=True) for _ in range(count))
     return encode_video(frames, FRAMES_A_SECOND)

@@ -4,7 +4,7 @@ import asyncio
 import hashlib
 from abc import ABC, abstractmethod
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from pathlib import Path
 
 from pydantic import BaseModel, Field
@@ -46,11 +46,8 @@ def open_archive_location(location: Path | str) -> Iterator[ArchiveLocation]:
     if isinstance(location, Path):
         yield _Folder(location)
         return
-    bucket = _Bucket(location)
-    try:
+    with closing(_Bucket(location)) as bucket:
         yield bucket
-    finally:
-        bucket.close()
 
 
 class _Folder(ArchiveLocation):

@@ -2,7 +2,6 @@
 
 from collections.abc import Iterable, Sequence
 from datetime import UTC, datetime
-from urllib.parse import urlencode
 
 from incident_commander.incidents.impact.facts import Amounts
 from incident_commander.incidents.impact.groups import BY_FIGURES, FIGURES_OF_INCIDENTS, FigureProfile, IncidentGroup
@@ -16,7 +15,7 @@ from ..markdown import render_html_around_figure
 from ..model.record import build_model_record_row
 from ..operations import Operations
 from ..ops import OpsView
-from ..pages.address import PageAddress
+from ..pages.address import PageAddress, format_query
 from ..reports.executive import load_executive_report
 from ..results import (
     ChoiceLink,
@@ -123,7 +122,7 @@ async def _report(operations: Operations, address: PageAddress, period: Period) 
     labels = ["Generated", *(f"{each.number}: {each.by}, {each.at:%d %b %H:%M} UTC" for each in report.edits)]
 
     def query(version: int) -> str:
-        return _query(window=period.name, version=str(version), estimate=estimate)
+        return format_query({"window": period.name, "version": str(version), "estimate": estimate})
 
     markdown, plots = split_trend(report.markdown)
     above, below = render_html_around_figure(markdown)
@@ -140,7 +139,3 @@ async def _report(operations: Operations, address: PageAddress, period: Period) 
             for number, label in enumerate(labels if report.edits else ())
         ),
     )
-
-
-def _query(**parameters: str) -> str:
-    return urlencode({name: value for name, value in parameters.items() if value})

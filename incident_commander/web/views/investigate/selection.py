@@ -2,11 +2,10 @@
 
 from dataclasses import dataclass
 from typing import Self
-from urllib.parse import urlencode
 
 from incident_commander.core.diagnosis.telemetry_summary import Item
 
-from ..pages.address import PageAddress
+from ..pages.address import PageAddress, format_query
 
 _TARGETS = ("item", "cite", "open")
 """The parameters that show a row although the filters hide it. Any other change of the selection removes them."""
@@ -54,7 +53,7 @@ class InvestigateSelection:
         """Return the query string of this selection with some parameters changed. An empty value removes one."""
         kept = {name: value for name, value in self.address.parameters if name not in _TARGETS}
         parameters = {"tab": "investigate", **kept, **changes}
-        return "?" + urlencode({name: value for name, value in parameters.items() if value}, safe=",")
+        return "?" + format_query(parameters)
 
     def build_toggle_href(self, parameter: str, value: str) -> str:
         """Return the query string that adds a value to a parameter's list, or removes it if it is in the list."""

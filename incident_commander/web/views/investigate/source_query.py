@@ -1,13 +1,11 @@
 """Fills in the form for live queries, and describes their results."""
 
-from urllib.parse import urlencode
-
 from incident_commander.core.base import Value
 from incident_commander.core.texts import wording as text
 from incident_commander.incidents.summaries.searching import LiveQuery, LiveQueryResult
 from incident_commander.telemetry.unconfigured import NoTelemetry
 
-from ..pages.address import PageAddress
+from ..pages.address import PageAddress, format_query
 from ..pages.incident.data import IncidentData
 from .selection import InvestigateSelection
 
@@ -64,7 +62,7 @@ def build_result_query_string(query: LiveQuery, found: LiveQueryResult) -> str:
         parameters |= {"from": f"{found.window.start.timestamp():.0f}", "to": f"{found.window.end.timestamp():.0f}"}
     if found.items:
         parameters["item"] = found.items[0].id
-    return urlencode({name: value for name, value in parameters.items() if value}, safe=",")
+    return format_query(parameters)
 
 
 def describe_query_result(query: LiveQuery, found: LiveQueryResult, *, may_read_all: bool) -> str:

@@ -3,11 +3,9 @@
 A live query extends the axis, but reads only some rows again. Without a mark, the others would seem to have stopped.
 """
 
-from datetime import UTC, datetime
-
 from incident_commander.core.base import Value
 from incident_commander.core.diagnosis.telemetry_summary import Item
-from incident_commander.core.telemetry import Window
+from incident_commander.core.telemetry import Window, convert_epoch_to_utc
 
 from .axis import Axis, get_item_trace
 
@@ -51,4 +49,4 @@ def _stretch(axis: Axis, start: float, end: float, when: str) -> UnreadStretch:
 
 
 def _clock(axis: Axis, seconds: float) -> str:
-    return axis.clock(datetime.fromtimestamp(seconds, UTC))
+    return axis.clock(convert_epoch_to_utc(seconds))

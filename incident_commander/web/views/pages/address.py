@@ -133,6 +133,11 @@ class PageAddress:
         return PATHS[self.page] + (f"?{urlencode(self.parameters)}" if self.parameters else "")
 
 
+def format_query(parameters: Mapping[str, str]) -> str:
+    """Return a query string without the empty parameters. The commas of lists stay readable."""
+    return urlencode({name: value for name, value in parameters.items() if value}, safe=",")
+
+
 def build_incident_href(incident: str, tab: str = "") -> str:
     return INCIDENTS + quote(_printable(incident), safe="") + (f"?tab={tab}" if tab else "")
 

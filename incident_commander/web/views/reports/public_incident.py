@@ -61,8 +61,7 @@ class PublicIncident(Value):
     @property
     def title(self) -> str:
         """The public title, such as `Disruption of Checkout and Search`."""
-        *others, last = self.components or ("our service",)
-        names = f"{', '.join(others)} and {last}" if others else last
+        names = text.join_with_and(self.components) or "our service"
         return f"{'Disruption' if self.level == 'disrupted' else 'Degradation'} of {names}"
 
     @property

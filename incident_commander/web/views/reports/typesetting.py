@@ -20,16 +20,12 @@ _PATIENCE_SECONDS = 300
 
 def typeset_pdf(template: str, data: object) -> bytes:
     """Return the PDF of a template. The PDF has no creation date, so the same data produces the same bytes."""
-    (document,) = _compile_template(template, data, 0)
+    (document,) = typeset_files(template, data, 0)
     return document
 
 
-def typeset_png_pages(template: str, data: object, pixels_per_inch: int) -> list[bytes]:
-    """Return each page of a template as PNG."""
-    return _compile_template(template, data, pixels_per_inch)
-
-
-def _compile_template(template: str, data: object, pixels_per_inch: int) -> list[bytes]:
+def typeset_files(template: str, data: object, pixels_per_inch: int) -> list[bytes]:
+    """Return each page of a template as PNG, or one PDF if `pixels_per_inch` is 0."""
     ended = subprocess.run(
         [sys.executable, "-P", __file__, template, str(pixels_per_inch)],
         input=json.dumps(data, ensure_ascii=False).encode(errors="replace"),

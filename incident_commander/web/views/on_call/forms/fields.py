@@ -150,6 +150,11 @@ class Form:
         )
 
 
+def build_removal_form(section: str, draft: RoutesDraft, name: str) -> Form:
+    """Return the change that removes a team or a shared channel, also from routes. A team's members remain."""
+    return Form(f"Remove {name}", [], lambda _: draft.remove(section, name))
+
+
 def build_select_field(
     name: str, label: str, value: str, options: Iterable[tuple[str, str]], *, wide: bool = False
 ) -> FormField:

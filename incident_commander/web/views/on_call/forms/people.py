@@ -71,11 +71,6 @@ def build_person_removal_form(draft: RoutesDraft, name: str) -> Form:
     return Form(f"Remove {name}", [], apply)
 
 
-def build_channel_removal_form(draft: RoutesDraft, name: str) -> Form:
-    """Return the change that removes a shared channel, also from routes."""
-    return Form(f"Remove {name}", [], lambda _: draft.remove("channels", name))
-
-
 def _account(draft: RoutesDraft, name: str, choice: str) -> str:
     return draft.account_for(name, may_approve=choice == _INVITE_APPROVER) if choice in _INVITATIONS else choice
 

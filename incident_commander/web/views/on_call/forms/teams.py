@@ -33,11 +33,6 @@ def build_team_form(draft: RoutesDraft, name: str) -> Form:
     return Form(f"Edit {name}" if name else "Add a team", fields, apply, is_removable=bool(name))
 
 
-def build_team_removal_form(draft: RoutesDraft, name: str) -> Form:
-    """Return the change that removes a team, also from routes. Its members remain."""
-    return Form(f"Remove {name}", [], lambda _: draft.remove("teams", name))
-
-
 def _check_members(draft: RoutesDraft, members: list[str], own_names: set[str]) -> None:
     others = [each for each in draft.names() if each not in own_names]
     if (member := next((each for each in members if each not in others), None)) is None:
