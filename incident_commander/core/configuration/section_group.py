@@ -59,7 +59,8 @@ class SectionGroup:
         self.saved = self.settings = settings
         for chooser in self.choosers:
             self.settings = chooser.section.copy_version(chooser.version.settings, self.settings)
-        self._chosen = self.in_use = {chooser.section: chooser.version for chooser in self.choosers}
+        self.in_use = {chooser.section: chooser.version for chooser in self.choosers}
+        self._chosen = self.in_use, self._revisions.get(SAVED_SECTIONS)
         self._failure, self._retry_at = "", 0.0
         self.problems = self._find_problems()
         self._logged: dict[str, ReportedProblem] = {}
@@ -69,9 +70,12 @@ class SectionGroup:
         async with self._lock:
             await self._read_saved()
             chosen = await asyncio.get_running_loop().run_in_executor(self._thread, self._choose)
-            is_new = chosen.versions != self._chosen
+            # The revision also rises if only the server's own keys have changed, which belong to no section.
+            state = chosen.versions, self._revisions.get(SAVED_SECTIONS)
+            is_new = state != self._chosen
             if is_new or (self._failure and time.monotonic() >= self._retry_at):
                 await self._switch_to(chosen)
+                self._chosen = state
             self._report(has_changed=is_new)
 
     async def _read_saved(self) -> None:
@@ -102,7 +106,6 @@ class SectionGroup:
             self.in_use, self.settings, self._failure = chosen.versions, chosen.settings, ""
             if chosen.changed:
                 _log.info("sections=<%s> | reloaded", ", ".join(section.name for section in chosen.changed))
-        self._chosen = chosen.versions
 
     def _report(self, *, has_changed: bool) -> None:
         before, self.problems = self.problems, self._find_problems()

@@ -82,6 +82,16 @@ async def save(commander, **texts):
         await write_sections(commander.database, unit, SavedSections(texts=texts))
 
 
+async def test_a_key_that_the_server_has_made_applies_although_no_section_has_changed():
+    async with opened() as serving:
+        connections = serving.operations.setup.connections
+        await connections.reload()
+        async with serving.database.write() as unit:
+            await write_sections(serving.database, unit, SavedSections(keys={"read": "made"}))
+        await connections.reload()
+        assert connections.settings.find_made_key("read").get_secret_value() == "made"
+
+
 async def test_every_file_is_edited_broken_and_repaired_without_a_restart():
     def write_all(text):
         for section in SECTIONS:
