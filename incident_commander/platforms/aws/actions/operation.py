@@ -11,7 +11,6 @@ import re
 from abc import ABC, abstractmethod
 from collections import ChainMap
 from collections.abc import Callable, Mapping
-from types import GenericAlias
 from typing import Annotated, ClassVar, Generic, Protocol, Self, TypeVar, cast, get_type_hints
 
 from pydantic import Field, PrivateAttr, StringConstraints, create_model, model_validator
@@ -316,7 +315,7 @@ class AwsOperation(ABC, Generic[R, S, G]):
         self, item: type[T], key: str, call: str, parameters: Mapping[str, object], *, all_pages: bool = False
     ) -> tuple[T, ...]:
         """Make a call, written as `service:Operation`, and return the list under a key of its answer, if it has one."""
-        answer = create_model("Answer", items=(GenericAlias(tuple, (item, ...)), Field(default=(), alias=key)))
+        answer = create_model("Answer", items=(tuple[item, ...], Field(default=(), alias=key)))  # type: ignore[valid-type]
         read = self.aws.read_all if all_pages else self.aws.read
         service, _, operation = call.partition(":")
         return tuple(dict(await read(answer, service, operation, parameters))["items"])

@@ -15,7 +15,8 @@ class CorrectionsPart(ModelPart):
     name = "corrections"
 
     async def read(self, unit: Unit) -> TableInEffect:
-        return TableInEffect(self.dump(await self.read_saved(SAVED_CORRECTIONS, unit) or Statements()))
+        corrections = await self.read_saved(SAVED_CORRECTIONS, unit)
+        return TableInEffect(self.dump(corrections or Statements()))
 
     def prepare(self, before: TableInEffect, content: Content, draft: ConfigurationDraft) -> TableChange:
         statements = Statements.model_validate(self.validate(content).model_dump())  # as it will be read back
