@@ -12,6 +12,7 @@ from incident_commander.fixes.actions.platform_action import FixContext
 from incident_commander.fixes.actions.platform_fixes import plan_order_on_platform
 from incident_commander.fixes.agents import diagnosis, resolution
 from incident_commander.fixes.agents.signs import read_signs
+from incident_commander.fixes.catalogue import OutOfBounds
 from incident_commander.fixes.from_model import list_possible_fixes
 from tests.conclusions import cause
 from tests.platforms.hosts.actions.test_plans import CATALOGUE, host, observed
@@ -64,7 +65,6 @@ def test_a_person_who_restarts_a_running_database_is_warned():
         ("restore_file", "No restorable file of app changed before the problem began"),
         ("restore_firewall", "No recorded change of a firewall blocks the traffic of app"),
         ("raise_limit", "The host probe has found no limit in the configuration files of app"),
-        ("restore_release", "The host probe on app-1 is too old for restore_release"),
     ],
 )
 def test_an_order_that_cannot_run_says_why(name, reason):
@@ -72,6 +72,11 @@ def test_an_order_that_cannot_run_says_why(name, reason):
         order(name, observed(host(allows=())))
 
 
+def test_an_order_says_that_the_probe_is_too_old():
+    with pytest.raises(OutOfBounds, match="The host probe on app-1 is too old for restore_release"):
+        order("restore_release", observed(host(allows=())))
+
+
 def test_an_order_names_the_host_that_has_not_reported():
-    with pytest.raises(FixRefused, match="there is no report from app-1"):
+    with pytest.raises(FixRefused, match="There is no report from app-1"):
         order("restart", replace(observed(), hosts=(HostState(name="app-1"),)))

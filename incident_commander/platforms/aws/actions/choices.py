@@ -54,6 +54,11 @@ class SettingChoice(FixCandidate):
             return self.current not in self.setting.rules.values and bool(self.change or self.measured)
         return bool(self.offered.suggest_value(self.current))
 
+    def list_resource_ids(self, telemetry: Observations) -> list[str]:
+        """Return the IDs by which an order may name the resource. The members of a group share their settings."""
+        members = _list_current_resources(telemetry) if self.setting.group.of_members else (self.resource,)
+        return [member.id for member in members if member.service == self.resource.service]
+
     def set_values(self, values: Mapping[str, Argument]) -> Self:
         value, allowed = normalise_setting_value(str(values["value"])), self.allowed or AllowedValues()
         what = f"{self.setting.written} of {self.service}"

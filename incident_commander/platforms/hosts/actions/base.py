@@ -131,9 +131,11 @@ class HostAction(PlatformAction[Fix, Fix, "Fleet"]):
                 raise FixRefused(reason)
             return None
         named = [fix for fix in fixes if fix.is_named_by(action)]
-        meant = [fix for fix in named if not fix.refusal] or named[:1]
+        if not (runnable := [fix for fix in fixes if not fix.refusal]):
+            return (named or fixes)[0]
+        meant = [fix for fix in named if not fix.refusal]
         if not meant or any(fix.arguments != meant[0].arguments for fix in meant):
-            raise OutOfBounds(self.explain_choice(action, [fix for fix in fixes if not fix.refusal] or fixes))
+            raise OutOfBounds(named[0].refusal if named and not meant else self.explain_choice(action, runnable))
         return replace(meant[0], arguments=action.arguments | meant[0].arguments)
 
     def explain_choice(self, action: Action, fixes: Sequence[Fix]) -> str:

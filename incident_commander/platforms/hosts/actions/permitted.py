@@ -11,6 +11,7 @@ from incident_commander.core.hosts import Permit
 from incident_commander.core.telemetry import Observations, ServiceKind
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.preference import Rating
+from incident_commander.fixes.catalogue import OutOfBounds
 
 from .base import HostAction, HostFix
 from .units import HostUnit, list_host_components, list_reports
@@ -43,15 +44,17 @@ class PermittedAction(HostAction[PermittedFix]):
                 fix,
                 sign=fix.sign if fix.concerns else "",
                 refusal=refusal and f"The host probe on {host} refuses this fix. {refusal}",
+                can_be_ordered=not refusal,
                 blocked_by=f"{refusal.rstrip('.')} on {host}." if fix.permit.needs_setting else "",
             )
 
     def explain_no_use(self, component: ServiceName, telemetry: Observations) -> str:
+        """Raise OutOfBounds if the host would refuse, for which the API has another status than for a missing use."""
         if others := self.list_candidates(component, telemetry):
-            return others[0].refusal or f"Order {self.name} for {others[0].service} instead of {component}."
+            raise OutOfBounds(others[0].refusal or f"Order {self.name} for {others[0].service} instead of {component}.")
         for host, report in list_reports(telemetry):
             if report.host_policy is None and component in list_host_components(host):
-                return OLD_PROBE.format(host=host.name, action=self.name)
+                raise OutOfBounds(OLD_PROBE.format(host=host.name, action=self.name))
         return super().explain_no_use(component, telemetry)
 
     def rate_relief(self, fix: PermittedFix, case: Case) -> Rating:

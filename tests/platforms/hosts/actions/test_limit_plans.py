@@ -102,3 +102,10 @@ def test_a_person_orders_a_listed_limit_within_its_bounds():
         order(value="300")
     with pytest.raises(OutOfBounds, match="a whole number from 257 to 1024"):
         order(setting="max_connections", value="2000")
+
+
+def test_an_order_is_refused_if_the_hosts_have_different_values_of_the_setting():
+    hosts = (crowded(f"app-{value}", limit=LIMIT.updated({"value": value, "maximum": 512})) for value in (256, 384))
+    action = Action(name="raise_limit", target="app", arguments={"setting": LIMIT.name, "path": PATH, "value": 500})
+    with pytest.raises(OutOfBounds, match="must identify one limit of app"):
+        plan_order_on_platform(action, FixContext(observed(*hosts), CATALOGUE, ("app",)))

@@ -7,14 +7,13 @@ import pytest
 
 from incident_commander.core.base import get_utc_now
 from incident_commander.core.fixes.plan import Action
-from incident_commander.core.fixes.possible_fixes import FixRefused
 from incident_commander.core.llm.investigation import SuggestedCause
 from incident_commander.core.texts.wording import describe_action, describe_check_condition
 from incident_commander.fixes.actions.platform_action import FixContext
 from incident_commander.fixes.actions.platform_fixes import plan_order_on_platform
 from incident_commander.fixes.agents import diagnosis
 from incident_commander.fixes.agents.resolution import propose_plans
-from incident_commander.fixes.catalogue import load_catalogue
+from incident_commander.fixes.catalogue import OutOfBounds, load_catalogue
 from incident_commander.fixes.from_model.listing import list_possible_fixes
 from incident_commander.platforms.hosts.actions.states import HostServices
 from incident_commander.telemetry.unconfigured import WallClock
@@ -119,7 +118,7 @@ async def test_a_host_that_allows_nothing_gets_no_cure_and_names_the_setting(hos
     fixes = list_model_fixes(case, "web-1", "disk_full")
     assert not [fix for fix in fixes.fixes if fix.action.hosts]
     assert any("add stop_process to `allow` and app to `users`" in fix.blocked_by for fix in fixes.blocked)
-    with pytest.raises(FixRefused, match="add truncate_file to `allow` and /data/logs to `folders`"):
+    with pytest.raises(OutOfBounds, match="add truncate_file to `allow` and /data/logs to `folders`"):
         plan_order_on_platform(Action(name="truncate_file", target="web-1"), context)
 
 

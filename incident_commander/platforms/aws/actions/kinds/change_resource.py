@@ -41,7 +41,7 @@ class AwsChangeResource(AwsAction, ChangeResourceKind):
         given, uses = action.arguments, self.list_candidates(action.target, telemetry)
         known = [use for use in uses if use.service == action.target and use.allowed is not None]
         named = [use for use in known if use.setting.written == given["setting"]]
-        matching = [use for use in named if given.get("resource") in (None, use.resource.id)]
+        matching = [use for use in named if given.get("resource") in (None, *use.list_resource_ids(telemetry))]
         if not matching:
             names = join_with_and(sorted({use.setting.written for use in known})) or "none"
             raise OutOfBounds(f"{given['setting']} of {action.target} cannot be changed; its settings are {names}")

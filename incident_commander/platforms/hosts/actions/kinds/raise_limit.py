@@ -130,6 +130,9 @@ class HostRaiseLimit(HostAction[LimitFix]):
         return fix and fix.set_values({"value": fix.maximum})
 
     def select_for_order(self, action: Action, telemetry: Observations) -> LimitFix | None:
+        own = [fix for fix in self.list_runnable_fixes(telemetry) if fix.service == action.target]
+        if sum(fix.is_named_by(action) for fix in own) > 1:  # The hosts have different values of the same setting.
+            raise OutOfBounds(self.explain_choice(action, own))
         fix = super().select_for_order(action, telemetry)
         return fix.set_values(action.arguments) if fix and not fix.refusal else fix
 

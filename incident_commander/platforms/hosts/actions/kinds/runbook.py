@@ -50,9 +50,9 @@ class HostRunbook(RunbookPlanner, HostAction[RunbookOffer]):
         names = list(dict.fromkeys(fix.runbook.name for fix in own if not fix.refusal))
         wanted = action.arguments.get("name", names[0] if len(names) == 1 else None)
         fix = next((fix for fix in own if fix.runbook.name == wanted), None)
-        if fix is None and names:
-            options = join_with_and(names)
-            raise OutOfBounds(f"{self.name} of {action.target}: the argument 'name' must be one of {options}")
+        if names and wanted not in names:
+            choice = f"{self.name} of {action.target}: the argument 'name' must be one of {join_with_and(names)}"
+            raise OutOfBounds(fix.refusal if fix else choice)
         return fix and fix.set_ordered_values(action)
 
     def find_unnamed_loss(self, ordered: Action, resolved: Action) -> dict[str, Argument]:
