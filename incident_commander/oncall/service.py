@@ -137,8 +137,9 @@ class Notifications:
             await asyncio.sleep(REFRESH_SECONDS)
 
     async def load_saved_routes(self, *, read_calendars: bool = True) -> None:
-        """Apply the present routes now, because another worker may just have saved a change."""
-        await self.routes.load(read_calendars=read_calendars)
+        """Apply the saved routes now, because another worker may just have saved a change."""
+        if not self.routes.has_file:  # A reload of the file may be waiting for its calendars.
+            await self.routes.load(read_calendars=read_calendars)
 
     async def state(self) -> tuple[HealthRow, ...]:
         """Return health rows that show whether pages are delivered, who would be notified, and whether the routes file

@@ -147,13 +147,12 @@ class VersionChooser:
         last_good = self._last_good and self.section.find_copy(self._last_good)
         usable, has_restored = list[FileCopy](), False
         for file in self.files.settled:
-            if not isinstance(file, UnreadableFile) and not self.section.find_problem(
-                self._with_files(present, [file])
-            ):
-                usable.append(file)
-            elif last_good and (earlier := [copy for copy in last_good.members if _is_at(copy, file.label)]):
-                usable += earlier
-                has_restored = True
+            earlier = [copy for copy in last_good.members if _is_at(copy, file.label)] if last_good else []
+            for copies in [earlier] if isinstance(file, UnreadableFile) else [[file], earlier]:
+                if copies and not self.section.find_problem(self._with_files(present, copies)):
+                    usable += copies
+                    has_restored |= copies is earlier
+                    break
         return usable, has_restored
 
     def _switch_on(self, settings: Settings) -> Settings:

@@ -91,7 +91,8 @@ class LiveModel:
             if saved is not None:
                 clients = await asyncio.to_thread(_Clients.of, self._database, settings)
         finally:
-            self.settings, self.saved, self._clients = settings, saved if clients else None, clients
+            self.settings, self.saved = (settings, saved) if clients else (self._configured, None)
+            self._clients = clients
             for listener in self._listeners:
                 listener()
 

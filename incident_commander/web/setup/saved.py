@@ -188,8 +188,9 @@ async def load_saved(
 
 
 def list_unreadable_values(settings: Settings) -> list[HealthRow]:
-    """Return a health row for each value that `load_saved` could not decrypt."""
-    return [saved.build_row(saved.unreadable) for saved in WITH_ROUTES if saved.is_unreadable(settings)]
+    """Return a health row for each value that `load_saved` could not decrypt. Each name begins with `saved`."""
+    rows = (saved.build_row(saved.unreadable) for saved in WITH_ROUTES if saved.is_unreadable(settings))
+    return [row.updated({"name": f"saved {row.name.removeprefix('saved ')}"}) for row in rows]
 
 
 def switch_to_saved_model(settings: Settings) -> Settings:
