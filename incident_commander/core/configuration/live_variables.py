@@ -42,7 +42,8 @@ class LiveVariables:
             return  # Nothing is known of the new values. The section `settings` reports the unreadable file.
         is_unset = any(self.settings.is_given(name) and not present.is_given(name) for name in self._names)
         if is_unset and Path(".env").is_file() and (lines := find_invalid_env_lines(Path(".env"))):
-            self.problem = f"Line {lines[0]} of .env is not NAME=value"  # The variable is probably on that line.
+            # The variable is probably on that line.
+            self.problem = f"Line {lines[0]} of .env is not NAME=value, or has an unclosed quotation mark"
             return
         self.settings = self.settings.with_values_of(present, self._names)
         self.problem = "; ".join(invalid[name] for name in self._names if name in invalid)

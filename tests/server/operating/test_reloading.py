@@ -2,15 +2,17 @@
 
 import contextlib
 import hashlib
+import json
 import os
 
 import pytest
 
+from incident_commander.alerts.webhooks.sender_file import load_senders
 from incident_commander.core.configuration import section_files
 from incident_commander.core.configuration.section_versions import VersionChooser
 from incident_commander.core.configuration.stored import SECTION_TEXTS, SavedSections, write_sections
 from incident_commander.core.files.sections import SECTIONS
-from incident_commander.core.settings import Settings
+from incident_commander.core.settings import BadSettings, Settings
 from incident_commander.core.store import upgrade_schema
 from incident_commander.core.store.encrypted import Ciphertext
 from incident_commander.fixes.policy.gate import Unauthorised
@@ -230,6 +232,24 @@ async def test_the_last_valid_version_outlasts_a_restart_only_if_it_grants_no_ac
         assert ([sender.name for sender in loaded.senders], serving.parts.current(MCP_SERVERS)) == (["first"], None)
         write("mcp", text_of("mcp", "second"))
         await until(lambda: serving.parts.current(MCP_SERVERS))
+
+
+async def test_a_sender_file_that_a_new_version_rejects_leaves_the_others_on(monkeypatch):
+    def load_strictly(files):
+        senders = load_senders(files)
+        if any(sender.name == "outdated" for sender in senders):
+            raise BadSettings("This version rejects the file.")
+        return senders
+
+    names = ["outdated", "current"]
+    for name in names:
+        write(name, text_of("senders", name))
+    async with server(alert_senders=json.dumps(names)):
+        pass
+    monkeypatch.setattr("incident_commander.server.operating.parts.load_senders", load_strictly)
+    async with server(alert_senders=json.dumps(names)) as serving:
+        await serving.sources.reload()
+        assert [sender.name for sender in serving.reloader.loaded.senders] == ["current"]
 
 
 @pytest.mark.full
