@@ -19,8 +19,6 @@ from incident_commander.core.texts.urls import remove_address_brackets
 from ..process import find_port_problem
 from .server import ANNOUNCE, CHECK, count_workers
 
-ROOT = PROJECT
-"""The folder that contains rxconfig.py."""
 MAX_MEMORY_ARENAS = 2
 """By default, glibc gives each thread its own pool of memory, and each pool stays as large as it has ever been."""
 
@@ -63,7 +61,7 @@ def _find_settings() -> None:
     """
     here = Path(".env")
     has_own = here.is_file() and re.search(rb"\bIC_", here.read_bytes(), re.IGNORECASE)
-    if not has_own and (ROOT / ".env").is_file() and not ROOT.samefile("."):
-        typer.echo(f"no settings in {Path.cwd()}; using {ROOT / '.env'}", err=True)
+    if not has_own and (PROJECT / ".env").is_file() and not PROJECT.samefile("."):
+        typer.echo(f"no settings in {Path.cwd()}; using {PROJECT / '.env'}", err=True)
         os.environ["IC_DATA_DIR"] = str(read_valid_settings()[0].data_dir.resolve())
-        os.chdir(ROOT)
+        os.chdir(PROJECT)
