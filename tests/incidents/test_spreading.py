@@ -7,9 +7,11 @@ from types import SimpleNamespace
 
 from pydantic import SecretStr
 
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.settings import Settings
 from incident_commander.incidents.readings import SharedReading, obtain_agent_answer
 from incident_commander.incidents.spreading.terms import Terms, find_worker_objection
+from incident_commander.incidents.workers import Timed
 from incident_commander.incidents.workflows.engine import create_workflow_pool
 from incident_commander.incidents.workflows.queue import InvestigationQueue, Rank
 from incident_commander.telemetry.source import LastSeen
@@ -80,18 +82,15 @@ def test_a_follower_takes_no_work_while_a_source_is_down_or_is_not_connected():
 async def test_the_answer_of_a_follower_is_reused_until_a_person_adds_a_hint():
     async def run(agent, case):
         asked.append(case.hints)
-        return len(asked)
+        return Timed(len(asked), get_utc_now(), 0.0)
 
     def case(*hints):
         incident = SimpleNamespace(services=("shop",), severity="high")
         return SimpleNamespace(incident=incident, alerts=(), recalled=None, hints=hints, weights=(), earlier=None)
 
     asked, reading, analysts = [], SharedReading(None, None, None), SimpleNamespace(examine=run)
-    assert [await obtain_agent_answer(analysts, len, each, reading) for each in (case(), case(), case("database"))] == [
-        1,
-        1,
-        2,
-    ]
+    answers = [await obtain_agent_answer(analysts, len, each, reading) for each in (case(), case(), case("database"))]
+    assert [answer.value for answer in answers] == [1, 1, 2]
 
 
 async def test_a_leader_that_cannot_read_a_source_uses_only_followers_and_still_puts_urgent_incidents_first():
