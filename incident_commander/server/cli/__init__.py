@@ -13,8 +13,6 @@ from typing import Annotated
 
 import typer
 
-from incident_commander.core.files.ownership import explain_wrong_owner, keep_owner
-
 _COMMANDS = {
     "up": (".up:up", "Start the server, which runs until you press Ctrl-C."),
     "init": (".init:init", "Connect Prometheus, a model and notifications, and write starter files."),
@@ -98,8 +96,8 @@ def main() -> None:
         # Standard error already escapes what the terminal cannot show. JSON is UTF-8, whatever the locale is.
         sys.stdout.reconfigure(encoding="utf-8" if "--json" in sys.argv else None, errors="replace")
     with exit_on_mistake(), contextlib.ExitStack() as stack:
-        for folder in _list_own_folders() if os.geteuid() == 0 and not summaries_only else ():
-            stack.enter_context(keep_owner(folder))
+        for guard in _guard_own_folders() if os.geteuid() == 0 and not summaries_only else ():
+            stack.enter_context(guard)
         build_command_line([asked] if asked in COMMANDS else COMMANDS, summaries_only=summaries_only)()
 
 
@@ -113,6 +111,8 @@ def exit_on_mistake() -> Iterator[None]:
     except KeyboardInterrupt:  # while the command is imported; afterwards Typer does the same
         raise SystemExit(130) from None
     except PermissionError as error:
+        from incident_commander.core.files.ownership import explain_wrong_owner  # so that `--help` stays fast
+
         typer.echo(explain_wrong_owner(Path(error.filename or ".")) or str(error), err=True)
         raise SystemExit(2) from error
     except tuple(_mistakes()) as error:
@@ -148,12 +148,13 @@ def build_command_line(commands: Iterable[str] = COMMANDS, *, summaries_only: bo
     return app
 
 
-def _list_own_folders() -> list[Path]:
-    """Return the folders in which the server must be able to open whatever a command creates."""
-    from incident_commander.core.settings import read_valid_settings  # imported here, so that `--help` stays fast
+def _guard_own_folders() -> list[contextlib.AbstractContextManager[None]]:
+    """Return a context for each folder in which the server must be able to open whatever a command creates."""
+    from incident_commander.core.files.ownership import keep_owner  # imported here, so that `--help` stays fast
+    from incident_commander.core.settings import read_valid_settings
 
     settings = read_valid_settings()[0]
-    return [folder for folder in (settings.data_dir, settings.archive_dir) if isinstance(folder, Path)]
+    return [keep_owner(folder) for folder in (settings.data_dir, settings.archive_dir) if isinstance(folder, Path)]
 
 
 def _print_version(asked: bool) -> None:
