@@ -11,13 +11,12 @@ from datetime import datetime, timedelta
 from functools import partial
 from pathlib import Path
 from statistics import median
-from typing import NamedTuple
 
 from incident_commander.core.base import get_utc_now
 
 from ..chaos.installation import Installation, Worker, open_installation
 from ..figures import BenchmarkFigure, build_figure
-from ..pauses.timing import GIVE_UP_SECONDS, measure_longest_pause
+from ..pauses.timing import GIVE_UP_SECONDS, TimeSpent, measure_longest_pause
 from ..performance.browser_tab import Tab
 from ..performance.served import WITHOUT_PAGES
 from ..process_group import wait_until
@@ -36,12 +35,7 @@ _BUSY_SHARE, _LOOK_SECONDS = 0.15, 0.5
 _START, _OPS, _ALERT = "start until ready", "first /ops", "returning alert"
 
 
-class _Cost(NamedTuple):
-    wall_ms: float
-    cpu_ms: float
-
-
-_Costs = defaultdict[str, list[_Cost]]
+_Costs = defaultdict[str, list[TimeSpent]]
 
 
 def measure_history(incidents: int, folder: Path, runs: int) -> list[BenchmarkFigure]:
@@ -87,7 +81,7 @@ def _serve(store: Path, **variables: str) -> Iterator[tuple[Installation, Worker
 def _measure_once(store: Path, costs: _Costs, *, with_alerts: bool) -> None:
     began = time.perf_counter()
     with _serve(store) as (site, worker):
-        costs[_START].append(_Cost(1000 * (time.perf_counter() - began), _read_cpu_ms(worker)))
+        costs[_START].append(TimeSpent(1000 * (time.perf_counter() - began), _read_cpu_ms(worker)))
         with _measure(worker, costs[_OPS]):
             asyncio.run(_open_ops(site, worker))
         for number in range(len(SEVERITIES) if with_alerts else 0):
@@ -105,14 +99,14 @@ async def _open_ops(site: Installation, worker: Worker) -> None:
 
 
 @contextlib.contextmanager
-def _measure(worker: Worker, costs: list[_Cost]) -> Iterator[None]:
+def _measure(worker: Worker, costs: list[TimeSpent]) -> Iterator[None]:
     cpu_before, began = _read_cpu_ms(worker), time.perf_counter()
     yield
-    costs.append(_Cost(1000 * (time.perf_counter() - began), _read_cpu_ms(worker) - cpu_before))
+    costs.append(TimeSpent(1000 * (time.perf_counter() - began), _read_cpu_ms(worker) - cpu_before))
 
 
-def _compare(name: str, few: list[_Cost], many: list[_Cost], incidents: int) -> BenchmarkFigure:
-    before, after = (_Cost(*map(median, zip(*costs, strict=True))) for costs in (few, many))
+def _compare(name: str, few: list[TimeSpent], many: list[TimeSpent], incidents: int) -> BenchmarkFigure:
+    before, after = (TimeSpent(*map(median, zip(*costs, strict=True))) for costs in (few, many))
     detail = (
         f"{after.wall_ms:,.0f} ms against {before.wall_ms:,.0f}; "
         f"{after.cpu_ms:,.0f} ms of CPU against {before.cpu_ms:,.0f}"

@@ -24,7 +24,7 @@ AFTERMATH_SECONDS = 1.5
 _BETWEEN_PROBES_SECONDS = 0.01
 
 
-class _Pause(NamedTuple):
+class TimeSpent(NamedTuple):
     wall_ms: float
     cpu_ms: float
 
@@ -56,7 +56,7 @@ async def measure_longest_pause(worker: Worker, name: str, request: Callable[[],
     )
 
 
-def _probe(url: str, process: Path, is_over: threading.Event) -> list[_Pause]:
+def _probe(url: str, process: Path, is_over: threading.Event) -> list[TimeSpent]:
     pauses = []
     with contextlib.closing(http.client.HTTPConnection(urlsplit(url).netloc, timeout=GIVE_UP_SECONDS)) as connection:
         while not is_over.is_set():
@@ -64,7 +64,7 @@ def _probe(url: str, process: Path, is_over: threading.Event) -> list[_Pause]:
             connection.request("GET", "/health/live")
             connection.getresponse().read()
             wall_seconds = time.perf_counter() - began
-            pauses.append(_Pause(1000 * wall_seconds, 1000 * (read_cpu_seconds([process]) - cpu_before)))
+            pauses.append(TimeSpent(1000 * wall_seconds, 1000 * (read_cpu_seconds([process]) - cpu_before)))
             is_over.wait(_BETWEEN_PROBES_SECONDS)
     return pauses
 

@@ -136,13 +136,14 @@ def _read(value: object) -> object:
     return parse_weekly_hours(value) if isinstance(value, str) else value
 
 
-def _read_all(value: object) -> object:
+def wrap_single_string(value: object) -> object:
+    """Accept a single string where a file expects a list."""
     return (value,) if isinstance(value, str) else value
 
 
 Hours = Annotated[WeeklyHours, BeforeValidator(_read)]
 """A field type that parses a string into `WeeklyHours`."""
-HoursList = Annotated[tuple[Hours, ...], BeforeValidator(_read_all)]
+HoursList = Annotated[tuple[Hours, ...], BeforeValidator(wrap_single_string)]
 """A field type that parses a string, or a list of strings, into a tuple of `WeeklyHours`.
 
 A time matches the field if it falls within any of those hours.

@@ -7,7 +7,15 @@ from pydantic import Field
 from incident_commander.core.aws.sdk import Aws, AwsResponse, Camel
 from incident_commander.core.llm.usage import AiService
 
-from .parts import Pause, SetupStep, StepState, build_setup_step, compute_idempotency_token, wait_until_ready
+from .parts import (
+    Pause,
+    SetupStep,
+    StatusAnswer,
+    StepState,
+    build_setup_step,
+    compute_idempotency_token,
+    wait_until_ready,
+)
 from .wanted import Wanted
 
 _DRAFT = "DRAFT"
@@ -54,7 +62,7 @@ class GuardrailSetup:
 
     async def _status(self, id: str) -> str:
         asked = {"guardrailIdentifier": id}
-        return (await self.aws.read(_Status, "bedrock", "GetGuardrail", asked)).status
+        return (await self.aws.read(StatusAnswer, "bedrock", "GetGuardrail", asked)).status
 
     async def _make(self) -> str:
         wanted = self.wanted.guardrail
@@ -85,10 +93,6 @@ class _Summary(Camel):
 
 class _Summaries(AwsResponse):
     guardrails: tuple[_Summary, ...] = ()
-
-
-class _Status(AwsResponse):
-    status: str
 
 
 class _Made(AwsResponse):

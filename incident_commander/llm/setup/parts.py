@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import Literal, Protocol
 
 from incident_commander.core.aws.permission import IamStatement
-from incident_commander.core.aws.sdk import AwsError, Denied
+from incident_commander.core.aws.sdk import AwsError, AwsResponse, Denied
 from incident_commander.core.base import Value
 from incident_commander.core.llm.usage import AiService
 
@@ -18,6 +18,10 @@ MAX_POLLS = 60
 BROKEN = frozenset({"FAILED", "DELETING"})
 CLOSED = ("new customers", "not available to new", "no longer accepting")
 """Phrases in AWS's errors for services that are closed to new customers."""
+
+
+class StatusAnswer(AwsResponse):
+    status: str
 
 
 class SetupStep(Value):

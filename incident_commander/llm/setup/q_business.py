@@ -7,7 +7,7 @@ from pydantic import Field
 from incident_commander.core.aws.sdk import Aws, AwsResponse, Camel
 from incident_commander.core.llm.usage import AiService
 
-from .parts import BROKEN, Pause, SetupStep, build_setup_step, compute_idempotency_token, wait_until_ready
+from .parts import BROKEN, Pause, SetupStep, StatusAnswer, build_setup_step, compute_idempotency_token, wait_until_ready
 from .wanted import Wanted
 
 _VIA = "qbusiness"
@@ -67,10 +67,10 @@ class Application:
         return next((each.retriever_id for each in listed.retrievers if each.status not in BROKEN), None)
 
     async def _status(self, id: str) -> str:
-        return (await self.aws.read(_Status, _VIA, "GetApplication", {"applicationId": id})).status
+        return (await self.aws.read(StatusAnswer, _VIA, "GetApplication", {"applicationId": id})).status
 
     async def _index_status(self, id: str, index: str) -> str:
-        return (await self.aws.read(_Status, _VIA, "GetIndex", {"applicationId": id, "indexId": index})).status
+        return (await self.aws.read(StatusAnswer, _VIA, "GetIndex", {"applicationId": id, "indexId": index})).status
 
     async def _make(self) -> str:
         request = self._name_and_tags() | {
@@ -127,10 +127,6 @@ class _Retriever(Camel):
 
 class _Retrievers(AwsResponse):
     retrievers: tuple[_Retriever, ...] = ()
-
-
-class _Status(AwsResponse):
-    status: str
 
 
 class _Made(AwsResponse):

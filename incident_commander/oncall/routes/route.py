@@ -12,7 +12,7 @@ from pydantic import BeforeValidator, Field, model_validator
 
 from incident_commander.core.alert import SEVERITIES, URGENT, Severity
 from incident_commander.core.oncall.matchers import Matchers
-from incident_commander.core.utilities.hours import HoursList
+from incident_commander.core.utilities.hours import HoursList, wrap_single_string
 
 from ..importable import Importable
 from ..matching import (
@@ -33,11 +33,6 @@ DEFAULT_WAIT_MINUTES = 10
 MAX_ACKNOWLEDGED_MINUTES = 7 * 24 * 60
 """A week, which is as long as most shifts."""
 MAX_ROUTE_NAME_CHARACTERS = 200
-
-
-def wrap_single_string(value: object) -> object:
-    """Accept a single string where the routes file expects a list."""
-    return (value,) if isinstance(value, str) else value
 
 
 def _repeats(value: object) -> object:

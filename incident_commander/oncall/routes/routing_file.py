@@ -14,6 +14,7 @@ from incident_commander.core.configuration.doubtful_values import list_doubtful_
 from incident_commander.core.files.file_copy import FileSource
 from incident_commander.core.files.toml import TomlFile, explain_validation_error
 from incident_commander.core.files.toml_text import suggest_similar_word
+from incident_commander.core.utilities.hours import wrap_single_string
 
 from ..channels.addresses import normalise_notify_entry, parse_contact_address
 from ..importable import Importable
@@ -23,7 +24,7 @@ from ..matching import (
 from ..schedules.mistakes import check_people
 from ..schedules.model import Schedule as Schedule
 from ..schedules.model import Zone
-from .route import Names, Route, wrap_single_string
+from .route import Names, Route
 from .shadowing import check_shadowed_routes
 
 _RECIPIENT = "a person, schedule, team or channel"

@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import Sequence
-from datetime import datetime, timedelta
+from datetime import timedelta
 
 from incident_commander.core.aws.lookups.ports import CallBudget, MetricQuery, MetricsFound
 from incident_commander.core.aws.lookups.results import CloudWatchMetric
@@ -11,6 +11,7 @@ from incident_commander.core.base import JsonObject
 
 from ..metrics.metric_identity import MetricIdentity
 from ..place import AccountRegion
+from ..rds.storage import MetricResult, MetricResults
 from .redaction import redact_lookup_text
 
 MAX_READ_METRICS = 120
@@ -40,7 +41,7 @@ async def find_matching_metrics(place: AccountRegion, query: MetricQuery, budget
         return MetricsFound(listed, period_seconds, are_read=False, has_more=bool(listing.next_token))
     budget.spend()
     data = await place.read(_Data, "cloudwatch", "GetMetricData", _data_request(matching, query, period_seconds))
-    points = {result.id: result.points(period_seconds) for result in data.metric_data_results}
+    points = {result.id: _read_points(result, period_seconds) for result in data.metric_data_results}
     read = []
     for number, metric in enumerate(matching):
         by_statistic = {name: points.get(_id(number, name), ()) for name in _statistics(query)}
@@ -91,6 +92,13 @@ def _telling_statistic(averages: Points, sums: Points) -> str:
     return "Sum" if is_count else "Average"
 
 
+def _read_points(result: MetricResult, period_seconds: int) -> Points:
+    """Date each value at the last minute of its period, so that the one with the onset counts as after it."""
+    times = (start.timestamp() + period_seconds - _MINUTE_SECONDS for start in result.timestamps)
+    pairs = zip(times, result.values, strict=False)
+    return tuple(sorted((at, value) for at, value in pairs if math.isfinite(value)))[-MAX_POINTS:]
+
+
 class _Metric(MetricIdentity):
     def as_request(self) -> JsonObject:
         return self.model_dump(mode="json", by_alias=True)
@@ -110,18 +118,5 @@ class _Listing(Pascal):
     next_token: str = ""
 
 
-class _Result(Pascal):
-    id: str
-    timestamps: tuple[datetime, ...] = ()
-    values: tuple[float, ...] = ()
-
-    def points(self, period_seconds: int) -> Points:
-        """Date each value at the last minute of its period, so that the one with the onset counts as after it."""
-        times = (start.timestamp() + period_seconds - _MINUTE_SECONDS for start in self.timestamps)
-        pairs = zip(times, self.values, strict=False)
-        return tuple(sorted((at, value) for at, value in pairs if math.isfinite(value)))[-MAX_POINTS:]
-
-
-class _Data(Pascal):
-    metric_data_results: tuple[_Result, ...] = ()
+class _Data(MetricResults):
     next_token: str = ""

@@ -22,6 +22,7 @@ from ..console import build_statistics_link
 from ..estate import AwsInventory
 from ..inventory import InventoryCache
 from ..place import AccountRegion
+from ..rds.storage import MetricResult
 from .columns import CloudWatchGrid, MetricColumn, combine_columns, compute_ratio_column
 from .listing import Lister, MetricListing, WantedStatistic
 from .readings import CloudWatchReadings
@@ -354,10 +355,7 @@ class _Message(Pascal):
     value: str = ""
 
 
-class _Result(Pascal):
-    id: str
-    timestamps: list[datetime] = []
-    values: list[float] = []
+class _Result(MetricResult):
     status_code: str = ""
     messages: tuple[_Message, ...] = ()
 

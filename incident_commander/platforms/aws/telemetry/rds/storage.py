@@ -63,7 +63,7 @@ async def forecast_rds_storage(
     return Incomplete(found.values(), gaps)
 
 
-class _Result(Pascal):
+class MetricResult(Pascal):
     id: str
     status_code: str = "Complete"
     timestamps: tuple[datetime, ...] = ()
@@ -73,7 +73,7 @@ class _Result(Pascal):
 class MetricResults(Pascal):
     """A response of GetMetricData."""
 
-    metric_data_results: tuple[_Result, ...] = ()
+    metric_data_results: tuple[MetricResult, ...] = ()
 
 
 def _query(key: str, db: DbInstance, trend: _Trend) -> dict[str, object]:
@@ -82,7 +82,7 @@ def _query(key: str, db: DbInstance, trend: _Trend) -> dict[str, object]:
     return {"Id": key, "MetricStat": {"Metric": metric, "Period": trend.period_seconds, "Stat": "Minimum"}}
 
 
-def _forecast(db: DbInstance, pages: Sequence[_Result], trend: _Trend) -> str:
+def _forecast(db: DbInstance, pages: Sequence[MetricResult], trend: _Trend) -> str:
     """Describe when the storage will run out.
 
     Return an empty string if it will last beyond the forecast period, or if there are too few samples.
