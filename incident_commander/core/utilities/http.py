@@ -1,7 +1,6 @@
 """Sends HTTP requests to other systems, with limits on time and size, and with one error for all failures."""
 
 import asyncio
-import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping
 from contextlib import asynccontextmanager, contextmanager
 from typing import Any
@@ -103,10 +102,7 @@ class RoutingTransport(httpx.AsyncBaseTransport):
 
     def __init__(self, library: Any = httpx) -> None:  # noqa: ANN401 - a module
         self._library = library
-        self._context = load_trusted_certificates()
-        if sys.platform == "darwin" and library is not httpx:  # There, httpx2 also trusts the keychain.
-            self._context = library.create_ssl_context(trust_env=False)
-            self._context.load_verify_locations(find_trusted_bundle())
+        self._context = load_trusted_certificates(library)
         self._routes: dict[str | None, httpx.AsyncBaseTransport] = {}
 
     async def handle_async_request(self, request: httpx.Request) -> httpx.Response:

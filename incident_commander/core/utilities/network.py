@@ -7,6 +7,7 @@ cannot be used is ignored, and `describe_network_problems` names it.
 import os
 import re
 import ssl
+import sys
 import tempfile
 import urllib.request
 from collections.abc import Iterable, Iterator, Mapping
@@ -16,6 +17,7 @@ from functools import cache, lru_cache
 from importlib.util import find_spec
 from ipaddress import IPv4Network, IPv6Network, ip_address, ip_network
 from pathlib import Path
+from types import ModuleType
 from urllib.parse import quote, unquote, urlsplit
 
 import certifi
@@ -48,8 +50,16 @@ def find_trusted_bundle() -> str:
     return _store_bundle(_read_public_certificates().union(*_read_private_certificates().values()))
 
 
-def load_trusted_certificates() -> ssl.SSLContext:
-    """Return a shared SSL context with all trusted authorities. It blocks for a moment if they have changed."""
+def load_trusted_certificates(library: ModuleType | None = None) -> ssl.SSLContext:
+    """Return a shared SSL context with all trusted authorities. It blocks for a moment if they have changed.
+
+    Args:
+        library: The HTTP library that uses it. On macOS, httpx2 gets its own context, which also reads the keychain.
+    """
+    if sys.platform == "darwin" and library and library.__name__ == "httpx2":
+        context = library.create_ssl_context(trust_env=False)
+        context.load_verify_locations(find_trusted_bundle())
+        return context
     return _load_bundle(cafile=find_trusted_bundle())
 
 
