@@ -24,7 +24,8 @@ OWN_TERMS = re.compile(
 """The glossary's terms that have no everyday meaning that fits, and their relatives."""
 PAGE_TEXTS = ("web/ui", "web/views", "core/story", "incidents/event_text")
 NOT_ON_THESE_PAGES = (
-    "web/ui/transparency/", "web/views/recording/", "web/views/incident/rounds.py", "web/views/terminal/",
+    "web/ui/transparency/", "web/views/recording/", "web/views/terminal/",
+    "web/views/vote/faults.py", "web/views/vote/plans.py",  # Only the detailed views of a vote show these sentences.
 )  # fmt: skip
 STORED_NAMES = {"practice company"}
 """Values that pages compare and replace, and never show."""

@@ -64,7 +64,7 @@ def render_vote(vote: VoteView, ballot_row: Callable[[BallotRow], rx.Component] 
     return rx.el.div(
         rx.cond(~vote.is_opinions, rx.fragment(heading, _render_quorum_bar(vote))),
         rx.el.p(rx.el.strong(vote.text), class_name="quorum-text"),
-        rx.cond(vote.plan, rx.el.p(rx.cond(is_undecided, "Leading plan: ", ""), vote.plan)),
+        rx.cond(vote.plan, rx.el.p(rx.cond(is_undecided, "Most votes: ", ""), vote.plan)),
         rx.cond(vote.note, render_muted_text(vote.note)),
         rx.cond(vote.meaning, rx.el.p(vote.meaning, class_name="meaning", data_state=vote.state)),
         rx.el.ul(rx.foreach(vote.ballots, lambda ballot: ballot_row(ballot)), class_name="votes"),

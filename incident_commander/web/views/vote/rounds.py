@@ -18,7 +18,7 @@ from incident_commander.incidents.voting.faults import FaultChange, find_active_
 from .faults import FAULT_EFFECTS, FAULT_WORDS, describe_quarantine, explain_vote_result
 from .model import BallotRow, RejectionRow, Stance, VoteState, VoteView
 
-_ENDINGS: dict[VoteState, str] = {"voting": "still voting", "failed": "no decision", "conflict": "two plans at once"}
+_ENDINGS: dict[VoteState, str] = {"voting": "still voting", "failed": "no decision", "conflict": "two fixes at once"}
 
 
 def build_vote(

@@ -58,7 +58,7 @@ def test_an_equivocating_voter_is_shown_with_what_was_not_counted_and_its_quaran
 def test_two_quorums_at_once_are_a_conflict_and_nothing_untrue_is_said_of_it() -> None:
     view = seen(WhatIf(required=2, faults={"detection": "collude", "prediction": "collude"}))
     assert (view.ending, view.ending_text) == ("conflict", "Two plans have enough votes, so neither runs")
-    assert view.rounds[-1].text.endswith("2 needed: two plans at once")
+    assert view.rounds[-1].text.endswith("2 needed: two fixes at once")
     assert view.rounds[-1].meaning == ""
 
 
