@@ -114,13 +114,13 @@ class FollowedRun(SeedState, mixin=True):
         """
         progress, presence = ThrottledProgress(), Presence(self.router.session.client_token)
 
-        async def wanted() -> bool:
+        async def is_wanted() -> bool:
             async with self:
                 return self._turn == turn and presence.lasts()
 
         recording = None
         try:
-            async for item in stream_while_wanted(start(), wanted):
+            async for item in stream_while_wanted(start(), is_wanted):
                 if isinstance(item, Recording):
                     recording = item
                 elif progress.hear(item):
