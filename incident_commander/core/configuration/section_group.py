@@ -45,9 +45,15 @@ class SectionGroup:
     """
 
     def __init__(
-        self, name: str, sections: Sequence[ConfigurationSection], database: Database, settings: Settings
+        self,
+        name: str,
+        sections: Sequence[ConfigurationSection],
+        database: Database,
+        settings: Settings,
+        readers: asyncio.Semaphore | None = None,
     ) -> None:
-        self.name, self._database = name, database
+        """`readers` limits how many connections this group and others use together."""
+        self.name, self._database, self._readers = name, database, readers or asyncio.Semaphore()
         self.choosers = [VersionChooser(section, settings) for section in sections]
         self.apply: Callable[[ChosenVersions], Awaitable[None]] = lambda _: asyncio.sleep(0)
         self.listeners: list[Callable[[], None]] = []
@@ -81,7 +87,7 @@ class SectionGroup:
     async def _read_saved(self) -> None:
         if not self._revisions:
             return
-        async with self._database.read(urgent=True) as unit:
+        async with self._readers, self._database.read(urgent=True) as unit:
             for store, earlier in self._revisions.items():
                 revision = await store.read_revision(unit)
                 if revision != earlier or store.is_unreadable(self.saved):

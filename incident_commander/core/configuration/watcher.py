@@ -8,6 +8,7 @@ from typing import Any, TypeVar
 from ..health import HealthRow
 from ..settings import Settings
 from ..store import Database
+from ..store.pools import MAX_URGENT_READERS
 from .saved_value import SavedValue
 from .section import ConfigurationSection
 from .section_files import SectionFiles, read_file_state
@@ -37,7 +38,9 @@ class ConfigurationWatcher:
         self._places = {section.name: place for place, section in enumerate(sections)}
         for section in sections:
             members[_name_group(section)].append(section)
-        self.groups = {name: SectionGroup(name, members[name], database, settings) for name in members}
+        # The groups read through the connections that are reserved for pages, and must always leave one free.
+        readers = asyncio.Semaphore(MAX_URGENT_READERS - 1)
+        self.groups = {name: SectionGroup(name, members[name], database, settings, readers) for name in members}
 
     @property
     def versions(self) -> dict[ConfigurationSection, SectionVersion]:

@@ -15,6 +15,7 @@ from incident_commander.core.files.sections import SECTIONS
 from incident_commander.core.settings import BadSettings, Settings
 from incident_commander.core.store import upgrade_schema
 from incident_commander.core.store.encrypted import Ciphertext
+from incident_commander.core.store.pools import MAX_URGENT_READERS
 from incident_commander.fixes.policy.gate import Unauthorised
 from incident_commander.incidents.fixing.present_rights import apply_present_rights
 from incident_commander.server.composition import build_commander
@@ -92,6 +93,24 @@ async def test_a_key_that_the_server_has_made_applies_although_no_section_has_ch
             await write_sections(serving.database, unit, SavedSections(keys={"read": "made"}))
         await connections.reload()
         assert connections.settings.find_made_key("read").get_secret_value() == "made"
+
+
+async def test_reloading_never_takes_all_connections_that_are_reserved_for_pages(monkeypatch):
+    async with opened() as serving:
+        read, readers, most = serving.database.read, 0, 0
+
+        @contextlib.asynccontextmanager
+        async def count_readers(**options):
+            nonlocal readers, most
+            readers += 1
+            most = max(most, readers)
+            async with read(**options) as unit:
+                yield unit
+            readers -= 1
+
+        monkeypatch.setattr(serving.database, "read", count_readers)
+        await serving.parts.reload()
+    assert 0 < most < MAX_URGENT_READERS
 
 
 async def test_every_file_is_edited_broken_and_repaired_without_a_restart():
