@@ -88,7 +88,11 @@ async def test_it_bypasses_the_queue_and_the_analysis_and_the_timeline_says_so(m
     assert (record.incident.status, len(mill.restarts), len(record.of_kind("anomalies.detected"))) == ("resolved", 1, 1)
     assert record.newest_analysis.diagnosis == record.diagnosis
     assert list_states_before_action(record) == {("approved", "Ada", "Restart orders")}
-    rows = sorted(build_timeline_rows(record), key=lambda row: row.sequence)
+    # Paging runs beside the response, so its updates can appear anywhere.
+    updates = {event.sequence for event in record.of_kind("update.published")}
+    rows = sorted(
+        (row for row in build_timeline_rows(record) if row.sequence not in updates), key=lambda row: row.sequence
+    )
     approved = record.latest("approval.answered").sequence
     assert [row.title for row in rows if row.sequence >= approved and row.tone != "quiet"][:5] == [
         "Ada approved: Restart orders",
