@@ -67,6 +67,8 @@ EventKind = Literal[
     "model.started",
     "model.step",
     "model.finished",
+    "fix.written",
+    "fix.reviewed",
     "plans.proposed",
     "plan.edited",
     "round.opened",

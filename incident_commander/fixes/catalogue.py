@@ -106,6 +106,7 @@ class ActionSpec(Value):
         opt_in: Whether it is off for every proposer until an admin names it, both in the policy and in the list of its
             platform. No wildcard, default or generated list includes it, and it always needs approval.
         cure_only: Whether it is proposed only as the cure for an AWS defect, so that nobody can choose its arguments.
+        is_written: Whether it runs a text that a model wrote. Only a person's review of that text can start it.
         never_by_model: Whether a language model may never propose it. The agents and people still can.
         works_around: Whether the action only works around the fault, so that the target's own alerts may keep firing.
         patches: The Kubernetes resources that it patches.
@@ -136,6 +137,7 @@ class ActionSpec(Value):
     approval_only: bool = False
     opt_in: bool = False
     cure_only: bool = False
+    is_written: bool = False
     never_by_model: bool = False
     works_around: bool = False
     patches: tuple[str, ...] = ()

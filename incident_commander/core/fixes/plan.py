@@ -29,6 +29,8 @@ approve the plan. At `auto`, the policy decides whether the plan runs.
 """
 MAX_STEPS = 3
 """How many actions one approval can cover. An approver must be able to judge all of them at once."""
+WRITTEN_ARGUMENT = "written_fix"
+"""The argument with the digest of the `WrittenFix` that an action runs."""
 Ended = Literal["applied", "refused", "dry_run", "half_done", "unknown"]
 """The outcome of an action. Only `applied` counts as success.
 
@@ -222,6 +224,11 @@ class Action(Value):
     def other_services(self) -> tuple[TouchedService, ...]:
         """The entries of `also_touches` that are not further units of the target itself."""
         return tuple(other for other in self.also_touches if other.service != self.target)
+
+    @property
+    def written_fix(self) -> Digest | None:
+        """The digest of the text that the action runs, if a model wrote it."""
+        return Digest(str(self.arguments[WRITTEN_ARGUMENT])) if WRITTEN_ARGUMENT in self.arguments else None
 
     @property
     def host_names(self) -> tuple[str, ...]:

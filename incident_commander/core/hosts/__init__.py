@@ -31,7 +31,7 @@ from .fields import (
 )
 from .firewall import Firewall, FirewallChange, FirewallRule, FirewallSet, FirewallUndo
 from .logs import JOURNAL, KERNEL_JOURNAL, MAX_CHUNK_LINES, HostLog, LogChunk, LogLines
-from .permits import PROBE_POLICY_FILE, HostSection, Permit
+from .permits import PROBE_POLICY_FILE, CommandLimits, HostSection, Permit
 from .runaways import RunawayFile, RunawayProcess
 from .services import (
     BlockingSession,
@@ -57,6 +57,7 @@ __all__ = [
     "ActionStatus",
     "Amount",
     "BlockingSession",
+    "CommandLimits",
     "ConfiguredLimit",
     "Count",
     "Disk",

@@ -2,7 +2,7 @@
 
 from pydantic import Field
 
-from .fields import MAX_ITEMS, Name, Reported
+from .fields import MAX_ITEMS, Count, Name, Reported
 
 PROBE_POLICY_FILE = "/etc/incident-commander/probe.ini"
 
@@ -16,6 +16,25 @@ class Permit(Reported):
 
     refusal: Name = ""
     needs_setting: bool = False
+
+
+class CommandLimits(Reported):
+    """How a host would run a written command for a service. If it can no longer do exactly this, nothing runs.
+
+    Attributes:
+        container: The container in which it runs, if any.
+        root_reason: Why it amounts to root on the host, as a sentence. Empty if it does not.
+        folders: Where it may write. None if the host cannot limit that.
+        addresses: What it may connect to besides the host itself. None if the host cannot limit that.
+        seconds: After this time it is killed.
+    """
+
+    user: Name
+    container: Name = ""
+    root_reason: Name = ""
+    folders: tuple[Name, ...] | None = Field(default=None, max_length=MAX_ITEMS)
+    addresses: tuple[Name, ...] | None = Field(default=None, max_length=MAX_ITEMS)
+    seconds: Count
 
 
 class HostSection(Reported):

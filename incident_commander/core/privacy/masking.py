@@ -58,7 +58,8 @@ def mask_payload(kind: EventKind, payload: JsonObject, identify: Identify) -> tu
 
     Addresses and phone numbers are masked only in events about alerts, because other events name responders by them.
     """
-    if kind.startswith(_KINDS_OF_SETTINGS):
+    # A written fix must keep its digest. It is refused instead if it has a secret.
+    if kind.startswith(_KINDS_OF_SETTINGS) or kind == "fix.written":
         return payload, {}
     if not kind.startswith(_KINDS_OF_ALERTS) or kind == "alert.acknowledged":
         return {name: mask_json(value, name) for name, value in payload.items()}, {}

@@ -27,9 +27,10 @@ from ..client.failures import REPLACE_LOST_KEY
 from ..client.hosts_file import HostsFile
 from ..fixes import HostFixes
 from ..places import build_host_place, build_live_name, name_step_subject, predict_host_place
-from .operation import HostRollout, Statuses
+from .operation import HostRollout, Statuses, WrittenRollout
 from .outside_changes import list_outside_changes
 from .states import HISTORY
+from .written import WrittenHostAction
 
 _PREFIX = "host "
 
@@ -137,7 +138,10 @@ class HostExecutor(JournalExecutor):
         return self._create_rollout(execution.action)
 
     def _create_rollout(self, action: Action) -> HostRollout:
-        return HostFixes().list_actions()[action.name].create_operation(action, self._fleet)
+        kind = HostFixes().list_actions()[action.name]
+        if isinstance(kind, WrittenHostAction):
+            return WrittenRollout(action, self._fleet, kind, self._database)
+        return kind.create_operation(action, self._fleet)
 
     async def _progress(self, execution: Execution, task: RunningOperation) -> Progress:
         """Read the action's progress, and go on to the next host once the previous one is done."""

@@ -1,0 +1,95 @@
+"""Defines the fixes that a model writes itself, and the review that a person reads before one of them runs.
+
+The text is stored once, as the event `fix.written`. A plan names it only by its digest, so whatever shows or sends a
+plan cannot reveal the text, and an approval of the plan is an approval of exactly that text.
+"""
+
+from difflib import unified_diff
+from typing import Literal
+
+from ..base import Digest, IncidentId, ServiceName, Value
+from ..hosts import CommandLimits
+from ..llm.investigation import Citation
+from .plan import HostStep, Plan
+
+MAX_SCRIPT_LINES = 10
+MAX_SCRIPT_CHARACTERS = 1000
+"""A reviewer must be able to judge all of a command at once, also on a phone."""
+
+
+class TextEdit(Value):
+    """One change of a patch. The whole lines `before`, which the file has exactly once, become the lines `after`.
+
+    If `before` is empty, the lines are added at the end of the file.
+    """
+
+    path: str
+    before: tuple[str, ...]
+    after: tuple[str, ...]
+
+    @property
+    def diff_lines(self) -> list[str]:
+        """A line with the path, followed by all lines of the edit, each of which begins with `-`, `+` or a space."""
+        lines = list(unified_diff(self.before, self.after, n=len(self.before), lineterm=""))
+        return [f"@@ {self.path}", *lines[3:]]  # The first three name the files and the line numbers.
+
+
+class WrittenFix(Value):
+    """A patch or a command. The model writes only its `edits` or its `script`. This is the payload of `fix.written`.
+
+    Attributes:
+        kind: `copy` is a command that nothing here may run, so that a person can only copy it.
+        units: Where it runs. A command has one unit, and so has a copy if its host is known.
+        limits: The user and the limits of a command, as its host reported them. They are None for the other kinds.
+    """
+
+    incident_id: IncidentId
+    kind: Literal["patch", "command", "copy"]
+    target: ServiceName
+    units: tuple[HostStep, ...] = ()
+    limits: CommandLimits | None = None
+    edits: tuple[TextEdit, ...] = ()
+    script: str = ""
+
+    @property
+    def text(self) -> str:
+        """Everything that the model wrote: the script, or the edits as a diff."""
+        return self.script or "\n".join(line for edit in self.edits for line in edit.diff_lines)
+
+
+class BorrowedText(Value):
+    """A command, a URL or an address in a fix that somebody else could have planted.
+
+    Attributes:
+        start, end: Its place in `WrittenFix.text`.
+        source: Where it also appears.
+    """
+
+    start: int
+    end: int
+    source: Literal["log", "alert", "runbook"]
+
+
+class WrittenFixReview(Value):
+    """What a reviewer needs besides the text. This is the payload of `fix.reviewed`, without which nothing is offered.
+
+    Attributes:
+        fix: The digest of the `WrittenFix`.
+        plan: Its checks and, unless it is a copy, its action.
+        number: The model's investigation that wrote it. None if it is remembered from an earlier incident.
+        evidence: The measured facts that qualify it.
+        rests_on_logs: Whether only log lines point to its target.
+        warnings: What code has found in the text, such as that it runs something that it downloads.
+        advice: What a second request to the model says the text does and can destroy. Empty if it gave no answer.
+        history: A sentence about each earlier incident in which it ran.
+    """
+
+    fix: Digest
+    plan: Plan
+    number: int | None
+    evidence: tuple[Citation, ...] = ()
+    rests_on_logs: bool = False
+    borrowed: tuple[BorrowedText, ...] = ()
+    warnings: tuple[str, ...] = ()
+    advice: str = ""
+    history: tuple[str, ...] = ()
