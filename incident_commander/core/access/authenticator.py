@@ -39,6 +39,7 @@ class Operator:
         log_access: Whose log lines and diffs the person may see. What visitors may read never widens a role's.
         signed_in_at: When the person last proved who they are. It is None for a personal token and behind a proxy.
         is_unconfirmed: Whether the person got the admin role from somebody without a fresh sign-in.
+        uses_token: Whether the request carries a token, as a program's does, instead of a browser's session.
     """
 
     name: str
@@ -48,10 +49,17 @@ class Operator:
     log_access: LogAccess = None
     signed_in_at: datetime | None = field(default=None, compare=False)
     is_unconfirmed: bool = field(default=False, compare=False)
+    uses_token: bool = field(default=False, compare=False)
 
     @property
     def is_signed_in(self) -> bool:
         return bool(self.name)
+
+    @property
+    def may_review_written_fixes(self) -> bool:
+        """Whether this is a signed-in person who may read all of what a model wrote, which can quote any service."""
+        may_read_all = self.log_access is None and self.rights.within("read") is None
+        return self.is_signed_in and may_read_all and not self.uses_token
 
 
 class Authenticator:

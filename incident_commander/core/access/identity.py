@@ -158,7 +158,7 @@ class Identity:
 
     def _by_operator_token(self, token: str, name: str, request: HTTPConnection) -> Operator:
         try:
-            return self.operator_token.authenticate(token, name, find_client_address(request))
+            return replace(self.operator_token.authenticate(token, name, find_client_address(request)), uses_token=True)
         except Unauthenticated as error:
             if error.field != "operator":
                 raise
@@ -182,7 +182,8 @@ class Identity:
             return replace(person, signed_in_at=found.created_at, is_unconfirmed=is_unconfirmed)
         if "read" not in found.scopes and self.nobody.log_access is not None:
             person = replace(person, log_access=self.nobody.log_access)
-        return replace(person, rights=person.rights.only(found.scopes) | self.nobody.rights, has_account=False)
+        rights = person.rights.only(found.scopes) | self.nobody.rights
+        return replace(person, rights=rights, has_account=False, uses_token=True)
 
     async def _by_proxy(self, request: HTTPConnection) -> Operator | None:
         settings = self.settings

@@ -406,6 +406,11 @@ class Plan(Value):
         return tuple(step.action for step in self.all_steps if step.action is not None)
 
     @property
+    def written_fix(self) -> Digest | None:
+        """The digest of the text that the plan runs, if a model wrote it."""
+        return next(filter(None, (action.written_fix for action in self.actions)), None)
+
+    @property
     def listed_targets(self) -> tuple[ServiceName, ...]:
         """Every service that the plan touches, its targets first. An approver needs the role for each of them."""
         targets = [action.listed_target for action in self.actions]

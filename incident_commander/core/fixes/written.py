@@ -8,10 +8,12 @@ from difflib import unified_diff
 from typing import Literal
 
 from ..base import Digest, IncidentId, ServiceName, Value
+from ..event import EventKind
 from ..hosts import CommandLimits
 from ..llm.investigation import Citation
 from .plan import HostStep, Plan
 
+WRITTEN_FIX_EVENTS: tuple[EventKind, ...] = ("fix.written", "fix.reviewed")
 MAX_SCRIPT_LINES = 10
 MAX_SCRIPT_CHARACTERS = 1000
 """A reviewer must be able to judge all of a command at once, also on a phone."""

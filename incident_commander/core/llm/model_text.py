@@ -43,6 +43,10 @@ def conceal_model_text(event: Event) -> JsonObject:
             }
         case "model.started" | "model.finished":
             return _conceal_investigation(ModelInvestigation.model_validate(payload)).model_dump(mode="json")
+        case "fix.written":
+            return {}
+        case "fix.reviewed":
+            return {**payload, "evidence": [], "borrowed": [], "warnings": [], "advice": "", "history": []}
         case "counsel.given":
             return {**payload, **dict.fromkeys(_AI_ANSWERS), "similar": [], "trace": []}
         case "update.published" if after_draft := read_from_mark(str(payload.get("body")), "draft"):

@@ -34,7 +34,7 @@ from .dialect import (
     create_database_engine,
     open_database_snapshot,
 )
-from .earlier_workers import has_earlier_worker
+from .earlier_workers import EarlierVersion, has_earlier_worker
 from .keys import ValueKey
 from .ledger import Ledger, LedgerBroken
 from .ledger_key import LedgerKey, LedgerKeyUnusable
@@ -153,9 +153,9 @@ class Unit:
         self._appended_by_others += len(later.ledger.written)
         return not (later.alerts.changed or later.ties.changed or later.incidents.opened_or_ended)
 
-    async def has_earlier_worker(self) -> bool:
-        """Return whether a worker of version 0.5 uses the database, which rejects stored fields that it lacks."""
-        return await has_earlier_worker(self._session)
+    async def has_earlier_worker(self, newest: EarlierVersion = "0.5") -> bool:
+        """Return whether a worker of a version up to `newest` uses the database. It rejects fields that it lacks."""
+        return await has_earlier_worker(self._session, newest)
 
     async def flush(self) -> None:
         """Write the pending incidents and alerts, and the grouping data about them."""

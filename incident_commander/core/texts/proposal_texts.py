@@ -28,6 +28,7 @@ FIX_BLOCKED = mark_text("fix_blocked", "The configuration does not allow this fi
 """Begins `ModelFix.withheld` if only settings keep the fix from running. It is followed by those settings."""
 DRY_RUN = mark_text("dry_run", "This is only a dry run, so approving it changes nothing.")
 """In the reason of an approval request, this sentence is followed by the settings that would make the fix run."""
+NEEDS_REVIEW = "A model wrote this fix, so it can be approved only on the incident's page, where its text is shown."
 NO_LONGER_REVERSIBLE = "The request said that the fix can be undone, but it cannot."
 REVISED = "The model has investigated again since, and no longer proposes this fix."
 

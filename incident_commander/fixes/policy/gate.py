@@ -17,6 +17,7 @@ pass between the approval and the action.
 A person's signed order can replace the certificate and needs no separate approval. The trust level and a model's
 disagreement limit only what the agents may decide, so they do not apply to an order. An order for a plan that a model
 proposed counts as its approval, so the policy's list of approvers applies to it even if the policy allows the action.
+A fix that a model wrote runs only on such an approved proposal, never on a certificate or on any other order.
 
 Each step of a plan passes the gate by itself, just before it runs. The certificate or order covers all steps. A
 model's disagreement can stop only the first step, because a fix that has started is completed.
@@ -35,9 +36,11 @@ from incident_commander.core.fixes.policy import Circumstances, FixPlace
 from incident_commander.core.incident import Incident
 from incident_commander.core.ports import ActionFailed, Clock, Executor, Policy, SourceUnavailable, TopologyPort
 from incident_commander.core.telemetry import ServiceKind, Topology
+from incident_commander.core.texts.proposal_texts import NEEDS_REVIEW
 
 from ..catalogue import Catalogue, OutOfBounds
 from .authority import (
+    PROPOSED_RULE,
     RATES_RULE,
     apply_model_disagreement,
     apply_rate_limits,
@@ -286,6 +289,8 @@ class Gate:
         """
         if plan.action is not None and incident.traits.world == "live" and (reason := self._why_blocked()):
             return Authorisation(decision="deny", rule=BROKEN_POLICY_RULE, reason=reason)
+        if plan.action is not None and self._catalogue[plan.action.name].is_written and chooser != "model":
+            return Authorisation(decision="deny", rule=PROPOSED_RULE, reason=NEEDS_REVIEW)
         now = await site.clock.now()
         history = await entry.history(incident, compute_rate_window_start(self._catalogue, now), without)
         history += tuple(build_past_action(action, incident, now) for action in earlier_steps)

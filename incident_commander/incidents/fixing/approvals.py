@@ -2,9 +2,11 @@
 
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
+from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from typing import Literal
 
+from incident_commander.core.access import Operator
 from incident_commander.core.base import Digest, IncidentId
 from incident_commander.core.event import NewEvent
 from incident_commander.core.fixes.approval_options import (
@@ -21,6 +23,7 @@ from incident_commander.core.privacy.log_access import get_current_log_access, l
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.manual_changes import NotPossible
+from incident_commander.core.store.written_fixes import find_reviewed_fix
 from incident_commander.core.texts import wording as text
 from incident_commander.fixes.actions.kind import get_action_kind
 from incident_commander.fixes.catalogue import Catalogue, OutOfBounds
@@ -112,6 +115,24 @@ class CannotRunNow(NotAwaiting):
     """The request is open, but something such as the kill switch or a silence keeps its action from running."""
 
 
+@dataclass(frozen=True, slots=True)
+class Reviewer:
+    """A person on the page that shows a written fix, and the digest of the text that it has shown them."""
+
+    who: Operator
+    shown_fix: str
+
+
+def require_review(record: IncidentRecord, digest: Digest, reviewer: Reviewer | None) -> None:
+    """Raise NotPermitted unless a person who may read all of a written fix has been shown exactly its text."""
+    if reviewer is None or reviewer.shown_fix != digest or find_reviewed_fix(record, digest) is None:
+        raise NotPermitted(
+            "a model wrote this fix, so it can be approved only on the incident's page, which shows its text"
+        )
+    if not reviewer.who.may_review_written_fixes:
+        raise NotPermitted("only a signed-in person who may read the logs of all services can approve a written fix")
+
+
 class Approvals:
     """Lists the approval requests that wait for a person, and delivers the answers.
 
@@ -164,6 +185,7 @@ class Approvals:
         responder: Responder | None = None,
         may_answer_proposal: bool = True,
         steps: int | None = None,
+        reviewer: Reviewer | None = None,
     ) -> None:
         """Deliver a person's answer durably. A duplicate answer has no effect, even if another person sends it.
 
@@ -172,6 +194,7 @@ class Approvals:
         An approval of a model's proposal never covers a class. `may_answer_proposal` is False if the answer comes
         from a Slack channel in which everybody can press the buttons. `steps` is the number of steps that a program
         knows the plan to have. It is None if the person answers on a page or message that shows them all.
+        `reviewer` is given only by the page that shows a written fix, which nothing else can approve.
 
         Raises:
             UnknownIncident: There is no such incident.
@@ -188,6 +211,8 @@ class Approvals:
         despite = compute_warning_key(record, option)
         if answer == "approved":
             _check_read(option, steps, despite, shown)
+            if digest := option.plan.written_fix:
+                require_review(record, digest, reviewer)
             if blocked := self._explain_block(record.incident):
                 raise CannotRunNow(blocked)
         given = ApprovalAnswer(

@@ -86,6 +86,7 @@ class PendingApproval(Value):
         steps: Every step, if the fix has several. `action`, `target`, `listed_as` and `hosts` are then those of the
             first one, and the other fields describe the whole fix. It is `irreversible` if any step is.
         also_touches: The services that the fix changes besides its targets. Roles are checked against them too.
+        written_fix: The digest of the fix's text, if a model wrote it. Only the incident's page can approve it then.
     """
 
     incident_id: IncidentId
@@ -121,6 +122,7 @@ class PendingApproval(Value):
     alternatives: tuple["PendingApproval", ...] = Field(default=(), exclude_if=lambda others: not others)
     steps: tuple[ApprovalStep, ...] = Field(default=(), exclude_if=lambda steps: not steps)
     also_touches: tuple[str, ...] = Field(default=(), exclude_if=lambda services: not services)
+    written_fix: str = Field(default="", exclude_if=lambda digest: not digest)
 
     @property
     def listed_targets(self) -> tuple[str, ...]:
@@ -207,6 +209,7 @@ def _describe_option(
         proposed_by="both" if _model_proposes(record, plan) else "agents",
         steps=tuple(map(_describe_step, plan.steps, plan.actions)),
         also_touches=tuple(sorted({other.service for step in plan.actions for other in step.other_services})),
+        written_fix=plan.written_fix or "",
     )
     if option.proposal:
         return _as_proposal(asked, option.proposal, record)

@@ -21,7 +21,7 @@ from incident_commander.core.story.sentences import (
 )
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.fault_texts import get_fault_text
-from incident_commander.core.texts.proposal_texts import describe_irreversibility, describe_proposer
+from incident_commander.core.texts.proposal_texts import NEEDS_REVIEW, describe_irreversibility, describe_proposer
 from incident_commander.core.texts.wording import format_as_one_line
 from incident_commander.oncall.channels.message import NO_COMMAND
 from incident_commander.oncall.incident_text import (
@@ -115,6 +115,7 @@ def build_proposal_notice(asked: PendingApproval, page: str) -> JsonObject:
     """Build the message that reports a model's proposal which cannot be answered in Slack."""
     subject = f"Approval requested{_FOR_PROPOSAL}: {asked.text}"
     value = json.dumps({"incident_id": asked.incident_id})
+    elsewhere = "Approve or deny it on the incident's page. To answer proposals in Slack, set IC_SLACK_APPROVERS."
     blocks: list[JsonValue] = [
         {"type": "header", "text": _plain(subject[:HEADER_CHARACTERS])},
         _link(page, asked.incident_id, asked.title, asked.severity),
@@ -123,7 +124,7 @@ def build_proposal_notice(asked: PendingApproval, page: str) -> JsonObject:
             for told in (_list_harms(asked), asked.steps and _list_steps(asked))
             if told
         ),
-        _section("Approve or deny it on the incident's page. To answer proposals in Slack, set IC_SLACK_APPROVERS."),
+        _section(NEEDS_REVIEW if asked.written_fix else elsewhere),
         _reason_field("close"),
         {"type": "actions", "block_id": "answer", "elements": _take_and_close(value)},
     ]

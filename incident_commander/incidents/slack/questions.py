@@ -151,7 +151,7 @@ class SlackAsking:
             await retry_during_outage(partial(self._record, key, asked, posted))
 
     async def _message(self, asked: PendingApproval, request: PendingApproval) -> JsonObject:
-        if asked.proposed_by == "model" and not self._offers_proposals:
+        if asked.written_fix or (asked.proposed_by == "model" and not self._offers_proposals):
             return build_proposal_notice(asked, self._page)
         async with self._database.read() as unit:
             incident = await unit.incidents.find(asked.incident_id)

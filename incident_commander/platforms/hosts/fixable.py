@@ -32,6 +32,7 @@ from .telemetry.source import MAX_NAMED_HOSTS, HostsSource
 
 _SERVICE_ACTIONS = tuple(name for name in HOST_ACTIONS if name not in HOST_SECTION_ACTIONS)
 _RUNBOOK_ACTIONS = tuple(name for name in _SERVICE_ACTIONS if get_named_kind(name).has_own_terms)
+_WRITTEN_ACTIONS = tuple(name for name in _SERVICE_ACTIONS if get_named_kind(name).spec.is_written)
 _MACHINE_KEYS = {"stop_process": "`users`", "move_file": "`folders` and `move_to`", "truncate_file": "`folders`"}
 """The keys of `[host]` that say what each action may touch."""
 _REFUSED = "Host refuses"
@@ -125,6 +126,10 @@ def _list_subjects(host: ListedHost, state: HostState, report: HostReport) -> It
     for unit in report.services:
         if _is_worth_listing(unit, state, report):
             allows = {action: unit.is_allowed(action) for action in _SERVICE_ACTIONS if action not in _RUNBOOK_ACTIONS}
+            # A written fix appears only once root has agreed to it, so that nothing here suggests turning it on.
+            allows = {
+                action: allowed for action, allowed in allows.items() if allowed or action not in _WRITTEN_ACTIONS
+            }
             runbook = dict.fromkeys(_RUNBOOK_ACTIONS, True) if unit.runbooks else {}
             service = state.service_named(unit.name) or ServiceName(unit.name)
             yield _Subject(host, unit.name, service, allows | runbook, unit.is_listed)

@@ -17,6 +17,7 @@ from incident_commander.core.fixes.drill import is_drill_id
 from incident_commander.core.incident import Incident
 from incident_commander.core.privacy.log_access import LogAccess, limit_logs_to
 from incident_commander.core.store import UnknownIncident
+from incident_commander.core.texts.proposal_texts import NEEDS_REVIEW
 from incident_commander.incidents.collecting.file_diffs import read_file_diffs
 from incident_commander.incidents.fixing.approvers import may_approve
 from incident_commander.incidents.people.assignment import record_acknowledgement
@@ -170,7 +171,10 @@ async def _to_approve(
     if asked is None:
         return (), ""
     may_read = _may_read(reader, incident)
-    permitted = {each.plan for each in asked.options if may_approve(reader, each.listed_targets, each.approvers)}
+    options = [option for option in asked.options if not option.written_fix]
+    if not options:
+        return (), NEEDS_REVIEW if may_read else ""
+    permitted = {option.plan for option in options if may_approve(reader, option.listed_targets, option.approvers)}
     if may_read and permitted:
         warning = KILL_SWITCH_IS_ON if (await services.operations.trust.kill_switch()).on else ""
         return tuple(row for row in build_approval_rows(asked) if row.plan in permitted), warning

@@ -23,7 +23,7 @@ from incident_commander.fixes.allowed.cells import NEW_POLICY_NAME, FixCell, Fix
 from incident_commander.fixes.allowed.editing import write_fix_level
 from incident_commander.fixes.allowed.examples import EXAMPLE_INCIDENT
 from incident_commander.fixes.allowed.targets import FixableSystems, FixBlocker, FixTarget
-from incident_commander.fixes.catalogue import Catalogue
+from incident_commander.fixes.catalogue import Catalogue, load_catalogue
 from incident_commander.fixes.policy.authority import compute_rate_window_start
 from incident_commander.fixes.policy.kill_switch import describe_kill_switch_block, read_kill_switch
 from incident_commander.fixes.policy.policy import FilePolicy
@@ -188,14 +188,16 @@ class AllowedFixes:
 
 
 def _select_possible(fixes: Sequence[AllowedFix], level: FixLevel, *, is_batch: bool) -> list[AllowedFix]:
-    """Return the fixes that can have a level. A batch leaves out those that their system refuses."""
+    """Return the fixes that can have a level. A batch turns on no written fix, and none that its system refuses."""
     if not fixes:
         raise NotSaved("Nothing was saved, because this fix is no longer listed. Reload the page.")
     possible = [fix for fix in fixes if level not in fix.cell.why_not]
     if is_batch and level != "off":
-        possible = [fix for fix in possible if not fix.is_refused_by_system]
+        listed = (fix for fix in possible if not load_catalogue()[fix.action].is_written)
+        possible = [fix for fix in listed if not fix.is_refused_by_system]
     if not possible:
-        reason = fixes[0].cell.why_not.get(level) or fixes[0].cell.blockers[0].sentence
+        blockers = (blocker.sentence for fix in fixes for blocker in fix.cell.blockers)
+        reason = fixes[0].cell.why_not.get(level) or next(blockers, "Turn on each written fix by itself.")
         raise NotSaved(f"None of these fixes can be turned on yet. {reason}" if is_batch else reason)
     return possible
 

@@ -10,6 +10,7 @@ from typing import TypeVar
 from incident_commander.core.base import Value
 from incident_commander.core.diagnosis.findings import Defect, Diagnosis, Hypothesis
 from incident_commander.core.event import Event
+from incident_commander.core.fixes.written import WRITTEN_FIX_EVENTS
 from incident_commander.core.llm.investigation import (
     CALL_SEPARATOR,
     MODEL_EVENTS,
@@ -20,7 +21,7 @@ from incident_commander.core.llm.investigation import (
     ModelInvestigation,
     ServiceJudgement,
 )
-from incident_commander.core.llm.model_text import STEP_TITLES
+from incident_commander.core.llm.model_text import STEP_TITLES, conceal_model_text
 from incident_commander.core.llm.opinion import build_model_opinion
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts.model_texts import WITHHELD, prepare_opinion_for_message, remove_untrusted_name
@@ -62,6 +63,8 @@ def _investigation_for_messages(
 
 def redact_events(events: Sequence[Event], within: Within, *, is_signed_in: bool = False) -> tuple[Event, ...]:
     """Redact event data that the reader is not allowed to see. A redacted event no longer matches its hash."""
+    if within is not None or not is_signed_in:
+        events = [_hide_written_fix(event) for event in events]
     shown = events if is_signed_in else map(_without_diffs, events)
     return tuple(shown) if within is None else tuple(_event(each, within) for each in shown)
 
@@ -83,6 +86,10 @@ def redact_diagnosis(diagnosis: Diagnosis, within: Within) -> Diagnosis:
     )
     causes = (_hypothesis(each, within) for each in shown)
     return diagnosis.updated({"hypotheses": tuple(causes), "blast_radius": tuple(radius), "side_notes": tuple(notes)})
+
+
+def _hide_written_fix(event: Event) -> Event:
+    return event.updated({"payload": conceal_model_text(event)}) if event.kind in WRITTEN_FIX_EVENTS else event
 
 
 def _without_diffs(event: Event) -> Event:

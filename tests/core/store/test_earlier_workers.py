@@ -52,3 +52,25 @@ async def test_alerts_are_stored_as_sent_only_while_an_earlier_worker_leads_or_c
     finally:
         for close in (leader.release, follower.release, database.close):
             await close()
+
+
+async def test_a_worker_of_0_6_is_told_from_one_of_this_version_and_from_one_of_0_5(postgres, tmp_path):
+    async def list_versions():
+        async with database.read() as unit:
+            return [version for version in ("0.5", "0.6") if await unit.has_earlier_worker(version)]
+
+    url = postgres.database()
+    database, leader, follower = Database(url, tmp_path / "key"), SessionLock(url), SessionLock(url)
+    await database.open()
+    try:
+        assert (await leader.acquire(), await follower.acquire(), await list_versions()) == (True, False, [])
+        with psycopg.connect(url, autocommit=True) as earlier:  # It sends the statements of version 0.6.
+            earlier.execute("SELECT pg_try_advisory_lock(%s) AS is_leader", [0x1C0DF])
+            assert await list_versions() == ["0.6"]
+            await leader.release()
+            earlier.execute("SELECT pg_advisory_lock(%s)", [0x1C0DF])
+            earlier.execute("SELECT 1 AS is_alive")
+            assert await list_versions() == ["0.6"]
+    finally:
+        for close in (leader.release, follower.release, database.close):
+            await close()

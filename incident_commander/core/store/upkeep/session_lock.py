@@ -19,8 +19,8 @@ ANSWER_SECONDS = 8.0
 This is well below the time after which PostgreSQL would end the session and release the lock.
 """
 
-_TRY_LOCK, _PING = "SELECT pg_try_advisory_lock(%s) AS is_leader", "SELECT 1 AS is_alive"
-"""The column names tell these statements from those of version 0.5, which `has_earlier_worker` looks for."""
+_TRY_LOCK, _PING = "SELECT pg_try_advisory_lock(%s) AS has_lock", "SELECT 1 AS has_answered"
+"""The column names tell these statements from those of earlier versions, which `has_earlier_worker` looks for."""
 _END_WHEN_SILENT = "SELECT set_config(name, %s, false) FROM pg_settings WHERE name = 'idle_session_timeout'"
 
 

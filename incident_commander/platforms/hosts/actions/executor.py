@@ -27,10 +27,11 @@ from ..client.failures import REPLACE_LOST_KEY
 from ..client.hosts_file import HostsFile
 from ..fixes import HostFixes
 from ..places import build_host_place, build_live_name, name_step_subject, predict_host_place
-from .operation import HostRollout, Statuses, WrittenRollout
+from .operation import HostRollout, Statuses
 from .outside_changes import list_outside_changes
 from .states import HISTORY
 from .written import WrittenHostAction
+from .written_rollout import WrittenRollout
 
 _PREFIX = "host "
 

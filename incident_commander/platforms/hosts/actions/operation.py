@@ -5,17 +5,14 @@ from collections.abc import Awaitable, Callable, Sequence
 from datetime import timedelta
 from typing import TypeVar
 
-from incident_commander.core.base import Digest, JsonObject, Value
+from incident_commander.core.base import JsonObject, Value
 from incident_commander.core.fixes.plan import Action, HostStep
 from incident_commander.core.hosts import ActionStatus
-from incident_commander.core.store import Database
-from incident_commander.core.store.written_fixes import read_written_fix
 from incident_commander.core.texts.wording import add_full_stop, format_as_one_line
 from incident_commander.fixes.journal import Impossible, Progress, derive_idempotency_token
 
 from ..client.client import Fleet, ListedHost, ProbeFailed
 from ..client.failures import REPLACE_LOST_KEY
-from .written import WrittenHostAction
 
 MAX_SECONDS_PER_HOST = 900.0
 """How long one step may take. The probe allows five minutes each for a check, a reload, and a reload after a revert."""
@@ -139,22 +136,6 @@ class HostRollout:
 
     async def _build_fields(self, step: HostStep, *, dry_run: bool) -> JsonObject:
         return self._build_request(self._action, step)
-
-
-class WrittenRollout(HostRollout):
-    """The operation of a written fix. It reads the text from the ledger, and sends only one with the plan's digest."""
-
-    def __init__(self, action: Action, fleet: Fleet, kind: WrittenHostAction, database: Database) -> None:
-        super().__init__(action, fleet, kind.build_request)
-        self._kind = kind
-        self._database = database
-
-    async def _build_fields(self, step: HostStep, *, dry_run: bool) -> JsonObject:
-        async with self._database.read() as unit:
-            fix = await read_written_fix(unit, self._action.written_fix or Digest(""))
-        if fix is None:
-            raise Impossible("the ledger does not have the text of this fix")
-        return self._kind.build_written_request(fix, step, dry_run=dry_run)
 
 
 def _step_token(token: str, position: int) -> str:

@@ -13,6 +13,7 @@ from incident_commander.core.fixes.operator import WORLDS, TrustChange
 from incident_commander.core.fixes.plan import TRUST_LEVELS, ActionName, Argument, TrustLevel
 from incident_commander.core.store import Unit
 from incident_commander.core.traits import World
+from incident_commander.incidents.fixing.approvals import Reviewer
 from incident_commander.incidents.fixing.pending_approval import PendingApproval
 from incident_commander.incidents.people.assignment import acknowledge_own_share
 from incident_commander.oncall.decisions.teams import Responder
@@ -40,8 +41,18 @@ class ControlState(OperatorState):
         arguments = read_changed_arguments(asked, form) if asked else {}
         scope: Literal["plan", "class"] = "class" if _field(form, "class") else "plan"
         shown, responder = _field(form, "shown"), _responder(operations, by)
+        reviewer = Reviewer(CALLER.get(), _field(form, "written_fix"))
         await operations.approvals.answer(
-            incident, plan, "approved", by, reason, scope, arguments or None, shown=shown, responder=responder
+            incident,
+            plan,
+            "approved",
+            by,
+            reason,
+            scope,
+            arguments or None,
+            shown=shown,
+            responder=responder,
+            reviewer=reviewer,
         )
         return f"Approved by {by}." + (" The agents vote again on the changed fix." if arguments else "")
 
