@@ -179,6 +179,8 @@ def _plan_order(action: Action, context: FixContext, environment: Environment) -
 
 def may_be_ordered(action: Action, environment: Environment) -> bool:
     """Return whether something is set up that may run an action, once it has its arguments."""
+    if get_action_kind(action).spec.is_written:
+        return False
     is_named_runbook = environment.read_runbooks is not None and get_action_kind(action).has_own_terms
     return environment.offers(action) or is_named_runbook or runs_on_hosts(action, environment)
 

@@ -28,7 +28,16 @@ from incident_commander.web.views.allowed_fixes import MAX_PAGE_ROWS, AllowedFix
 from incident_commander.web.views.setup.fixes import build_fixes_step
 from tests.platforms.kubernetes.client.test_redaction import state_of
 
-from .allowing import STALE, allowing, fresh_admin, script_hosts, write_ecs_services, write_hosts, write_webhooks
+from .allowing import (
+    ALLOWED,
+    STALE,
+    allowing,
+    fresh_admin,
+    script_hosts,
+    write_ecs_services,
+    write_hosts,
+    write_webhooks,
+)
 
 pytestmark = pytest.mark.usefixtures("long_computation")
 
@@ -355,3 +364,20 @@ async def test_a_workload_gets_its_action_and_a_cell_names_rbac_and_the_namespac
         ["RBAC refuses"],
         ["Read-only"],
     )
+
+
+async def test_a_written_fix_is_listed_only_with_roots_consent_and_no_batch_turns_it_on(tmp_path, monkeypatch):
+    monkeypatch.setitem(ALLOWED, "appd", ["restart", "apply_patch", "run_command"])
+    script_hosts(monkeypatch)
+    async with allowing(tmp_path) as site:
+        await site.save(hosts=write_hosts("web-1"))
+        await site.set(None, "", "ask")
+        await site.set("appd", "", "ask")
+        levels = {key[1:]: fix.cell.level for key, fix in (await site.cells()).items()}
+        assert [levels["appd", name] for name in ("restart", "apply_patch", "run_command")] == ["ask", "off", "off"]
+        assert ("nginx", "run_command") not in levels
+
+        await site.set("appd", "apply_patch", "ask")
+        cell = await site.cell("appd", "apply_patch")
+        assert (cell.level, list(cell.why_not)) == ("ask", ["automatic"])
+        assert (await site.cell("appd", "run_command")).level == "off"

@@ -17,7 +17,7 @@ from .base import HostAction, HostFix
 from .units import HostUnit
 
 WRITTEN_ARGUMENTS: dict[str, ArgumentSpec] = {
-    WRITTEN_ARGUMENT: TextArgument(type="text", min_length=64, max_length=64, describe="the digest of the text")
+    WRITTEN_ARGUMENT: TextArgument(type="text", max_length=64, describe="the digest of the text")
 }
 _NOT_READ = Rating(PLAUSIBLE, "The agents do not read what a model has written.")
 
