@@ -8,16 +8,12 @@ RUN_OPTIONS = f"--detach --cap-drop=all --ulimit nofile=1024:1024 --ulimit nproc
 """The host has neither all capabilities nor the right to raise limits."""
 
 _PREPARE = """
-umount --lazy /dev || [ ! -e /dev/ptmx ]  # systemd has mounted this machine's devices over the host's own.
-mkdir -p /dev/pts /dev/net /etc/containers /image/bin /image/tmp
-mount -t devpts -o newinstance,ptmxmode=666 devpts /dev/pts
-ln -s pts/ptmx /dev/ptmx
-mknod -m 666 /dev/full c 1 7
-mknod -m 666 /dev/tty c 5 0
+mkdir -p /dev/net /etc/containers /image/bin /image/tmp
 mknod -m 666 /dev/net/tun c 10 200
-mkdir /run/proc
-mount -t proc proc /run/proc
-mount --bind /run/proc/sys/net /proc/sys/net  # These settings belong to the host's own network.
+mkdir -p /run/covered/proc
+mount -t proc proc /run/covered/proc
+mount --bind /run/covered/proc/sys/net /proc/sys/net  # These settings belong to the host's own network.
+mount -t tmpfs -o ro tmpfs /run/covered  # A user namespace can mount /proc only while a complete one is mounted.
 mount --make-rshared /
 cp /bin/busybox /image/bin
 for name in sh httpd nc sleep tail head; do ln -s busybox /image/bin/$name; done

@@ -6,7 +6,10 @@
         report = await host.client().report(since)
 
 Its files are in memory, and it shares only /usr with this machine, as an overlay. Its network has only a loopback
-interface. Tests that use it need the fixture `external_programs`, and are skipped without root.
+interface, its /dev is minimal, the kernel's settings are read-only, and the capabilities that no namespace limits are
+dropped. Root can still mount, because systemd and the container runtimes must.
+
+Tests that use it need the fixture `external_programs`, and are skipped without root.
 """
 
 import asyncio
@@ -18,7 +21,7 @@ import subprocess
 import tempfile
 import threading
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
@@ -30,6 +33,7 @@ from incident_commander.platforms.hosts.client.client import Mode, ProbeClient, 
 from incident_commander.platforms.hosts.install import read_probe_source
 from incident_commander.platforms.hosts.probe.actions.running import SETTLE_SECONDS
 
+from ..lab.confinement import KERNEL_SETTINGS, MACHINE_WIDE
 from ..suites import guard
 
 PROBE = "/usr/local/bin/incident-commander-probe"
@@ -68,11 +72,12 @@ def private_host(
         first_process: The command that runs as process 1. The default one also ends if the test's process is killed.
         launcher: A command that runs the rest of its arguments, before the namespaces are created.
     """
-    require_programs("unshare", "nsenter", "ip", "/usr/bin/python3")
+    require_programs("unshare", "nsenter", "setpriv", "setsid", "ip", "/usr/bin/python3")
     if not _can_create_namespaces():
         pytest.skip("A private host needs root, and the right to create namespaces.")
     with tempfile.TemporaryDirectory() as folder:
-        script = ["bash", str(_HERE / "private_host.sh"), folder, " ".join(map(str, shared)), *first_process]
+        script = ["env", f"KERNEL_SETTINGS={' '.join(KERNEL_SETTINGS)}", "bash", str(_HERE / "private_host.sh")]
+        script += [folder, " ".join(map(str, shared)), *_confine(MACHINE_WIDE), *first_process]
         command = [*launcher, "unshare", *_NAMESPACES, "--fork", "--kill-child", *script]
         with subprocess.Popen(command, env=_ENVIRONMENT, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as unshare:
             try:
@@ -80,6 +85,11 @@ def private_host(
                 yield PrivateHost(int(Path(f"/proc/{unshare.pid}/task/{unshare.pid}/children").read_text()))
             finally:
                 unshare.kill()
+
+
+def _confine(capabilities: Iterable[str]) -> list[str]:
+    """Return a command's prefix. In the test's own process group, `kill 0` would reach beyond the host."""
+    return ["setsid", "setpriv", f"--bounding-set=-{',-'.join(capabilities)}"]
 
 
 def require_programs(*names: str) -> None:
@@ -108,15 +118,16 @@ class PrivateHost:
 
     first_pid: int
 
-    def command(self, *words: object) -> list[str]:
+    def command(self, *words: object, dropped: Iterable[str] = MACHINE_WIDE) -> list[str]:
         """Return the command that runs `words` in the host as root, for use with `subprocess`."""
         clean = ["env", "-i", *(f"{name}={value}" for name, value in _ENVIRONMENT.items())]
-        return [*clean, "nsenter", "--target", str(self.first_pid), *_NAMESPACES, *map(str, words)]
+        return [*clean, "nsenter", "--target", str(self.first_pid), *_NAMESPACES, *_confine(dropped), *map(str, words)]
 
     def run(self, script: str, stdin: str | bytes = b"", check: bool = True) -> str:
         """Run a shell script, and return its output. A process that it leaves behind must redirect its output."""
         data = stdin.encode() if isinstance(stdin, str) else stdin
-        done = subprocess.run(self.command("sh", "-ec", script), input=data, capture_output=True, check=False)
+        command = self.command("sh", "-ec", script, dropped=MACHINE_WIDE.keys() - {"mknod"})  # Tests create devices.
+        done = subprocess.run(command, input=data, capture_output=True, check=False)
         assert not (check and done.returncode), f"{script} failed: {done.stderr.decode(errors='replace')}"
         return done.stdout.decode(errors="replace")
 

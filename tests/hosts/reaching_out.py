@@ -34,7 +34,6 @@ def forwarded_port(host: PrivateHost, port: int) -> Iterator[None]:
 
 def run_at_terminal(host: PrivateHost, command: str, typed: str) -> str:
     """Run a command with a terminal in which `typed` is entered, and return what the terminal shows."""
-    host.run("[ -e /dev/tty ] || mknod -m 666 /dev/tty c 5 0")
     terminal, inside = pty.openpty()
     words = ["setsid", "--ctty", *host.command("sh", "-c", command)]
     with subprocess.Popen(words, stdin=inside, stdout=inside, stderr=inside) as process:

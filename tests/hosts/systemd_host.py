@@ -27,8 +27,7 @@ printf '[Unit]\\nWants=systemd-journald.service\\n' >$units/default.target
 printf '[Journal]\\nStorage=volatile\\nReadKMsg=no\\nAudit=\\n' >/etc/systemd/journald.conf
 """
 _START = """
-dropped=-sys_time,-sys_module,-sys_boot,-sys_rawio,-syslog,-audit_control,-audit_read,-sys_tty_config,-mknod
-exec setpriv --bounding-set=$dropped env container=test /usr/lib/systemd/systemd >/dev/null 2>&1
+exec env container=test /usr/lib/systemd/systemd >/dev/null 2>&1
 """
 
 

@@ -34,8 +34,6 @@ def test_nothing_is_allowed_until_root_agrees():
     with private_host() as host:
         host.install_probe("")
         assert host.run(f"{PROBE} suggest").endswith(f"sudo {PROBE} accept\n")
-        host.run("mkdir /dev/pts; mount -t devpts -o newinstance devpts /dev/pts; ln -s pts/ptmx /dev/ptmx")
-        host.run("mknod -m 666 /dev/tty c 5 0")
         assert "[y/N]" in host.run(ON_TERMINAL, "\n")
         assert host.read(POLICY_FILE) == ""
         host.run(ON_TERMINAL, "y\n")

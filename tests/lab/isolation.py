@@ -1,9 +1,10 @@
 """Gives a system a private host: its own network, processes, host name and files.
 
 The network has only a loopback interface, so no program can reach another host, and any number of copies can use the
-same addresses and paths at once. Every process ends when the first one does.
+same addresses and paths at once. Every process ends when the first one does. The files are a throw-away copy.
 """
 
+import compileall
 import os
 import pwd
 import shlex
@@ -11,17 +12,21 @@ import shutil
 import socket
 import subprocess
 import sys
+from collections.abc import Sequence
 from pathlib import Path
 
+from .confinement import MACHINE_WIDE, drop_capabilities
 from .containers import prepare_podman
 from .description import System
 from .installation import COMMANDS
+from .private_root import enter_private_root
 
 PROJECT = Path(__file__).parents[2]
 BOOT_MARK = Path("/run/lab-furnished")
 """A file that is written just before the first program starts."""
 _NAMESPACES = ("--net", "--mount", "--pid", "--uts", "--ipc")
 _FIRST_ROUTING_TABLE = 1000
+_OFTEN_IMPORTED = ("tests/lab/machines", "incident_commander/platforms/hosts/probe")
 _MONITORING = Path(__file__).with_name("root")
 
 
@@ -34,19 +39,25 @@ def in_new_host(*arguments: object) -> list[str]:
 def in_host_of(unshare_pid: int, *command: object) -> list[str]:
     """Return the command that runs `command` in the private host that a process of `in_new_host` created."""
     first = Path(f"/proc/{unshare_pid}/task/{unshare_pid}/children").read_text().split()[0]
-    return ["nsenter", "--target", first, *_NAMESPACES, f"--wdns={PROJECT}", *map(str, command)]
+    confined = ["setpriv", f"--bounding-set=-{',-'.join(MACHINE_WIDE)}", *map(str, command)]
+    return ["nsenter", "--target", first, *_NAMESPACES, f"--wdns={PROJECT}", *confined]
 
 
-def furnish(system: System, folder: Path) -> None:
-    """Set up the addresses and files of a new private host. Whatever its programs write is stored in `folder`."""
+def furnish(system: System, folder: Path, shared: Sequence[Path] = ()) -> None:
+    """Set up the addresses and files of a new private host. Whatever its programs write is stored in `folder`.
+
+    Args:
+        shared: Further folders of the real machine that the lab's own processes read.
+    """
     if socket.if_nameindex()[0][1] != "lo" or Path("/proc/self").resolve().name != "1":
-        raise SystemExit("This step changes /etc and /var, so it runs only in a private host.")
-    _overlay_files(folder)
-    for point in ("/run", "/dev/shm", "/var/log"):
-        _run("mount", "-t", "tmpfs", "-o", "mode=1777", "tmpfs", point)
-    for point, megabytes in system.disks.items():
-        Path(point).mkdir(parents=True, exist_ok=True)
-        _mount_disk(folder / "work" / f"{point.replace('/', '-')}.img", point, megabytes)
+        raise SystemExit("This step replaces the root file system, so it runs only in a private host.")
+    os.setsid()  # A signal to a process group would also reach its members outside of the namespace.
+    for name in _OFTEN_IMPORTED:  # Python cannot store their byte code later.
+        compileall.compile_dir(PROJECT / name, quiet=2)
+    environment = [] if sys.prefix == sys.base_prefix else [Path(sys.prefix)]
+    enter_private_root(folder, system.disks, dict.fromkeys([PROJECT, *environment, *shared], False) | {folder: True})
+    os.chdir(PROJECT)
+    drop_capabilities(MACHINE_WIDE.values())
     _run("ip", "link", "set", "lo", "up")
     for address in system.machines:
         _run("ip", "address", "add", f"{address}/32", "dev", "lo")
@@ -102,27 +113,6 @@ def _write_service_command(system: System) -> None:
     python = shlex.join(["env", "-C", str(PROJECT), sys.executable, "-m", "tests.lab.machines"])
     (COMMANDS / "lab-service").write_text(f'#!/bin/sh\nexec {python} "$1" {system.name} "$2"\n')
     (COMMANDS / "lab-service").chmod(0o755)
-
-
-def _overlay_files(folder: Path) -> None:
-    """Keep the host's changes in a folder. What is installed on the real machine meanwhile must not be one of them."""
-    (folder / "work").mkdir(parents=True)
-    _run("cp", "--archive", "/etc", folder / "work/real-etc")
-    for name, lower in {"etc": folder / "work/real-etc", "var": "/var", "srv": "/srv", "usr": "/usr"}.items():
-        upper, work = folder / "files" / name, folder / "work" / name
-        upper.mkdir(parents=True)
-        work.mkdir()
-        _run("mount", "-t", "overlay", "-o", f"lowerdir={lower},upperdir={upper},workdir={work}", "overlay", f"/{name}")
-    Path("/var/lib/dpkg/status").touch()  # The overlay makes its own copy of a file that is touched.
-
-
-def _mount_disk(image: Path, point: str, megabytes: int) -> None:
-    """Mount an ext4 image, because the node exporter's usual rules leave out file systems in memory."""
-    with image.open("wb") as file:
-        file.truncate(megabytes << 20)
-    _run("mkfs.ext4", "-q", "-m", "0", "-O", "^has_journal", image)
-    _run("mount", "-o", "loop", image, point)
-    Path(point, "lost+found").rmdir()
 
 
 def _replace(path: str, text: str) -> None:

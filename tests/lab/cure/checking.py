@@ -7,6 +7,7 @@ from ..description import System
 from ..host import Host
 from ..installation import install
 from ..isolation import continue_below_init, furnish
+from ..machines.containment import require_isolation
 from ..machines.setup import set_up_machines
 from ..machines.timer import Timer
 from .alerts import name_of
@@ -38,6 +39,7 @@ def check(system: System, is_inside: bool) -> bool:
 def _try_system(host: Host) -> list[str]:
     host.boot(runs.WARM_UP_SECONDS)
     machines = set_up_machines(host.system, allows_everything=True)
+    require_isolation(machines)
     serve_probes(host, machines)
     reports, colleagues = Timer(machines).reports(), Colleagues(host, machines, host.system.name)
     mistakes = []

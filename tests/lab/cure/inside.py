@@ -24,6 +24,7 @@ from ..connected import OnlyGiven
 from ..description import Fault, System
 from ..host import Host
 from ..isolation import continue_below_init, furnish
+from ..machines.containment import require_isolation
 from ..machines.machine import FOLDER, Machine
 from ..machines.placement import is_exporter
 from ..machines.setup import set_up_machines
@@ -35,7 +36,7 @@ from ..untidy.day import MAX_LEAD_SECONDS, MIN_LEAD_SECONDS
 from .chores import Colleagues
 from .course import Run, is_data_intact
 from .judging import Judge
-from .model_endpoint import endpoint_of, model_settings, name_model_of_run, relay_inside
+from .model_endpoint import endpoint_of, list_certificate_folders, model_settings, name_model_of_run, relay_inside
 from .results import FAULT_MARK, OUTCOME, write_json
 from .server import Server
 from .sshd import serve_probes
@@ -44,7 +45,7 @@ from .sshd import serve_probes
 def cure_inside(system: System, name: str, folder: Path, baseline_minutes: float, model_socket: Path) -> None:
     """Run as the first process of a private host."""
     host, fault, started_at = Host(system), system.faults[name], time.time()
-    furnish(system, folder)
+    furnish(system, folder, shared=[model_socket.parent, *list_certificate_folders()])
     continue_below_init()
     name_model_of_run()
     model = model_settings()
@@ -55,6 +56,7 @@ def cure_inside(system: System, name: str, folder: Path, baseline_minutes: float
     if not is_data_intact(host):
         raise SystemExit("The check of the data fails although the system is healthy.")
     machines = set_up_machines(system, allows_everything=True)
+    require_isolation(machines)
     hosts_file = serve_probes(host, machines)
     timer = Timer(machines)
     fault_at = time.time() + baseline_minutes * 60

@@ -31,6 +31,13 @@ def model_settings() -> dict[str, str]:
     return _PATIENT_LIMITS | given
 
 
+def list_certificate_folders() -> list[Path]:
+    """Return the folders with the certificates that the server trusts, unless a private host has them anyway."""
+    paths = [Path(os.environ[name]) for name in ("SSL_CERT_FILE", "SSL_CERT_DIR") if os.environ.get(name)]
+    folders = [path if path.is_dir() else path.parent for path in paths if path.is_absolute() and path.exists()]
+    return [folder for folder in folders if folder.parts[1:2] not in ((), ("etc",), ("usr",))]
+
+
 def name_model_of_run() -> None:
     """Replace `{run}` in the model's name with a random word, which tells runs apart and reveals nothing."""
     if "IC_AI_MODEL" in os.environ:

@@ -11,7 +11,7 @@ from incident_commander.core.fixes.action_names import HOST_ACTIONS
 
 from ..description import System
 from ..host import Host
-from ..machines.commands import lab_command
+from ..machines.commands import own_command
 from ..machines.machine import FOLDER, Machine
 from ..machines.recorded import aliases_of
 
@@ -49,7 +49,7 @@ def _is_usable(address: str, port: int) -> bool:
 
 def _start_sshd(machine: Machine, port: int, keys: dict[str, str]) -> None:
     _new_key(machine.folder / "host_key")
-    lines = (f'restrict,command="{lab_command("probe", machine.name, mode)}" {key}\n' for mode, key in keys.items())
+    lines = (f'restrict,command="{own_command("probe", machine.name, mode)}" {key}\n' for mode, key in keys.items())
     (machine.folder / "authorized_keys").write_text("".join(lines))
     settings = {
         "ListenAddress": f"{machine.address}:{port}",

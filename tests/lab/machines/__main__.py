@@ -3,7 +3,9 @@
 timer                                  Take the probes' samples.
 probe MACHINE MODE                     Run the probe on a machine, as its sshd does.
 VERB SYSTEM PROGRAM                    Start, stop, restart, check or reload a program.
-refresh                                Bring the machines' views up to date, after a change of the firewall.
+relay                                  Run the commands that the machines' views pass on.
+leaks MACHINE                          Print each way in which a machine could change the real one.
+run MACHINE COMMAND...                 Run a command where the machine's actions run.
 """
 
 import os
@@ -12,8 +14,9 @@ import time
 
 from incident_commander.platforms.hosts import probe
 
-from . import kernel, timer, view
-from .machine import stored_machines
+from ..confinement import find_leaks
+from . import kernel, relay, timer, view
+from .machine import Machine, stored_machines
 
 _RELOAD_SECONDS = 1
 """How long a program gets to replace its workers, before the machines' processes are listed again."""
@@ -24,13 +27,16 @@ def main(arguments: list[str]) -> None:
         case ["timer"]:
             timer.sample_forever()
         case ["probe", name, mode]:
-            machines = stored_machines()
-            machine = next(each for each in machines if each.name == name)
-            view.refresh(machines)
-            view.enter(machine)
+            machine = _enter_machine(name, is_acting=mode == "act")
             sys.exit(probe.main(["--policy", str(machine.policy_file), mode]))
-        case ["refresh"]:
-            view.refresh(stored_machines())
+        case ["relay"]:
+            relay.relay_forever()
+        case ["leaks", name]:
+            _enter_machine(name, is_acting=True)
+            sys.stdout.writelines(f"{leak}\n" for leak in find_leaks(view.REAL_PROC))
+        case ["run", name, program, *words]:
+            _enter_machine(name, is_acting=True)
+            os.execvpe(program, [program, *words], probe.COMMAND_ENVIRONMENT)
         case ["start" | "stop" | "restart" | "check" | "reload" as verb, system, program]:
             try:
                 _administer(verb, system, program)
@@ -40,6 +46,14 @@ def main(arguments: list[str]) -> None:
                 view.refresh(stored_machines())
         case _:
             sys.exit(__doc__)
+
+
+def _enter_machine(name: str, is_acting: bool) -> Machine:
+    machines = stored_machines()
+    machine = next(each for each in machines if each.name == name)
+    view.refresh(machines)
+    view.enter(machine, is_acting=is_acting)
+    return machine
 
 
 def _administer(verb: str, system_name: str, name: str) -> None:

@@ -1,4 +1,4 @@
-"""Gives each machine's view the commands that must run in the whole private host, because they need its `/proc`."""
+"""Gives each machine's view the commands that must run in the whole private host, or that need a fresh view."""
 
 import shlex
 import shutil
@@ -9,21 +9,29 @@ from ..description import System
 from ..installation import search_path
 from ..isolation import PROJECT
 from .machine import Machine
-from .view import REAL_PROC
+from .relay import CLIENT
 
-_ENTER = ("nsenter", f"--mount={REAL_PROC}/1/ns/mnt", f"--uts={REAL_PROC}/1/ns/uts", f"--wdns={PROJECT}")
 _CHANGING_PROGRAMS = ("certbot", "logrotate", "iptables", "ip6tables", "iptables-nft", "ip6tables-nft")
 """The programs that an action may run, and that change the firewall or run a system's scripts."""
+_LISTING_PROGRAMS = ("ps", "pgrep", "pkill", "pidof", "killall", "pstree", "top", "lsof", "fuser", "ss", "netstat")
+"""The programs that must also see what a script has just started or stopped."""
+_SOCKET_TABLES = "PROC_NET_TCP=/proc/net/tcp PROC_NET_UDP=/proc/net/udp"
+"""Makes `ss` read the machine's own tables. Otherwise it asks the kernel."""
+
+
+def own_command(*arguments: str) -> str:
+    """Return the command that runs `tests.lab.machines` from the whole private host."""
+    return shlex.join(["env", f"--chdir={PROJECT}", sys.executable, "-m", "tests.lab.machines", *arguments])
 
 
 def lab_command(*arguments: str) -> str:
     """Return the command that runs `tests.lab.machines` in the whole private host, even from a machine's view."""
-    return shlex.join([*_ENTER, sys.executable, "-m", "tests.lab.machines", *arguments])
+    return f"env {CLIENT} {own_command(*arguments)}"
 
 
 def host_command(system: System, command: str) -> str:
     """Return a command that runs another one in the whole private host, with the `PATH` of the system's programs."""
-    return f"{shlex.join([*_ENTER, 'env', '--chdir=/srv', f'PATH={search_path(system)}'])} {command}"
+    return f"{shlex.join(['env', str(CLIENT), 'env', '--chdir=/srv', f'PATH={search_path(system)}'])} {command}"
 
 
 def write_commands(system: System, machine: Machine) -> None:
@@ -31,6 +39,10 @@ def write_commands(system: System, machine: Machine) -> None:
     for name in _CHANGING_PROGRAMS:
         if program := shutil.which(name, path=search_path(system)):
             _write_script(machine, name, _refreshing(host_command(system, f'{program} "$@"')))
+    for name in _LISTING_PROGRAMS:
+        if program := shutil.which(name, path=search_path(system)):
+            _write_script(machine, name, f'{CLIENT} 2>/dev/null\n{_SOCKET_TABLES} exec {program} "$@"')
+    _write_script(machine, "lab-service", f'exec {host_command(system, "lab-service")} "$@"')
     _write_script(machine, "lab-run", _refreshing(host_command(system, '"$@"')))
     names = [program.name for program in system.programs if program.container and program.name in machine.programs]
     own = shlex.quote(f"--filter=name=^({'|'.join(names)})$")
@@ -39,7 +51,7 @@ def write_commands(system: System, machine: Machine) -> None:
 
 
 def _refreshing(command: str) -> str:
-    return f"{command}\nstatus=$?\n{lab_command('refresh')}\nexit $status"
+    return f"{command}\nstatus=$?\n{CLIENT}\nexit $status"
 
 
 def _write_script(machine: Machine, name: str, text: str) -> None:

@@ -15,6 +15,8 @@ MONITOR_ENDING = ".conmon"
 """The ending of a second pid file, for the process that watches a program's container."""
 MACHINE_VARIABLE = "LAB_MACHINE"
 """Marks the processes of a step. Its value is their machine, or empty if the step does not say."""
+MACHINE_FILE = ".machine"
+"""The file in a view's `/proc` with the name of its machine."""
 SOCKET_TABLES = ("tcp", "tcp6", "udp", "udp6")
 LOCAL, REMOTE, STATE, INODE = 1, 2, 3, 9
 """The columns of a socket table."""
@@ -111,13 +113,23 @@ def _read_container_id(pid: int) -> str:
 
 
 def _read_stated_machine(pid: int) -> str | None:
-    """Return the machine that a process's step has stated, or None if no step has started the process."""
+    """Return the machine that a process's step has stated, or in whose view it runs. Otherwise, return None."""
     try:
         variables = Path(f"/proc/{pid}/environ").read_bytes().decode(errors="replace").split("\0")
     except OSError:  # The process has just ended.
         return None
     values = dict(variable.partition("=")[::2] for variable in variables)
-    return values.get(MACHINE_VARIABLE)
+    return values.get(MACHINE_VARIABLE, _read_viewed_machine(pid))
+
+
+def _read_viewed_machine(pid: int) -> str | None:
+    """Return the machine on which an action has started a process. The lab's own processes belong to none."""
+    try:
+        machine = Path(f"/proc/{pid}/root/proc", MACHINE_FILE).read_text()
+        command = Path(f"/proc/{pid}/cmdline").read_bytes()
+    except OSError:  # The process is in no view, or has just ended.
+        return None
+    return None if b"\0-m\0tests.lab.machines\0" in command else machine
 
 
 def _descriptors(pid: int) -> Iterator[str]:

@@ -17,6 +17,7 @@ from .known_programs import check_command, reload_method
 from .machine import FOLDER, Machine, store_machines
 from .permissions import allow_everything
 from .placement import own_machines, place
+from .relay import CLIENT, start_relay
 
 _MONITORING_DATA = ("/srv/prometheus", "/srv/alertmanager")
 _OTHER_LOG_FOLDERS = ("/srv/log", "/srv/logs", "/srv/*/log", "/srv/*/logs", "/srv/*/*/log", "/srv/*/*/logs")
@@ -59,7 +60,8 @@ def set_up_machines(system: System, allows_everything: bool = False) -> list[Mac
         machines.append(machine)
     FOLDER.mkdir(exist_ok=True)
     store_machines(machines)
-    view.prepare(machines, lab_command("refresh"))
+    view.prepare(machines, str(CLIENT))
+    start_relay()
     for machine in machines:
         write_commands(system, machine)
     return machines

@@ -2,8 +2,10 @@
 
 `refresh` writes a `/proc`, a list of firewall rules and a mask for `/var/log` for each machine. `enter` mounts them in
 a new mount namespace. The processes in that `/proc` are links to the real ones, so the probe reads their real state.
+A view lacks the lab's own files, and the capabilities to change its mounts.
 """
 
+import contextlib
 import ctypes
 import fcntl
 import os
@@ -11,9 +13,24 @@ import re
 import socket
 import stat
 import subprocess
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
+from ..confinement import (
+    ADMINISTRATIVE,
+    BIND,
+    LIBC,
+    MACHINE_WIDE,
+    RECURSIVE,
+    SLAVE,
+    drop_capabilities,
+    list_mounts,
+    make_read_only,
+    mount,
+    mount_read_only,
+    unmount,
+)
+from ..private_root import LAB_PATHS
 from . import kernel
 from .kernel import INODE, LISTENING, LOCAL, REMOTE, STATE, Running
 from .machine import FOLDER, Machine
@@ -22,7 +39,6 @@ from .strays import assign_programs
 REAL_PROC = FOLDER / ".proc"
 _EMPTY_FILE, _EMPTY_FOLDER = FOLDER / ".empty-file", FOLDER / ".empty-folder"
 _NEW_MOUNTS_AND_HOST_NAME = 0x00020000 | 0x04000000
-_BIND = 0x1000
 _NFT = "/usr/sbin/nft"
 _NFT_OF_MACHINE = f"""#!/bin/sh
 case $1 in
@@ -33,7 +49,8 @@ esac
 """
 """Lists only the machine's own rules, and passes an action's commands on to the shared firewall."""
 _LOGS = "/var/log"
-_LIBC = ctypes.CDLL(None, use_errno=True)
+_SHARED_NETWORK_FILES = ("sockstat", "sockstat6", "unix", "dev", "snmp", "netstat")
+"""The first two say which tables of sockets there are."""
 
 Rows = list[list[str]]
 
@@ -41,7 +58,7 @@ Rows = list[list[str]]
 def prepare(machines: Sequence[Machine], refresh_command: str) -> None:
     """Write the parts of each machine's view that never change."""
     REAL_PROC.mkdir()
-    _mount("/proc", REAL_PROC)
+    mount("/proc", REAL_PROC, flags=BIND | RECURSIVE)
     _EMPTY_FILE.touch()
     _EMPTY_FOLDER.mkdir()
     for machine in machines:
@@ -50,7 +67,8 @@ def prepare(machines: Sequence[Machine], refresh_command: str) -> None:
             folder.mkdir(parents=True)
         (proc / "vmstat").write_text("oom_kill 0\n")
         (proc / "net/fib_trie").write_text(f"  |-- {machine.address}\n     /32 host LOCAL\n")
-        for name in ("sockstat", "sockstat6", "unix"):  # The first two say which tables of sockets there are.
+        (proc / kernel.MACHINE_FILE).write_text(machine.name)
+        for name in _SHARED_NETWORK_FILES:
             (proc / "net" / name).symlink_to(REAL_PROC / "net" / name)
         mounts = Path("/proc/self/mountinfo").read_text().splitlines(keepends=True)
         (proc / "self/mountinfo").write_text("".join(line for line in mounts if line.split()[4] in machine.disks))
@@ -83,17 +101,19 @@ def refresh(machines: Sequence[Machine]) -> None:
             _replace(machine.folder / "firewall.txt", list_own_rules(machine, rules, machines))
 
 
-def enter(machine: Machine) -> None:
-    """Move this process, which must have no threads, into a view of one machine."""
-    if _LIBC.unshare(_NEW_MOUNTS_AND_HOST_NAME):
+def enter(machine: Machine, *, is_acting: bool = False) -> None:
+    """Move this process, which must have no threads, into a view of one machine. An action may change its logs."""
+    if LIBC.unshare(_NEW_MOUNTS_AND_HOST_NAME):
         raise OSError(ctypes.get_errno(), "The machine's namespaces could not be created")
+    mount("none", "/", flags=SLAVE | RECURSIVE)
+    os.chdir("/")
     socket.sethostname(machine.name)
-    for path in machine.hidden:
-        if os.path.exists(path) and not os.path.islink(path):
-            _mount(_EMPTY_FOLDER if os.path.isdir(path) else _EMPTY_FILE, path)
-    _hide_foreign_logs(machine)
-    _mount(machine.folder / "bin", "/usr/local/sbin")
-    _mount(machine.folder / "proc", "/proc")
+    _hide_paths(machine.hidden)
+    _hide_foreign_logs(machine, is_acting)
+    _hide_lab(machine)
+    mount_read_only(machine.folder / "bin", "/usr/local/sbin")
+    mount_read_only(machine.folder / "proc", "/proc")
+    drop_capabilities((MACHINE_WIDE | ADMINISTRATIVE).values())
 
 
 def list_own_rules(machine: Machine, lines: Sequence[str], machines: Sequence[Machine]) -> list[str]:
@@ -136,15 +156,49 @@ def has_rule(machine: Machine, line: str, machines: Sequence[Machine]) -> bool:
     return not owners or machine in owners
 
 
-def _hide_foreign_logs(machine: Machine) -> None:
-    """Mask the logs of other machines. The mask is read-only, so it does not cover the machine's own disks."""
+def _hide_paths(paths: Sequence[str]) -> None:
+    for path in paths:
+        if os.path.exists(path) and not os.path.islink(path):
+            mount_read_only(_EMPTY_FOLDER if os.path.isdir(path) else _EMPTY_FILE, path)
+
+
+def _hide_lab(machine: Machine) -> None:
+    """Remove the checkout, the run's files, the keys and the other machines' folders, and protect the cgroups."""
+    paths = LAB_PATHS.read_text().splitlines()
+    for point, *_ in list(list_mounts(REAL_PROC)):
+        if point in paths:
+            unmount(point)
+        elif point.startswith("/sys/"):
+            make_read_only(point)
+    foreign = [each for each in FOLDER.iterdir() if each != machine.folder and not each.name.startswith(".")]
+    _hide_paths([*paths, *(str(each) for each in foreign if not each.is_socket())])
+
+
+def _hide_foreign_logs(machine: Machine, is_acting: bool) -> None:
+    """Mask the logs of other machines. The mask is read-only, so it does not cover what must be writable."""
     if _LOGS in machine.disks:
         return
-    disks = {disk: os.open(disk, os.O_PATH) for disk in machine.disks if disk.startswith(f"{_LOGS}/")}
-    _mount("overlay", _LOGS, kind="overlay", options=f"lowerdir={machine.folder}/log-mask:{_LOGS}")
-    for disk, descriptor in disks.items():
-        _mount(f"/proc/self/fd/{descriptor}", disk)
+    writable = [disk for disk in machine.disks if disk.startswith(f"{_LOGS}/")]
+    if is_acting:
+        writable = [*_list_unmasked_logs(Path(_LOGS), machine.folder / "log-mask"), *writable]
+    descriptors = {}
+    for path in writable:
+        with contextlib.suppress(FileNotFoundError):  # The log has just been rotated.
+            descriptors[path] = os.open(path, os.O_PATH)
+    mount("overlay", _LOGS, kind="overlay", options=f"lowerdir={machine.folder}/log-mask:{_LOGS}")
+    for path, descriptor in descriptors.items():
+        with contextlib.suppress(FileNotFoundError):
+            mount(f"/proc/self/fd/{descriptor}", path)
         os.close(descriptor)
+
+
+def _list_unmasked_logs(folder: Path, mask: Path) -> Iterator[str]:
+    """Yield the largest parts of a folder that hold no log of another machine."""
+    for path in (each for each in folder.iterdir() if not each.is_symlink()):
+        if not (mask / path.name).exists():
+            yield str(path)
+        elif path.is_dir():
+            yield from _list_unmasked_logs(path, mask / path.name)
 
 
 def _firewall_rules() -> list[str]:
@@ -209,10 +263,3 @@ def _replace(file: Path, lines: Sequence[str]) -> None:
     new = file.with_name(f".{file.name}")
     new.write_text("".join(f"{line}\n" for line in lines))
     new.replace(file)
-
-
-def _mount(source: Path | str, target: Path | str, kind: str = "", options: str = "") -> None:
-    """Bind a file or a folder to another place, or mount a file system of some kind."""
-    flags = ctypes.c_ulong(0 if kind else _BIND)
-    if _LIBC.mount(os.fsencode(source), os.fsencode(target), kind.encode(), flags, options.encode()):
-        raise OSError(ctypes.get_errno(), f"{source} could not be mounted on {target}")
