@@ -1,4 +1,4 @@
-"""Extends a probe's policy as an admin would who enables every action and every runbook that applies."""
+"""Extends a probe's policy as an admin would who enables every action, also as root, and every runbook."""
 
 import configparser
 import os
@@ -6,7 +6,7 @@ import re
 import shlex
 from collections.abc import Iterator, Mapping, Sequence
 
-from incident_commander.platforms.hosts.probe.policy import HOST_SECTION_ACTIONS
+from incident_commander.platforms.hosts.probe.policy import HOST_SECTION_ACTIONS, WRITTEN_FIX_CONSENT
 from incident_commander.platforms.hosts.probe.protocol import ALLOWABLE_ACTIONS
 
 from ..description import Program, Runbook, System
@@ -32,6 +32,7 @@ def allow_everything(
     """Add all actions and runbooks to a machine's policy. `patterns` has the configuration files of each program."""
     spare = machine.folder / "moved"
     spare.mkdir()
+    policy.read_dict({"probe": {"written_fixes": WRITTEN_FIX_CONSENT}})
     policy["host"] = {
         "allow": " ".join(HOST_SECTION_ACTIONS),
         "users": "*",
@@ -44,7 +45,7 @@ def allow_everything(
             processes = running.get(program.name, kernel.Running()).processes.values()
             database = next((name for name in processes if name in _DATABASE_CLIENTS), None)
             shipped = _list_shipped_runbooks(program, patterns[program.name], is_database=database is not None)
-            policy[title].update(allow=" ".join(ALLOWABLE_ACTIONS), runbooks=" ".join(shipped))
+            policy[title].update(allow=" ".join(ALLOWABLE_ACTIONS), runbooks=" ".join(shipped), root_commands="yes")
             if program.client:
                 policy[title]["client"] = host_command(system, program.client)
             elif database and program.container:

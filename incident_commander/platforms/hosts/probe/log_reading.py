@@ -30,12 +30,12 @@ from .redaction import HIDDEN, KEY_END, KEY_START
 from .system import expand_patterns, open_safely
 
 COMMAND_OR_KEY = re.compile(
-    r"(\bCOMMAND=|\bCMD(?:END)? \(|^Commandline: |\baudit: type=(?:112[34]|13(?:09|19|27)) "
+    r"(\b(?:COMMAND|WRITTEN)=|\bCMD(?:END)? \(|^Commandline: |\baudit: type=(?:112[34]|13(?:09|19|27)) "
     r"|PRIVATE KEY(?: BLOCK)?-----).+|^[A-Za-z0-9+/]{64}$"
     r"|(?<!\S)(?<![iI][dD]: )(?=\S{0,70}[a-z])(?=\S{0,70}[A-Z])[A-Za-z0-9+/]{64}(?:[A-Za-z0-9+/]{6})?$",
     re.MULTILINE,
 )
-"""The command lines that sudo, cron, apt and the kernel's audit log, and the full lines of a private key."""
+"""The commands that sudo, cron, apt, the kernel's audit and the probe itself log, and the full lines of a private key."""
 KEY_PART = re.compile(r"(?<![\w+/=.-])(?:[A-Za-z0-9+/]{16,}={0,2}|[A-Za-z0-9+/]+={1,2}|(?:[A-Za-z0-9+/]{4})+)(?=\W*$)")
 """The last word of a line that follows the start of a private key."""
 MAX_KEY_LINES = 120

@@ -26,6 +26,7 @@ class ServicePolicy(NamedTuple):
         allow: The allowed actions, without those that are off.
         runbooks: The enabled runbooks among those that come with the probe.
         client: The command that reaches the service's database, if the probe cannot find it.
+        root_commands: Whether a written command may run as root, or with rights that amount to that.
         turned_off: For each action that the section allows in vain, the warning that says why.
     """
 
@@ -38,6 +39,7 @@ class ServicePolicy(NamedTuple):
     restart: list[str]
     runbooks: list[str]
     client: list[str]
+    root_commands: bool
     turned_off: dict[str, str]
     warnings: list[str]
 
@@ -78,10 +80,21 @@ class Policy(NamedTuple):
 
 
 POLICY_KEYS = {
-    "probe": {"state"},
+    "probe": {"state", "written_fixes"},
     "host": {"allow", "users", "folders", "move_to"},
     "read": {"logs", "watch", "ignore", "journal", "firewall"},
-    "service": {"files", "logs", "pidfile", "allow", "check", "reload", "restart", "runbooks", "client"},
+    "service": {
+        "files",
+        "logs",
+        "pidfile",
+        "allow",
+        "check",
+        "reload",
+        "restart",
+        "runbooks",
+        "client",
+        "root_commands",
+    },
     "runbook": {"service", "command", "purpose", "harm", "undo", "fixes", "propose"},
 }
 HOST_SECTION_ACTIONS = ("stop_process", "move_file", "truncate_file")
@@ -93,6 +106,12 @@ ACTIONS_OF_COMMAND = {
     "restart": _STARTING_ACTIONS,
 }
 """The actions that may run each command. A restore restarts a service that is stopped."""
+WRITTEN_ACTIONS = ("apply_patch", "run_command")
+WRITTEN_FIX_CONSENT = (
+    "Whoever controls the Incident Commander server gains these rights. "
+    "A patch can be as powerful as running code as root, because the check and the reload run as root."
+)
+"""The value of `written_fixes` in `[probe]`, without which the written actions are off. Root must have met it."""
 
 
 def load_policy(path: str) -> Policy:
@@ -125,6 +144,7 @@ def _policy_of(parser: configparser.ConfigParser, path: str) -> Policy:
         remove_trailing_comments(parser[title])
         if kind in named:
             named[kind][name.strip().removesuffix(".service")] = parser[title]
+    has_consent = parser.get("probe", "written_fixes", fallback="").split() == WRITTEN_FIX_CONSENT.split()
     return Policy(
         path=path,
         state_folder=os.path.realpath(_path(parser.get("probe", "state", fallback="")) or STATE_FOLDER),
@@ -135,7 +155,9 @@ def _policy_of(parser: configparser.ConfigParser, path: str) -> Policy:
         reads_firewall=read_policy_flag(parser, "read", "firewall", default=True),
         host=_host_policy(parser["host"] if parser.has_section("host") else {}),
         has_host_section=parser.has_section("host"),
-        services={name: _service_policy(section) for name, section in named["service"].items()},
+        services={
+            name: _service_policy(section, has_consent=has_consent) for name, section in named["service"].items()
+        },
         runbooks=read_runbook_sections(named["runbook"]),
     )
 
@@ -155,7 +177,7 @@ def _host_policy(section: Mapping[str, str]) -> HostPolicy:
     )
 
 
-def _service_policy(section: configparser.SectionProxy) -> ServicePolicy:
+def _service_policy(section: configparser.SectionProxy, *, has_consent: bool) -> ServicePolicy:
     allowed = section.get("allow", "").replace(",", " ").lower().split()
     if unknown := [name for name in allowed if name not in ALLOWABLE_ACTIONS]:
         raise ValueError(f"[{section.name}] allows {unknown[0]}; use {' or '.join(ALLOWABLE_ACTIONS)}")
@@ -169,6 +191,13 @@ def _service_policy(section: configparser.SectionProxy) -> ServicePolicy:
     if section.get("runbooks"):
         needing_shell = (describe_shell_syntax(section, key, ["`runbooks`"]) for key in (*ACTIONS_OF_COMMAND, "client"))
         warnings += filter(None, needing_shell)
+    enabled_runbooks = [] if warnings else _enabled_runbooks(section)
+    for action in (action for action in WRITTEN_ACTIONS if action in allowed and not has_consent):
+        turned_off[action] = (
+            f"[{section.name}] allows {action}, which is off until you accept its risk. "
+            f"To do so, add this line under [probe]: written_fixes = {WRITTEN_FIX_CONSENT}"
+        )
+        warnings.append(turned_off[action])
     return ServicePolicy(
         files=_with_contents(_paths(section.get("files", ""))),
         logs=_paths(section.get("logs", "")),
@@ -177,8 +206,9 @@ def _service_policy(section: configparser.SectionProxy) -> ServicePolicy:
         check=split_command(section.get("check", "")),
         reload=split_command(section.get("reload", "")),
         restart=split_command(section.get("restart", "")),
-        runbooks=[] if warnings else _enabled_runbooks(section),
+        runbooks=enabled_runbooks,
         client=split_command(section.get("client", "")),
+        root_commands=read_policy_flag(section.parser, section.name, "root_commands", default=False),
         turned_off=turned_off,
         warnings=warnings,
     )
