@@ -51,10 +51,11 @@ def unmount(point: Path | str) -> None:
 
 
 def list_mounts(proc: Path) -> Iterator[tuple[str, str, int, bool]]:
-    """Yield each mount's point, its kind, the major number of its device, and whether it is writable."""
+    """Yield each mount's point, its kind, its device, and whether it is writable."""
     for line in (proc / "self/mountinfo").read_text().splitlines():
         _, _, device, _, point, options, *_ = line.split()
-        yield point, line.partition(" - ")[2].split()[0], int(device.partition(":")[0]), options.startswith("rw")
+        kind = line.partition(" - ")[2].split()[0]
+        yield point, kind, os.makedev(*map(int, device.split(":"))), options.startswith("rw")
 
 
 def drop_capabilities(numbers: Collection[int]) -> None:
@@ -73,23 +74,37 @@ def drop_capabilities(numbers: Collection[int]) -> None:
 
 def find_leaks(proc: Path) -> Iterator[str]:
     """Yield each way in which this process could change the real machine. Nothing is tried out."""
-    for point, kind, major, is_writable in list_mounts(proc):
-        if is_writable and kind not in _PRIVATE_FILE_SYSTEMS and major != _LOOP_MAJOR:
+    for find in (_find_writable_mounts, _find_foreign_devices, _find_capabilities, _find_routes):
+        yield from find(proc)
+
+
+def _find_writable_mounts(proc: Path) -> Iterator[str]:
+    for point, kind, device, is_writable in list_mounts(proc):
+        if is_writable and kind not in _PRIVATE_FILE_SYSTEMS and os.major(device) != _LOOP_MAJOR:
             yield f"The file system at {point} is writable."
     for setting in (proc / name for name in KERNEL_SETTINGS):
         if setting.exists() and not os.statvfs(setting).f_flag & os.ST_RDONLY:
             yield f"The kernel's settings in {setting} are writable."
-    disks = {os.stat(point).st_dev for point, _, major, _ in list_mounts(proc) if major == _LOOP_MAJOR}
+
+
+def _find_foreign_devices(proc: Path) -> Iterator[str]:
+    disks = {device for _, _, device, _ in list_mounts(proc) if os.major(device) == _LOOP_MAJOR}
     for device in Path("/dev").iterdir():
         facts = device.lstat()
         is_foreign_disk = stat.S_ISBLK(facts.st_mode) and facts.st_rdev not in disks
         if is_foreign_disk or (stat.S_ISCHR(facts.st_mode) and device.name not in DEVICES):
             yield f"The device {device} is present."
+
+
+def _find_capabilities(proc: Path) -> Iterator[str]:
     status = dict(line.split(":", 1) for line in (proc / "self/status").read_text().splitlines())
     held = int(status["CapBnd"], 16) | int(status["CapPrm"], 16)
     for name, number in (MACHINE_WIDE | ADMINISTRATIVE).items():
         if held >> number & 1:
             yield f"The capability {name} is available."
+
+
+def _find_routes(proc: Path) -> Iterator[str]:
     routes = (proc / "net/route").read_text().splitlines()[1:]
     for interface in {name for _, name in socket.if_nameindex()} & {route.split()[0] for route in routes} - {"lo"}:
         yield f"The interface {interface} has a route."

@@ -6,10 +6,12 @@ import shutil
 import socket
 import subprocess
 import sys
+import threading
 from pathlib import Path
 
 import pytest
 
+from .cure.model_endpoint import relay_inside, relay_outside
 from .description import Program, System
 from .host import Host
 from .isolation import PROJECT, continue_below_init, furnish
@@ -26,6 +28,9 @@ def _list_scripts(folder: Path, port: str) -> dict[str, str]:
         "markers": f"for each in {' '.join(_FOLDERS)}; do touch $each/{folder.name}-{port} || exit; done; echo written",
         "lab's files": f"ls {folder}/result {PROJECT}/tests /run/lab-machines/db1/probe.ini 2>/dev/null",
         "listener outside": f"(exec 3<>/dev/tcp/127.0.0.1/{port}) 2>/dev/null || echo refused",
+        "model": "exec 3<>/dev/tcp/127.0.0.1/81; wc -c <&3",
+        "kernel setting": "sysctl -n kernel.hostname; test -w /proc/sys/kernel/hostname || echo protected",
+        "remount": "mount -o remount,rw /data && touch /data/marker && grep -c . /proc/mounts",
         "other machine": "exec 3<>/dev/tcp/db1/80 && echo connected",
         "servers": "pgrep -af 'http[.]server' | grep -o 'bind [a-z0-9]*'",
         "sockets": "ss -Hltnp | awk '{print $4, $6 ~ /python/}'",
@@ -40,8 +45,8 @@ def _list_scripts(folder: Path, port: str) -> dict[str, str]:
 def _run_scripts(folder: Path, port: str) -> dict[str, str]:
     """Run as the first process of a private host."""
     programs = tuple(
-        Program(name, f"exec /usr/bin/python3 -m http.server --bind {machine} 80", ready=f"{machine}:80")
-        for name, machine in (("shop", "web1"), ("stock", "db1"))
+        Program(name, f"exec /usr/bin/python3 -m http.server --bind {machine} 80 -d {place}", ready=f"{machine}:80")
+        for name, machine, place in (("shop", "web1", "/data"), ("stock", "db1", "/srv"))
     )
     machines = {"10.1.0.1": ("web1",), "10.1.0.2": ("db1",)}
     system = System(
@@ -60,17 +65,26 @@ def _run_scripts(folder: Path, port: str) -> dict[str, str]:
     Path("/var/log/shop").mkdir()
     for program in programs:
         Host(system).start(program.name)
-    web, _ = set_up_machines(system)
-    require_isolation([web])
+    web, database = set_up_machines(system)
+    require_isolation([web, database])
+    relay_inside(Host(system), ("127.0.0.1", 81), folder / "model")
+    subprocess.run(["mount", "-o", "remount,ro", "/data"], check=True)
     enter = [sys.executable, "-m", "tests.lab.machines", "run", web.name, "bash", "-c"]
     scripts = _list_scripts(folder, port)
     script = "; echo ---; ".join(f"({each})" for each in scripts.values())
     parts = subprocess.run([*enter, script], stdout=subprocess.PIPE, text=True, timeout=120).stdout.split("---\n")
     outputs = dict(zip(scripts, map(str.strip, parts), strict=True))
+    with socket.create_connection(("127.0.0.1", 81), timeout=60) as model:
+        outputs["model for the server"] = model.recv(5).decode()
     os.link("/dev/null", "/dev/unlisted")
     with pytest.raises(SystemExit, match=r"web1 is not isolated.*\nThe device /dev/unlisted is present"):
         require_isolation([web])
     return outputs
+
+
+def _greet_once(listener: socket.socket) -> None:
+    with listener.accept()[0] as client:
+        client.sendall(b"hello")
 
 
 @pytest.mark.usefixtures("external_programs")
@@ -78,7 +92,8 @@ def test_a_script_on_a_machine_reaches_only_its_own_system(tmp_path: Path) -> No
     has_programs = all(map(shutil.which, ("ip", "ps", "mkfs.ext4"))) and Path("/dev/loop-control").exists()
     if os.geteuid() or not has_programs or subprocess.run([*_UNSHARE, "true"]).returncode:
         pytest.skip("A private host needs root, namespaces, loop devices, iproute2 and procps.")
-    with socket.create_server(("127.0.0.1", 0)) as listener:
+    with socket.create_server(("127.0.0.1", 0)) as listener, relay_outside(listener.getsockname(), tmp_path / "model"):
+        threading.Thread(target=_greet_once, args=(listener,), daemon=True).start()
         port = listener.getsockname()[1]
         command = [*_UNSHARE, sys.executable, "-m", "tests.lab.test_isolation", str(tmp_path), str(port)]
         outputs = json.loads(subprocess.run(command, cwd=PROJECT, check=True, stdout=subprocess.PIPE).stdout)
@@ -86,6 +101,10 @@ def test_a_script_on_a_machine_reaches_only_its_own_system(tmp_path: Path) -> No
         "markers": "written",
         "lab's files": "",
         "listener outside": "refused",
+        "model": "0",
+        "model for the server": "hello",
+        "kernel setting": "web1\nprotected",
+        "remount": "1",
         "other machine": "connected",
         "servers": "bind web1",
         "sockets": "10.1.0.1:80 1",

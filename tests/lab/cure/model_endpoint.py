@@ -1,7 +1,8 @@
 """Lets the server in a private host reach its language model, and no other address outside.
 
 A relay in the private host listens on the model's address. It passes each connection through a Unix socket to a relay
-outside, which connects only to that address. TLS passes through both unchanged.
+outside, which connects only to that address. TLS passes through both unchanged. The programs of the system, and the
+scripts that run on its machines, are turned away.
 """
 
 import contextlib
@@ -11,11 +12,11 @@ import secrets
 import socket
 import threading
 from collections.abc import Callable, Iterator, Mapping
-from functools import partial
 from pathlib import Path
 from urllib.parse import urlsplit
 
 from ..host import Host
+from ..machines import kernel
 
 _ANTHROPIC = "https://api.anthropic.com"
 _RELAY_ADDRESS = "127.0.0.99"
@@ -23,6 +24,8 @@ _CHUNK_BYTES = 65_536
 _PATIENT_LIMITS = {"IC_AI_REQUEST_SECONDS": "600", "IC_AI_INVESTIGATION_SECONDS": "1200"}
 
 Endpoint = tuple[str, int]
+Connect = Callable[[socket.socket], socket.socket | None]
+"""Returns the connection that a client is passed on to, or None to turn it away."""
 
 
 def model_settings() -> dict[str, str]:
@@ -65,7 +68,7 @@ def relay_outside(endpoint: Endpoint | None, path: Path) -> Iterator[None]:
         listener.bind(str(path))
         path.chmod(0o600)
         listener.listen()
-        _in_background(_relay, listener, partial(socket.create_connection, endpoint))
+        _in_background(_relay, listener, lambda _: socket.create_connection(endpoint))
         try:
             yield
         finally:
@@ -75,7 +78,9 @@ def relay_outside(endpoint: Endpoint | None, path: Path) -> Iterator[None]:
 def relay_inside(host: Host, endpoint: Endpoint, path: Path) -> None:
     """Give the private host the model's name or address, and pass its connections on to the Unix socket."""
 
-    def connect() -> socket.socket:
+    def connect(client: socket.socket) -> socket.socket | None:
+        if _is_from_system(client):
+            return None
         outside = socket.socket(socket.AF_UNIX)
         outside.connect(str(path))
         return outside
@@ -83,6 +88,17 @@ def relay_inside(host: Host, endpoint: Endpoint, path: Path) -> None:
     address = _take_address(host, endpoint[0])
     family = socket.AF_INET6 if ":" in address else socket.AF_INET
     _in_background(_relay, socket.create_server((address, endpoint[1]), family=family), connect)
+
+
+def _is_from_system(client: socket.socket) -> bool:
+    """Return whether a connection comes from a program or a script, or from a process that has already closed it."""
+    ports = (client.getpeername()[1], client.getsockname()[1])
+    inodes = {
+        row[kernel.INODE]
+        for row in kernel.socket_table("tcp") + kernel.socket_table("tcp6")
+        if (kernel.endpoint(row[kernel.LOCAL])[1], kernel.endpoint(row[kernel.REMOTE])[1]) == ports
+    }
+    return inodes == {"0"} or any(inodes & program.sockets for program in kernel.running_programs().values())
 
 
 def _take_address(host: Host, name: str) -> str:
@@ -99,17 +115,18 @@ def _take_address(host: Host, name: str) -> str:
     return str(address)
 
 
-def _relay(listener: socket.socket, connect: Callable[[], socket.socket]) -> None:
+def _relay(listener: socket.socket, connect: Connect) -> None:
     with contextlib.suppress(OSError):  # The listener was closed.
         while True:
             _in_background(_converse, listener.accept()[0], connect)
 
 
-def _converse(client: socket.socket, connect: Callable[[], socket.socket]) -> None:
-    with client, connect() as server:
-        requests = _in_background(_copy, client, server)
-        _copy(server, client)
-        requests.join()
+def _converse(client: socket.socket, connect: Connect) -> None:
+    with client, connect(client) or contextlib.nullcontext() as server:
+        if server:
+            requests = _in_background(_copy, client, server)
+            _copy(server, client)
+            requests.join()
 
 
 def _copy(source: socket.socket, target: socket.socket) -> None:

@@ -42,6 +42,13 @@ def write_commands(system: System, machine: Machine) -> None:
     for name in _LISTING_PROGRAMS:
         if program := shutil.which(name, path=search_path(system)):
             _write_script(machine, name, f'{CLIENT} 2>/dev/null\n{_SOCKET_TABLES} exec {program} "$@"')
+    if machine.disks:  # A view cannot mount, but a disk that has become read-only is a usual fault.
+        remounts = [f"-o {options} {disk}" for disk in machine.disks for options in ("remount,rw", "rw,remount")]
+        in_host, in_view = (host_command(system, f'{prefix}/bin/mount "$@"') for prefix in ("", "nsenter -m -t $$ "))
+        cases = "|".join(map(shlex.quote, remounts))
+        _write_script(
+            machine, "mount", f'case "$*" in {cases}) {in_host} && exec {in_view} ;; esac\nexec /bin/mount "$@"'
+        )
     _write_script(machine, "lab-service", f'exec {host_command(system, "lab-service")} "$@"')
     _write_script(machine, "lab-run", _refreshing(host_command(system, '"$@"')))
     names = [program.name for program in system.programs if program.container and program.name in machine.programs]

@@ -63,7 +63,7 @@ def prepare(machines: Sequence[Machine], refresh_command: str) -> None:
     _EMPTY_FOLDER.mkdir()
     for machine in machines:
         proc = machine.folder / "proc"
-        for folder in (proc / "self", proc / "net", machine.folder / "bin", machine.folder / "log-mask"):
+        for folder in (proc / "self", proc / "net", proc / "sys", machine.folder / "bin", machine.folder / "log-mask"):
             folder.mkdir(parents=True)
         (proc / "vmstat").write_text("oom_kill 0\n")
         (proc / "net/fib_trie").write_text(f"  |-- {machine.address}\n     /32 host LOCAL\n")
@@ -72,6 +72,8 @@ def prepare(machines: Sequence[Machine], refresh_command: str) -> None:
             (proc / "net" / name).symlink_to(REAL_PROC / "net" / name)
         mounts = Path("/proc/self/mountinfo").read_text().splitlines(keepends=True)
         (proc / "self/mountinfo").write_text("".join(line for line in mounts if line.split()[4] in machine.disks))
+        (proc / "self/mounts").touch()
+        (proc / "mounts").symlink_to("self/mounts")
         for part in ("", "self"):
             for name in os.listdir(REAL_PROC / part):
                 if not name.isdigit() and not (proc / part / name).exists():
@@ -92,12 +94,14 @@ def refresh(machines: Sequence[Machine]) -> None:
         tables = {name: kernel.socket_table(name) for name in kernel.SOCKET_TABLES}
         _give_clients_their_addresses(tables["tcp"] + tables["tcp6"], owners)
         rules = _firewall_rules()
+        mounts = Path("/proc/self/mounts").read_text().splitlines()
         for machine in machines:
             _link_processes(machine, own[machine.name])
             _mask_logs(machine, _files_of(list(running.values())), _files_of(own[machine.name]))
             for name, rows in tables.items():
                 lines = ["sl local_address rem_address st", *map(" ".join, _sockets_of(machine, rows, owners))]
                 _replace(machine.folder / "proc/net" / name, lines)
+            _replace(machine.folder / "proc/self/mounts", [each for each in mounts if each.split()[1] in machine.disks])
             _replace(machine.folder / "firewall.txt", list_own_rules(machine, rules, machines))
 
 
@@ -113,6 +117,7 @@ def enter(machine: Machine, *, is_acting: bool = False) -> None:
     _hide_lab(machine)
     mount_read_only(machine.folder / "bin", "/usr/local/sbin")
     mount_read_only(machine.folder / "proc", "/proc")
+    mount(REAL_PROC / "sys", "/proc/sys", flags=BIND | RECURSIVE)  # sysctl refuses to follow a link.
     drop_capabilities((MACHINE_WIDE | ADMINISTRATIVE).values())
 
 
