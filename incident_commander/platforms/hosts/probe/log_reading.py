@@ -35,7 +35,7 @@ COMMAND_OR_KEY = re.compile(
     r"|(?<!\S)(?<![iI][dD]: )(?=\S{0,70}[a-z])(?=\S{0,70}[A-Z])[A-Za-z0-9+/]{64}(?:[A-Za-z0-9+/]{6})?$",
     re.MULTILINE,
 )
-"""The commands that sudo, cron, apt, the kernel's audit and the probe itself log, and the full lines of a private key."""
+"""The commands that sudo, cron, apt, the kernel and the probe itself log, and the full lines of a private key."""
 KEY_PART = re.compile(r"(?<![\w+/=.-])(?:[A-Za-z0-9+/]{16,}={0,2}|[A-Za-z0-9+/]+={1,2}|(?:[A-Za-z0-9+/]{4})+)(?=\W*$)")
 """The last word of a line that follows the start of a private key."""
 MAX_KEY_LINES = 120
