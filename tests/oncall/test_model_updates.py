@@ -5,7 +5,7 @@ from unittest.mock import Mock
 import pytest
 
 from incident_commander.core.diagnosis.findings import Diagnosis
-from incident_commander.core.llm.investigation import ModelFix
+from incident_commander.core.llm.investigation import Citation, ModelFix
 from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.oncall.incident_text.loading import MAX_EVENTS
 
@@ -147,6 +147,19 @@ async def test_a_page_quotes_to_a_limited_role_only_the_logs_of_its_own_services
         bodies = {attempt.to: attempt.message.body for attempt in shop.attempts}
         assert {name for name, body in bodies.items() if "no shard" in body} == {"ana", "cy"}
         assert 'cart logged "[hidden]" at' in bodies["ben"]
+
+
+async def test_the_line_that_the_model_cites_goes_only_to_those_who_may_read_the_logs_of_its_service(
+    tmp_path, monkeypatch
+):
+    line = "cart: ERROR (0 before, 9 since; 10:00:00) no shard"
+    cited = Citation(quote=line, line=line, source="errors and warnings", service="cart")
+    monkeypatch.setattr("tests.conclusions.CITED", (cited,))
+    async with team(tmp_path, CHAIN) as shop:
+        await shop.give_roles(ana="responder", ben="responder:checkout", cy="responder:cart")
+        assert [await shop.fire("Errors"), await shop.wait(60), await shop.wait(60)] == [ANA, BEN, CY]
+        assert len(await concludes(shop, cause())) == 3
+        assert {attempt.to for attempt in shop.attempts if "no shard" in str(attempt.message)} == {"ana", "cy"}
 
 
 async def test_a_person_with_a_limited_role_and_the_timeline_get_the_fixed_sentence(tmp_path):

@@ -6,7 +6,7 @@ SentenceKind = Literal[
     # Warnings about a fix
     "drift", "unseen", "irreversible", "dry_run",
     # Reasons why no fix is proposed
-    "fix_not_allowed", "fix_blocked", "fixes_declined", "no_fix_chosen",
+    "fix_not_allowed", "fix_blocked", "fixes_declined", "no_fix_chosen", "fix_withdrawn", "no_evidence",
     # Findings, and data that is missing
     "continuing", "restatement", "no_resource_metrics", "missing_file", "unknown_file", "summary_failed", "outdated",
     # The work of a model

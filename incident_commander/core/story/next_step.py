@@ -6,9 +6,11 @@ from ..fixes.setbacks import find_last_setback, find_unanswered_setback
 from ..record import IncidentRecord
 from ..texts.diagnosis_texts import CHECK_THE_ALERT
 from ..texts.drift import find_drift_warning
+from ..texts.proposal_texts import summarise_warnings
 from ..texts.wording import add_full_stop, format_as_one_line
 from .fix_run import find_plan
 from .model import IN_PROGRESS, StoryCause, StoryFix, StoryStep
+from .obstacles import is_model_working
 
 MAX_STEP_CHARACTERS = 1200
 """A limit for absurd input only. A next step that is cut short cannot be followed."""
@@ -42,6 +44,11 @@ def choose_next_step(record: IncidentRecord, cause: StoryCause, fix: StoryFix) -
     return StoryStep(kind="wait", text="Nothing is needed from you yet.")
 
 
+def is_lead_under_investigation(record: IncidentRecord, cause: StoryCause) -> bool:
+    """Return whether the story tells only a lead, which a model may be about to replace. It then has no instruction."""
+    return cause.certainty == "suspected" and is_model_working(record)
+
+
 def _choose_after_end(record: IncidentRecord, fix: StoryFix) -> StoryStep:
     incident = record.incident
     if find_unanswered_setback(record):
@@ -67,11 +74,20 @@ def _advise_person(record: IncidentRecord, cause: StoryCause, fix: StoryFix) -> 
         return "Correct what made the fix fail, and then run it again."
     if fix.state in ("failed", "undone") or _was_denied(record, fix):
         return _FIND_ANOTHER_FIX
-    if fix.plan is not None and fix.remedy_place in ("fixes", "trust"):
-        return "Apply this fix by hand, or change the setting that blocks it."
     if fix.plan is not None:
-        return "Check the evidence, and apply this fix yourself if you agree with it."
+        return _advise_manual_fix(record, fix)
     return _suggest_next_look(record, cause)
+
+
+def _advise_manual_fix(record: IncidentRecord, fix: StoryFix) -> str:
+    """Advise a person to apply a fix that has not run, with the warnings that its approver would have read."""
+    advice = "Check the evidence, and apply this fix yourself if you agree with it."
+    if fix.remedy_place in ("fixes", "trust"):
+        advice = "Apply this fix by hand, or change the setting that blocks it."
+    withheld = (investigation.fix.plan for investigation in record.model_investigations if investigation.fix)
+    plan = find_plan(record, fix.plan) or next((plan for plan in withheld if plan.digest == fix.plan), None)
+    warnings = plan and summarise_warnings(plan)
+    return f"{advice} Warning: {warnings}" if warnings else advice
 
 
 def _was_denied(record: IncidentRecord, fix: StoryFix) -> bool:
@@ -85,6 +101,8 @@ def _suggest_next_look(record: IncidentRecord, cause: StoryCause) -> str:
         return "Fix the cause by hand."
     if cause.found_by == "model" and (cause.disagreement or diagnosis is None or diagnosis.cause is None):
         return "Check the model's evidence, and fix the cause by hand if you agree with it."
+    if is_lead_under_investigation(record, cause):
+        return "The cause is not proven, and the model is still investigating. Check the evidence before you act on it."
     if diagnosis is not None and diagnosis.defect is not None:
         return diagnosis.defect.fix
     if question := diagnosis and read_next_question(diagnosis):

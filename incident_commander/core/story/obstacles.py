@@ -153,7 +153,8 @@ def _list_model_obstacles(record: IncidentRecord) -> Iterator[_Obstacle]:
     if proposal is None:
         finished = {event.payload["number"]: event for event in record.of_kind("model.finished")}
         place: RemedyPlace = "fixes" if has_kind(fix.withheld, "fix_blocked") else "why"
-        yield _Obstacle(finished[investigation.number], fix.plan, fix.withheld, place)
+        plan = None if has_kind(fix.withheld, "fix_withdrawn") else fix.plan  # Nobody recommends a withdrawn fix.
+        yield _Obstacle(finished[investigation.number], plan, fix.withheld, place)
         return
     for event in record.of_kind("proposal.refused"):
         if event.payload["plan"] == proposal.plan.digest:

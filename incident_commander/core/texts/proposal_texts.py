@@ -5,7 +5,7 @@ from typing import Literal
 
 from ..fixes.approval_options import ApprovalOption
 from ..fixes.ballot import VOTERS
-from ..fixes.plan import AgentOpinion, ApprovalRequest
+from ..fixes.plan import AgentOpinion, ApprovalRequest, Plan
 from ..marks import mark_text, read_from_mark
 from . import wording as text
 from .unseen_changes import find_unseen_warnings
@@ -16,16 +16,13 @@ _SOURCES: dict[ProposedBy, str] = {
     "model": "Proposed by the model",
     "both": "Proposed by both the agents and the model",
 }
-_ABOUT_ONE_FIX = {
-    "None of the plans acts": "This fix does not act",
-    "None of the plans would": "This fix would not",
-    "None of the plans is": "This fix is not",
-}
 MAX_WARNINGS_LENGTH = 400
 """The characters of a fix's warnings that a notification has. The most serious come first, and the page has all."""
 FIX_NOT_ALLOWED = mark_text("fix_not_allowed", "The configuration does not allow the fix for this cause yet:")
 FIX_BLOCKED = mark_text("fix_blocked", "The configuration does not allow this fix yet.")
 """Begins `ModelFix.withheld` if only settings keep the fix from running. It is followed by those settings."""
+FIX_WITHDRAWN = mark_text("fix_withdrawn", "The model withdrew its choice of a fix after that fix was refused.")
+"""Begins `ModelFix.withheld` if the model then chose no action. It is followed by the reason for the refusal."""
 DRY_RUN = mark_text("dry_run", "This is only a dry run, so approving it changes nothing.")
 """In the reason of an approval request, this sentence is followed by the settings that would make the fix run."""
 NEEDS_REVIEW = "A model wrote this fix, so it can be approved only on the incident's page, where its text is shown."
@@ -61,15 +58,19 @@ def describe_possible_harm(options: Sequence[ApprovalOption]) -> list[str]:
     """Return a line for each fix that has warnings or cannot be undone. What cannot be shown is said elsewhere."""
     lines = []
     for option in options:
-        plan, unseen = option.plan, find_unseen_warnings(option.plan)
-        warnings = [warning for warning in plan.warnings if warning not in unseen]
-        lasting = describe_irreversibility(len(plan.all_steps)) if option.is_irreversible else ""
-        shortened = text.format_as_one_line(" ".join(warnings), MAX_WARNINGS_LENGTH)
-        harm = text.join_sentences(find_dry_run_notice(option.request), shortened, lasting)
+        lasting = describe_irreversibility(len(option.plan.all_steps)) if option.is_irreversible else ""
+        harm = text.join_sentences(find_dry_run_notice(option.request), summarise_warnings(option.plan), lasting)
         whose = "the model's" if option.proposal else "the agents'"
         if harm:
             lines.append(f"Warning: {harm}" if len(options) == 1 else f"Warning about {whose} fix: {harm}")
     return lines
+
+
+def summarise_warnings(plan: Plan) -> str:
+    """Return the warnings of a fix on one line that fits into a notification, or an empty string if it has none."""
+    unseen = find_unseen_warnings(plan)
+    warnings = [warning for warning in plan.warnings if warning not in unseen]
+    return text.format_as_one_line(" ".join(warnings), MAX_WARNINGS_LENGTH)
 
 
 def describe_irreversibility(step_count: int) -> str:
@@ -77,17 +78,12 @@ def describe_irreversibility(step_count: int) -> str:
     return "Not every step of this fix can be undone." if step_count > 1 else "This fix cannot be undone."
 
 
-def reword_for_one_fix(reason: str) -> str:
-    """Reword an agent's objection to all plans of a vote, for a model's proposal, which is examined alone."""
-    for several, one in _ABOUT_ONE_FIX.items():
-        reason = reason.replace(several, one)
-    return reason
-
-
 def describe_agent_support(opinions: Sequence[AgentOpinion]) -> str:
     """State how many agents support a model's proposal, and name them after a colon."""
     if not opinions:
         return "The agents have not examined it"
+    if all(opinion.stance == "abstains" for opinion in opinions):
+        return "The agents have no evidence for or against it"
     supporters = [each.agent for each in opinions if each.stance == "supports"]
     if not supporters:
         return f"None of the {len(VOTERS)} agents supports it"

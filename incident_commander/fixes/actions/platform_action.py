@@ -18,7 +18,7 @@ from incident_commander.core.telemetry import Change, Observations, Signal
 from incident_commander.core.texts.wording import join_with_and
 
 from ..agents.case import Case
-from ..agents.preference import DOUBTFUL, PLAUSIBLE, SHOWN, Rating
+from ..agents.preference import PLAUSIBLE, SHOWN, Rating, rate_without_evidence
 from ..catalogue import Catalogue
 from ..journal import RunningOperation
 from .kind import ActionKind, get_action_kind
@@ -203,7 +203,7 @@ class PlatformAction(ActionKind, Generic[Use, Fix, Target]):
                 PLAUSIBLE,
                 f"The dependencies of the alerting services are unknown, so they may include {use.service}.",
             )
-        return Rating(DOUBTFUL, f"None of the alerting services depends on {use.service}.")
+        return rate_without_evidence(f"None of the alerting services depends on {use.service}.")
 
     @abstractmethod
     def create_operation(self, action: Action, target: Target) -> RunningOperation:

@@ -202,11 +202,11 @@ def _with_notices(rating: Rating, action: Action, findings: CommunicationFinding
     """Reduce a plan's score during a change freeze or maintenance window, and give the reason."""
     for notice in findings.notices:
         if notice.stops(action):
-            return Rating(0.0, _describe_notice(notice))
+            return Rating(0.0, describe_notice(notice))
     for notice in findings.notices:
         services = (action.target, action.listed_target, *findings.alerting, *findings.original_services)
         if notice.kind == "maintenance" and any(map(notice.concerns, services)):
-            return Rating(_MAINTENANCE_FACTOR * rating.score, f"{rating.reason} {_describe_notice(notice)}")
+            return Rating(_MAINTENANCE_FACTOR * rating.score, f"{rating.reason} {describe_notice(notice)}")
     return rating
 
 
@@ -216,9 +216,9 @@ def _reason_to_wait(plans: tuple[Plan, ...], findings: CommunicationFindings) ->
     services = (*findings.alerting, *findings.original_services)
     for notice in findings.notices:
         if actions and all(map(notice.stops, actions)):
-            return _describe_notice(notice)
+            return describe_notice(notice)
         if notice.kind == "maintenance" and any(map(notice.concerns, services)):
-            return _describe_notice(notice)
+            return describe_notice(notice)
     for plan in plans:
         if rating := findings.defect_opinions.rating_of(plan):
             return rating.reason
@@ -227,7 +227,7 @@ def _reason_to_wait(plans: tuple[Plan, ...], findings: CommunicationFindings) ->
     return "None of the plans acts where customer requests fail."
 
 
-def _describe_notice(notice: Notice) -> str:
+def describe_notice(notice: Notice) -> str:
     """Describe a notice, for example `Changes are frozen until 2026-12-01 00:00 UTC (the sale). Notify ana.`"""
     until = f"{notice.until:%Y-%m-%d %H:%M} UTC ({notice.reason})"
     notify = f" Notify {join_with_and(notice.tell)}." if notice.tell else ""

@@ -31,6 +31,10 @@ class Objection(Value):
     actions: tuple[ActionName, ...]
     reason: str
 
+    def applies_to(self, action: Action) -> bool:
+        """Return whether this is an objection to an action."""
+        return self.target == action.target and action.name in self.actions
+
 
 Question = Callable[[Observation, IncidentReading], Iterable[Objection]]
 
@@ -44,7 +48,7 @@ def collect_objections(telemetry: Observations, question: Question) -> tuple[Obj
 def apply_objections(rating: Rating, action: Action, raised: Iterable[Objection]) -> Rating:
     """Lower an action's rating if there is an objection to it, and give the first objection as the reason."""
     for objection in raised:
-        if objection.target == action.target and action.name in objection.actions:
+        if objection.applies_to(action):
             return Rating(_OBJECTION_FACTOR * rating.score, objection.reason)
     return rating
 

@@ -4,14 +4,18 @@ import time
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
+from functools import partial
 
 from incident_commander.core.diagnosis.findings import Evidence
 from incident_commander.core.diagnosis.memory import NOTHING_RECALLED
 from incident_commander.core.fixes.ballot import VOTERS, Judgement, Voter
 from incident_commander.core.fixes.plan import Plan
 
+from ..catalogue import load_catalogue
 from . import communication, detection, diagnosis, prediction, resolution, risk_opinions
 from .case import Case
+from .preference import build_abstention, choose_best_scored_plan
+from .proposal_objections import list_proposal_objections
 from .sharing import MethodJudgement, reconsider_plans
 
 REMEMBERING: frozenset[Voter] = frozenset(("diagnosis", "resolution"))
@@ -19,6 +23,8 @@ REMEMBERING: frozenset[Voter] = frozenset(("diagnosis", "resolution"))
 _AGENTS = {agent.NAME: agent for agent in (detection, diagnosis, prediction, resolution, communication)}
 _MAX_ERROR_CHARACTERS = 500
 """How much of a failed agent's error is stored in the ledger. A validation error can quote its whole input."""
+_NO_EVIDENCE = "This agent has no evidence for or against this fix."
+_NOT_READ = "This agent does not read what a model has written, and has no evidence against changing this service."
 
 Judged = tuple[Judgement, tuple[Evidence, ...]]
 """A judgement and the observations that it references."""
@@ -62,6 +68,26 @@ def cast_vote(voter: Voter, case: Case, plans: tuple[Plan, ...], shared: Collect
         return _cast(voter, case, plans)
     own_case = case if voter in REMEMBERING else _without_memory(case)
     return _recast(voter, plans, _first_votes(own_case, plans), shared)
+
+
+def collect_opinions(case: Case, plan: Plan) -> tuple[Vote, ...]:
+    """Ask each agent about one step of a model's fix. It chooses the plan, objects with evidence, or abstains."""
+    return tuple(_cast_timed_vote(voter, partial(_judge_proposal, voter, case, plan)) for voter in VOTERS)
+
+
+def _judge_proposal(voter: Voter, case: Case, plan: Plan) -> Judged:
+    action = plan.actions[0]
+    waiting = resolution.build_escalation_plan()
+    plans = (plan, waiting)
+    findings = _AGENTS[voter].examine(case)
+    is_written = load_catalogue()[action.name].is_written
+    judgement = None if is_written else _AGENTS[voter].judge(plans, findings)  # Nobody can support an unread text.
+    if judgement is not None and judgement.choice != waiting.digest:
+        return judgement, ()
+    if objection := next(list_proposal_objections(plan, action, findings), ""):
+        scores = {plan.digest: 0.0, waiting.digest: 1.0}
+        return choose_best_scored_plan(plans, scores, findings.confidence, {waiting.digest: objection}, ()), ()
+    return build_abstention(plans, _NOT_READ if is_written else _NO_EVIDENCE), ()
 
 
 def _without_memory(case: Case) -> Case:

@@ -7,6 +7,7 @@ from incident_commander.core.base import Digest
 from incident_commander.core.diagnosis.findings import Evidence
 from incident_commander.core.fixes.ballot import Judgement
 from incident_commander.core.fixes.plan import Action, Plan
+from incident_commander.core.marks import mark_text
 
 INDISTINGUISHABLE = 0.08
 """Scores within this distance of the best score are tied. The tied plan that was proposed first wins.
@@ -35,6 +36,11 @@ class Rating(NamedTuple):
     def scale_score(self, factor: float) -> "Rating":
         """Return the rating with its score multiplied by a factor."""
         return Rating(self.score * factor, self.reason)
+
+
+def rate_without_evidence(reason: str) -> Rating:
+    """Rate a fix that nothing supports. An agent votes against it, but has no reason to object if a model chose it."""
+    return Rating(DOUBTFUL, mark_text("no_evidence", reason))
 
 
 def select_best_rating(*ratings: Rating) -> Rating:

@@ -6,11 +6,9 @@ from collections.abc import Sequence
 
 from incident_commander.core.fixes.plan import AgentOpinion, Plan
 from incident_commander.core.llm.investigation import ModelFix
-from incident_commander.core.texts.proposal_texts import reword_for_one_fix
 from incident_commander.diagnosis.call_graph import build_call_graph
 from incident_commander.fixes.agents import panel
 from incident_commander.fixes.agents.case import Case
-from incident_commander.fixes.agents.resolution import build_escalation_plan
 
 from ..workers import Workers
 
@@ -33,7 +31,7 @@ async def add_agent_opinions(fix: ModelFix | None, case: Case, analysts: Workers
 
 
 async def _examine_step(step: Plan, case: Case, analysts: Workers) -> list[AgentOpinion]:
-    votes = (await analysts.examine(panel.collect_votes, case, (step, build_escalation_plan()))).value
+    votes = (await analysts.examine(panel.collect_opinions, case, step)).value
     return [_opinion(vote, step) for vote in votes]
 
 
@@ -54,4 +52,4 @@ def _opinion(vote: panel.Vote, plan: Plan) -> AgentOpinion:
         return AgentOpinion(agent=vote.voter, stance="abstains", reason=judgement.reason)
     if judgement.choice == plan.digest:
         return AgentOpinion(agent=vote.voter, stance="supports", reason=judgement.reason)
-    return AgentOpinion(agent=vote.voter, stance="objects", reason=reword_for_one_fix(judgement.reason))
+    return AgentOpinion(agent=vote.voter, stance="objects", reason=judgement.reason)

@@ -37,9 +37,10 @@ async def post_conclusions(
         if (thread := await _place_to_post(database, incident.id, key, now)) is None:
             continue
         async with database.read() as unit:
-            story = build_page_story(await load_recent_record(unit, incident), may_quote=may_quote)
+            record = await load_recent_record(unit, incident)
+        story = build_page_story(record, may_quote=may_quote)
         update = build_conclusion_message(
-            incident, story, prepare_opinion_for_message(opinion, incident, may_quote=may_quote), page
+            record, story, prepare_opinion_for_message(opinion, incident, may_quote=may_quote), page
         )
         async with database.write() as unit:  # before posting, so that a crash cannot repeat the update
             await unit.values.put(key, PresenceMarker())

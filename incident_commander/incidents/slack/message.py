@@ -13,6 +13,7 @@ from incident_commander.core.llm.questions import Exchange
 from incident_commander.core.oncall.slack_names import format_slack_name
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.story import Story
+from incident_commander.core.story.cited_evidence import describe_cited_evidence
 from incident_commander.core.story.sentences import (
     describe_cause,
     describe_fix,
@@ -166,11 +167,10 @@ def build_escalation_list(incidents: Sequence[Incident], page: str) -> JsonObjec
     return {"text": subject, "blocks": blocks}
 
 
-def build_conclusion_message(incident: Incident, story: Story, opinion: ModelOpinion, page: str) -> JsonObject:
+def build_conclusion_message(record: IncidentRecord, story: Story, opinion: ModelOpinion, page: str) -> JsonObject:
     """Build the message that reports a model's conclusion, as `prepare_opinion_for_message` returns it."""
-    said = escape_slack_text(
-        text.join_sentences(describe_cause(story), describe_model_words(story, opinion, is_news=True))
-    )
+    incident, words = record.incident, describe_model_words(story, opinion, is_news=True)
+    said = escape_slack_text(text.join_sentences(describe_cause(story), words, describe_cited_evidence(record, story)))
     return {"text": said, "blocks": [_section(said), _link(page, incident.id, incident.title, incident.severity)]}
 
 
@@ -323,7 +323,7 @@ def _list_story_sections(record: IncidentRecord, story: Story, opinion: ModelOpi
     """Yield the cause, the fix and the next step. A team's channel gets no quotations of a confidential cause."""
     diagnosed, defect = record.diagnosis and record.diagnosis.cause, find_defect_to_fix(record, story)
     is_confidential = diagnosed and get_fault_text(diagnosed.fault).withheld
-    evidence = () if is_confidential else list_evidence_lines(record, story)
+    evidence = () if is_confidential else (describe_cited_evidence(record, story), *list_evidence_lines(record, story))
     sections = {
         "Cause": (describe_cause(story), describe_model_words(story, opinion, is_news=True), *evidence),
         "Fix": (*story.fix.earlier, describe_fix(story)),

@@ -27,7 +27,7 @@ from incident_commander.core.llm.investigation import (
     ModelInvestigation,
     SuggestedCause,
 )
-from incident_commander.core.texts.proposal_texts import FIX_BLOCKED
+from incident_commander.core.texts.proposal_texts import FIX_BLOCKED, FIX_WITHDRAWN
 from incident_commander.core.texts.wording import add_full_stop, describe_plan, format_clause_as_sentence
 from incident_commander.core.utilities.grouping import group_pairs
 
@@ -239,7 +239,9 @@ class _Choice:
         }
         reject_invented_evidence(shown.check((), remove_chosen_values(reason, values.values())))
         if not labels:
-            self._fix = self._refused  # The incident then says why the model's first choice was not proposed.
+            # The incident then says why the model's first choice was not proposed.
+            refused = self._refused
+            self._fix = refused and refused.updated({"withheld": f"{FIX_WITHDRAWN} {refused.withheld}"})
             return reason
         cited = [self._facts[label] for label in dict.fromkeys(form.evidence) if label in self._facts]
         steps = [_prefer_supported(fixes, cited) for fixes in await self._apply_values(values, shown)]

@@ -8,6 +8,7 @@ from incident_commander.core.fixes.setbacks import find_last_setback
 from incident_commander.core.privacy.concealment import conceal_events
 from incident_commander.core.privacy.log_access import LogAccess, limit_logs_to
 from incident_commander.core.record import IncidentRecord
+from incident_commander.core.story.cited_evidence import describe_cited_evidence
 
 from ..incident_text import build_page_story
 from ..routes.directory import list_channels
@@ -33,7 +34,7 @@ def split_by_log_access(
 
 
 def _conceal_record(record: IncidentRecord, access: LogAccess) -> IncidentRecord:
-    """Return the record itself, unless a diagnosis, a setback or its story quotes something that is hidden."""
+    """Return the record itself, unless a diagnosis, a setback, a model or the story quotes something that is hidden."""
     if access is None:
         return record
     with limit_logs_to(access):
@@ -42,4 +43,6 @@ def _conceal_record(record: IncidentRecord, access: LogAccess) -> IncidentRecord
     diagnoses = zip(shown.of_kind("diagnosis.made"), record.of_kind("diagnosis.made"), strict=True)
     is_same = all(concealed.payload == whole.payload for concealed, whole in diagnoses)
     is_same &= find_last_setback(shown) == find_last_setback(record)
-    return record if is_same and build_page_story(shown) == build_page_story(record) else shown
+    story = build_page_story(record)
+    is_same &= describe_cited_evidence(shown, story) == describe_cited_evidence(record, story)
+    return record if is_same and build_page_story(shown) == story else shown

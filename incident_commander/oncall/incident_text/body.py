@@ -9,6 +9,7 @@ from incident_commander.core.fixes.approval_options import list_shown_options
 from incident_commander.core.llm.opinion import ModelOpinion
 from incident_commander.core.record import IncidentRecord, find_latest_impact
 from incident_commander.core.story import Story
+from incident_commander.core.story.cited_evidence import describe_cited_evidence
 from incident_commander.core.story.obstacles import read_status_reason
 from incident_commander.core.story.sentences import (
     describe_cause,
@@ -122,7 +123,7 @@ def _list_cause_lines(
     record: IncidentRecord, story: Story, opinion: ModelOpinion | None, *, reports_model: bool = False
 ) -> tuple[str, ...]:
     words = describe_model_words(story, opinion, is_news=reports_model)
-    return describe_cause(story), words, *list_evidence_lines(record, story)
+    return describe_cause(story), words, describe_cited_evidence(record, story), *list_evidence_lines(record, story)
 
 
 def _warn_approver(record: IncidentRecord, story: Story) -> Iterator[str]:

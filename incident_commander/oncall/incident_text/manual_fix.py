@@ -3,6 +3,7 @@
 from incident_commander.core.diagnosis.findings import Defect
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.story import Story
+from incident_commander.core.story.next_step import is_lead_under_investigation
 from incident_commander.core.texts.wording import format_as_one_line
 
 from .subject import determine_incident_phase
@@ -15,13 +16,14 @@ MAX_COMMAND_LENGTH = 1000
 def find_defect_to_fix(record: IncidentRecord, story: Story) -> Defect | None:
     """Return the defect that a person could fix by hand.
 
-    There is none while a fix is under way, after a fix has failed, or if the story tells another cause.
+    There is none while a fix is under way, after a fix has failed, if the story tells another cause, or while a model
+    investigates a mere lead.
     """
     is_idle = not story.is_over and determine_incident_phase(record) != "acting"
     is_waiting = is_idle and story.fix.state in ("investigating", "blocked", "approve")
     defect = record.diagnosis.defect if record.diagnosis and is_waiting else None
     is_replaced = story.cause.found_by == "person" or (story.cause.found_by == "model" and story.cause.disagreement)
-    return None if is_replaced else defect
+    return None if is_replaced or is_lead_under_investigation(record, story.cause) else defect
 
 
 def describe_manual_fix(defect: Defect, story: Story) -> str:

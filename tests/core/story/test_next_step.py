@@ -1,6 +1,11 @@
 """The next step never recommends a fix that failed, was denied, or was meant for another cause."""
 
-from tests.core.story.ledgers import DATABASE, RELEASE, RESTART, ROLLBACK, Ledger
+import pytest
+
+from incident_commander.core.diagnosis.findings import Defect
+from incident_commander.core.texts.proposal_texts import FIX_WITHDRAWN
+from incident_commander.oncall.incident_text.manual_fix import find_defect_to_fix
+from tests.core.story.ledgers import BEGAN, BLOCKED, DATABASE, LEAD, NO_ACTION, RELEASE, RESTART, ROLLBACK, Ledger
 
 ANOTHER_FIX = "Check the evidence, and look for another fix."
 
@@ -32,3 +37,33 @@ def test_a_denied_fix_is_not_advised():
 def test_a_fix_that_the_policy_forbids_is_reported_with_the_reason():
     story = Ledger().diagnose(RELEASE).vote(ROLLBACK, "deny").story
     assert (story.fix.state, story.fix.reason) == ("blocked", "The policy forbids it during the freeze.")
+
+
+def test_a_fix_that_the_model_withdrew_is_not_advised():
+    ledger = Ledger().diagnose(LEAD).vote(NO_ACTION).start_model()
+    story = ledger.finish_model(RESTART, withheld=f"{FIX_WITHDRAWN} The host refused.").story
+    assert (story.fix.plan, story.fix.reason) == (None, f"{FIX_WITHDRAWN} The host refused.")
+    assert story.next_step.text == "Check the model's evidence, and fix the cause by hand if you agree with it."
+
+
+@pytest.mark.parametrize("withheld", [BLOCKED, "The host refused."])
+def test_the_advice_to_apply_a_fix_by_hand_has_its_warnings(withheld):
+    risky = RESTART.updated({"warnings": ("A restart ends its open transactions.",)})
+    by_model = Ledger().diagnose(LEAD).vote(NO_ACTION).start_model().finish_model(risky, withheld=withheld)
+    for ledger in (by_model, Ledger().diagnose(RELEASE).vote(risky, "deny")):
+        assert ledger.story.next_step.text.endswith(". Warning: A restart ends its open transactions.")
+
+
+@pytest.mark.parametrize(("found", "is_instructed"), [(LEAD, False), (DATABASE, True)])
+def test_a_mere_lead_has_no_instruction_while_the_model_works(found, is_instructed):
+    instruction = "Find out who removed the file."
+    about = {"service": "cart", "fault": "unknown", "check": "missing", "object": "file", "since": BEGAN}
+    defect = Defect(**about, host="app1", what="A file is missing.", fix=instruction)
+    found = found.updated(
+        {"next_question": instruction, "hypotheses": (found.hypotheses[0].updated({"defect": defect}),)}
+    )
+    ledger = Ledger().diagnose(found).vote(NO_ACTION)
+    assert ledger.story.next_step.text == instruction
+    story = ledger.start_model().story
+    assert (story.next_step.text == instruction) == is_instructed
+    assert (find_defect_to_fix(ledger.record, story) is not None) == is_instructed

@@ -16,7 +16,6 @@ from incident_commander.core.llm.proposals import list_proposal_outcomes
 from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.core.store.repositories.paging import PagingEvent
 from incident_commander.core.story import build_story
-from incident_commander.core.texts.proposal_texts import reword_for_one_fix
 from incident_commander.fixes.policy.gate import Unauthorised
 from incident_commander.incidents.fixing.approvals import Approvals, CannotRunNow, NotAwaiting, NotPermitted
 from incident_commander.incidents.model.follow_up import is_wanted
@@ -383,10 +382,6 @@ async def test_people_are_notified_again_only_if_the_agents_ask_for_another_fix(
     for each in (await idle.world.record()).of_kind("approval.requested"):
         history.add(PagingEvent(INCIDENT, each.sequence, each.kind, each.actor, each.occurred_at, each.payload))
     assert (history.plan != first.plan) is is_news
-
-
-def test_an_objection_is_about_the_one_fix():
-    assert reword_for_one_fix("None of the plans is expected to help.") == "This fix is not expected to help."
 
 
 async def test_a_silence_that_begins_after_the_approval_stops_the_fix(idle):

@@ -11,6 +11,7 @@ from incident_commander.core.fixes.possible_fixes import FixRefused, MeasuredFac
 from incident_commander.core.llm.investigation import ALL_FIXES_DECLINED
 from incident_commander.core.llm.proposals import find_proposal
 from incident_commander.core.llm.requests import Asked
+from incident_commander.core.texts.proposal_texts import FIX_WITHDRAWN
 from incident_commander.llm.chat import ANSWER, ToolUse
 from incident_commander.llm.investigation.fix_choice import NO_EVIDENCE
 from incident_commander.llm.investigation.investigator import Investigator
@@ -194,7 +195,7 @@ async def test_refused_values_go_back_to_the_model(values, told):
 
 @pytest.mark.parametrize(
     ("second", "name", "withheld"),
-    [("none", "restart", "The host refused."), ("A2", "restart", ""), ("A3", "scale_out", "")],
+    [("none", "restart", f"{FIX_WITHDRAWN} The host refused."), ("A2", "restart", ""), ("A3", "scale_out", "")],
 )
 async def test_a_fix_that_would_be_refused_goes_back_to_the_model(second, name, withheld):
     async def check_fix(plan):

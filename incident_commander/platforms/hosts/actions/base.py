@@ -19,7 +19,7 @@ from incident_commander.fixes.actions.platform_action import (
     PlatformAction,
 )
 from incident_commander.fixes.agents.case import Case
-from incident_commander.fixes.agents.preference import DOUBTFUL, PLAUSIBLE, SHOWN, Rating
+from incident_commander.fixes.agents.preference import DOUBTFUL, PLAUSIBLE, SHOWN, Rating, rate_without_evidence
 from incident_commander.fixes.catalogue import Catalogue, OutOfBounds
 
 from .units import HostUnit, find_failed_units, list_host_components, list_host_units, list_reports
@@ -231,4 +231,4 @@ def _rate_change_link(fix: HostFix, case: Case) -> Rating:
 
     if link := describe_change_link(fix.defect, case.observations):
         return Rating(SHOWN, f"{fix.sign} {link}")
-    return Rating(DOUBTFUL, f"{fix.sign} Only the timing links this change to the problem.")
+    return rate_without_evidence(f"{fix.sign} Only the timing links this change to the problem.")

@@ -98,6 +98,8 @@ def _build_opinions(proposal: Proposal, rule: QuorumRule) -> VoteView:
         for opinion in proposal.opinions
     )
     count = f"{format_agreement(ballots, rule)} with the model"
+    if all(ballot.state == "abstained" for ballot in ballots):
+        count = "The agents have no evidence for or against the model's fix"
     headline = count if ballots else "The agents have not examined the model's fix"
     return VoteView(
         state="reached" if sum(ballot.state == "for" for ballot in ballots) >= rule.required else "failed",

@@ -14,7 +14,7 @@ from incident_commander.core.texts.wording import format_clause_as_sentence, joi
 from incident_commander.core.utilities.grouping import group_by
 from incident_commander.fixes.actions.statefulness import is_data_store
 from incident_commander.fixes.agents.case import Case
-from incident_commander.fixes.agents.preference import DOUBTFUL, PLAUSIBLE, SHOWN, Rating
+from incident_commander.fixes.agents.preference import PLAUSIBLE, SHOWN, Rating, rate_without_evidence
 from incident_commander.fixes.catalogue import ActionSpec, OutOfBounds
 
 from ...limits import LimitUse, list_limit_uses
@@ -190,7 +190,7 @@ class HostRaiseLimit(HostAction[LimitFix]):
 
     def rate_recovery(self, fix: LimitFix, case: Case) -> Rating:
         if fix.use_at_limit is None:
-            return Rating(DOUBTFUL, f"No measurement shows that {fix.service} has reached {fix.limit.name}.")
+            return rate_without_evidence(f"No measurement shows that {fix.service} has reached {fix.limit.name}.")
         return Rating(SHOWN, f"{fix.service} has reached {fix.limit.name}, so a higher value gives it room.")
 
     def rate_feasibility(self, fix: LimitFix, case: Case) -> Rating:

@@ -23,7 +23,7 @@ from incident_commander.core.utilities.grouping import group_by, group_pairs
 from incident_commander.fixes.actions.kinds import RestoreFileKind
 from incident_commander.fixes.actions.platform_action import MAX_ROLLBACKS
 from incident_commander.fixes.agents.case import Case
-from incident_commander.fixes.agents.preference import DOUBTFUL, PLAUSIBLE, SHOWN, Rating
+from incident_commander.fixes.agents.preference import DOUBTFUL, PLAUSIBLE, SHOWN, Rating, rate_without_evidence
 from incident_commander.fixes.catalogue import Catalogue
 
 from ..base import HostAction, HostFix, describe_allow_setting, mark_blocked
@@ -125,7 +125,7 @@ class HostRestoreFile(HostAction[FileFix], RestoreFileKind):
         if down_since is not None and down_since < change.earliest - MAX_CHANGE_DELAY:
             return Rating(DOUBTFUL, f"{fix.service} had stopped well before {change.subject} was changed.")
         if fix.defect is None:
-            return Rating(DOUBTFUL, f"Nothing shows that {fix.service} fails because of {change.subject}.")
+            return rate_without_evidence(f"Nothing shows that {fix.service} fails because of {change.subject}.")
         return Rating(
             SHOWN, f"{fix.service} should recover once it has loaded the earlier version of {change.subject}."
         )

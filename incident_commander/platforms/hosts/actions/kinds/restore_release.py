@@ -11,7 +11,7 @@ from incident_commander.core.telemetry import Observations
 from incident_commander.core.texts.host_texts import describe_release
 from incident_commander.core.texts.wording import capitalise_first_letter, describe_utc_time_range, join_with_and
 from incident_commander.fixes.agents.case import Case
-from incident_commander.fixes.agents.preference import DOUBTFUL, SHOWN, Rating
+from incident_commander.fixes.agents.preference import SHOWN, Rating, rate_without_evidence
 from incident_commander.fixes.catalogue import ActionSpec
 
 from ...runaways import build_release_cure
@@ -87,7 +87,7 @@ class HostRestoreRelease(PermittedAction):
 
     def rate_recovery(self, fix: PermittedFix, case: Case) -> Rating:
         if fix.defect is None:
-            return Rating(DOUBTFUL, f"Nothing shows that {fix.service} fails because of its new release.")
+            return rate_without_evidence(f"Nothing shows that {fix.service} fails because of its new release.")
         return Rating(SHOWN, f"{fix.service} should recover once it runs its previous release again.")
 
     def rate_feasibility(self, fix: PermittedFix, case: Case) -> Rating:
