@@ -13,6 +13,7 @@ pytestmark = pytest.mark.usefixtures("external_programs")
 
 SUGGESTION = f"{POLICY_FILE}.suggested"
 DISKS = {"allow": "truncate_file", "folders": "/var/log"}
+INSPECT = {"inspect": {"allow": "yes"}}
 IDLE_UNIT = "[Service]\nExecStart=/bin/sleep 600\n"
 ON_TERMINAL = f"""python3 -c 'import pty; pty.spawn(["{PROBE}", "suggest"])'"""
 
@@ -37,7 +38,7 @@ def test_nothing_is_allowed_until_root_agrees():
         assert "[y/N]" in host.run(ON_TERMINAL, "\n")
         assert host.read(POLICY_FILE) == ""
         host.run(ON_TERMINAL, "y\n")
-        assert sections_in(host, POLICY_FILE) == {"host": DISKS}
+        assert sections_in(host, POLICY_FILE) == {"host": DISKS, **INSPECT}
         assert host.run("ls -A /etc/incident-commander") == "probe.ini\n"
 
 
@@ -53,7 +54,7 @@ def test_an_existing_policy_is_only_added_to_and_never_without_asking():
         host.write(POLICY_FILE, own)
         host.run(f"{PROBE} accept")
         assert host.read(POLICY_FILE).startswith(own)
-        assert sections_in(host, POLICY_FILE) == {"service shop": {"allow": "restart"}, "host": DISKS}
+        assert sections_in(host, POLICY_FILE) == {"service shop": {"allow": "restart"}, "host": DISKS, **INSPECT}
         assert "no further fixes" in host.run(f"{PROBE} suggest")
 
 
@@ -64,7 +65,7 @@ def test_without_systemd_a_known_program_needs_an_init_script_of_root():
         start_nginx(host)
         host.write("/etc/init.d/nginx", "#!/bin/sh\n", 0o777)
         host.run(f"{PROBE} suggest --yes")
-        assert list(sections_in(host, POLICY_FILE)) == ["host"]
+        assert list(sections_in(host, POLICY_FILE)) == ["host", "inspect"]
         host.run(f"chmod 755 /etc/init.d/nginx; {PROBE} suggest; {PROBE} accept")
         keys = sections_in(host, POLICY_FILE)["service nginx"]
         assert (keys["check"], keys["restart"]) == ("/usr/sbin/nginx -t", "/etc/init.d/nginx restart")
@@ -97,6 +98,7 @@ def test_only_units_that_root_owns_and_that_are_not_the_systems_are_suggested():
             "service postgresql@15-main": {"allow": "restart"},
             "service shop": {"allow": "restart, restore_release"},
             "host": DISKS,
+            **INSPECT,
         }
         host.run(f"chown app /etc/nginx/nginx.conf; {PROBE} suggest --yes")
         assert "check" not in sections_in(host, POLICY_FILE)["service nginx"]

@@ -3,7 +3,7 @@
 Everything in a report is untrusted input, and says something only about the host that sent it.
 """
 
-from .answers import ActionStatus, HostReport, HostSample, LogsAnswer, ProbeAnswer
+from .answers import ActionStatus, HostReport, HostSample, InspectionAnswer, LogsAnswer, ProbeAnswer
 from .disks import DISPOSABLE_PATH, Disk, DiskSample, FileGrowth, FileWriter
 from .events import (
     FileChange,
@@ -80,6 +80,7 @@ __all__ = [
     "HostSection",
     "HostService",
     "HostState",
+    "InspectionAnswer",
     "LimitChange",
     "Listener",
     "LogChunk",

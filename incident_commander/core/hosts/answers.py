@@ -7,9 +7,9 @@ from pydantic import Field
 from ..base import UtcDatetime
 from .disks import Disk
 from .events import FileChange, HostEvent, HostRelease, LimitChange, PackageChange, ServiceEvent
-from .fields import MAX_ITEMS, Amount, Count, Name, Reported, Seconds, SecretFreeText
+from .fields import MAX_ITEMS, Amount, Count, Name, Reported, Seconds, SecretFreeText, Text
 from .firewall import Firewall, FirewallChange
-from .logs import HostLog, LogLines
+from .logs import MAX_CHUNK_LINES, HostLog, LogLines
 from .permits import HostSection
 from .runaways import RunawayFile, RunawayProcess
 from .services import HostCertificate, HostConnection, HostService, Listener
@@ -40,6 +40,8 @@ class HostReport(ProbeAnswer):
     Attributes:
         first_sampled_at: When the history begins. Nothing is known about earlier changes.
         firewall: None if it has not changed, if it has too many rules, or if the probe is older than version 0.6.
+        stoppable_processes: The processes that the host would stop whether or not they are runaways, unmeasured.
+        allows_inspection: Whether the host answers requests for its files, folders and processes.
         host_policy: None if the probe is older than version 0.6.
         problems: Sentences about the parts that the probe could not read.
         policy_warnings: Sentences about the parts of the host's policy file that cannot work. They are no missing data.
@@ -75,6 +77,10 @@ class HostReport(ProbeAnswer):
         default=(), max_length=MAX_ITEMS, exclude_if=lambda processes: not processes
     )
     runaway_files: tuple[RunawayFile, ...] = Field(default=(), max_length=MAX_ITEMS, exclude_if=lambda files: not files)
+    stoppable_processes: tuple[RunawayProcess, ...] = Field(
+        default=(), max_length=MAX_ITEMS, exclude_if=lambda processes: not processes
+    )
+    allows_inspection: bool = Field(default=False, exclude_if=lambda allows: not allows)
     host_policy: HostSection | None = Field(default=None, exclude_if=lambda section: section is None)
     firewall_changes: tuple[FirewallChange, ...] = Field(default=(), max_length=MAX_ITEMS)
     firewall: Firewall | None = Field(default=None, exclude_if=lambda firewall: firewall is None)
@@ -87,6 +93,13 @@ class HostReport(ProbeAnswer):
 
 class LogsAnswer(ProbeAnswer):
     logs: tuple[LogLines, ...] = Field(max_length=MAX_ITEMS)
+
+
+class InspectionAnswer(ProbeAnswer):
+    """Some lines of a file, or about folders or processes. `line_count` includes the lines that were not sent."""
+
+    lines: tuple[Text, ...] = Field(max_length=MAX_CHUNK_LINES)
+    line_count: Count
 
 
 class ActionStatus(ProbeAnswer):

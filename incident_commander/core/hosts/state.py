@@ -60,12 +60,16 @@ class HostState(Value):
     def has_diffs(self) -> bool:
         return self.report is not None and any(change.diff or change.restore for change in self.report.file_changes)
 
+    @property
+    def allows_inspection(self) -> bool:
+        return self.report is not None and self.report.allows_inspection
+
     def without_diffs(self) -> "HostState":
-        """Return the host as a person who is not signed in may see it."""
+        """Return the host as a person who is not signed in may see it, which also rules out inspecting it."""
         if self.report is None:
             return self
         changes = tuple(change.updated({"diff": "", "restore": None}) for change in self.report.file_changes)
-        return self.updated({"report": self.report.updated({"file_changes": changes})})
+        return self.updated({"report": self.report.updated({"file_changes": changes, "allows_inspection": False})})
 
     def service_named(self, name_on_host: str) -> ServiceName | None:
         """Return the topology's name for one of the report's services, or None if it is no service there."""

@@ -96,7 +96,7 @@ class Conclusion(Value):
         check_next: The model's steps for a person; may be empty. They are not verified, and may contain commands.
         title, summary: The conclusion in a few words, and in one plain sentence. Either may be empty. An
             investigation by an earlier version has neither.
-        may_quote_diffs: Whether the model could read diffs of files on hosts. Its texts are then only for people who
+        may_quote_diffs: Whether the model could read files on hosts, or diffs. Its texts are then only for people who
             are signed in.
     """
 

@@ -114,6 +114,12 @@ def redact_diff(diff: str) -> str:
     return "".join(redact_text(hunk, _hide_lines) for hunk in _HUNK_START.split(diff))
 
 
+def redact_lines_in_place(lines: Sequence[str]) -> list[str]:
+    """Mask lines like `redact_text`, but keep their number, even if a secret spans several of them."""
+    text = redact_text("\n".join(lines), lambda _, value: "\n".join(HIDDEN for _ in value.split("\n")))
+    return text.split("\n") if lines else []
+
+
 MaskedText = Annotated[str, AfterValidator(redact_text)]
 MaskedDiff = Annotated[str, AfterValidator(redact_diff)]
 TextWithoutSecrets = Annotated[str, AfterValidator(redact_secrets)]

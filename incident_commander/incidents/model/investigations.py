@@ -129,7 +129,7 @@ class ModelInvestigations:
         check_fix = partial(self._explain_refusal, case, environment)
         done = await investigator.investigate(asked, overview, tools, case.alerts, journal.note, list_fixes, check_fix)
         if done.conclusion is not None:
-            done = done.updated({"conclusion": done.conclusion.updated({"may_quote_diffs": may_quote_diffs})})
+            done = done.updated({"conclusion": done.conclusion.updated({"may_quote_diffs": journal.may_quote_diffs})})
         result = await self._result(begun, mark_shared_causes(done, found), case)
         await journal.write("model.finished", result.model_dump(mode="json"))
         await note_shared_conclusions(self.database, record.incident.id)
@@ -182,7 +182,7 @@ class ModelInvestigations:
         return filter_runnable_fixes(fixes, await load_record(self.database, case.incident.id), environment)
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class _Journal:
     """Writes the events of one investigation to the ledger, and waits for the database if it is down."""
 
@@ -195,6 +195,7 @@ class _Journal:
 
     async def note(self, step: ConversationStep) -> str | None:
         """Record a step. If the incident has ended, return the reason to stop instead."""
+        self.may_quote_diffs |= step.may_quote_diffs  # Once the model has read a file, any later step may quote it.
         if step.kind in ("question", "tool") and await self._has_ended():
             return "The incident ended before the model had finished."
         step = step.updated({"may_quote_diffs": self.may_quote_diffs})

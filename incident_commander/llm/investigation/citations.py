@@ -18,6 +18,8 @@ from ..prompts import wrap_untrusted_text
 MIN_QUOTE_LENGTH = 12
 """The minimum length of a quotation in characters. A shorter quotation, such as "error", proves nothing."""
 MAX_LINE_LENGTH = 600
+MAX_VERBATIM_LINE_LENGTH = 2_000
+"""A model can change a line of a file only if it has seen all of it, so such a line may be longer."""
 MAX_SECTION_LINES = 300
 NOTHING_FOUND = mark_text("nothing_found", "Nothing was found.")
 
@@ -59,6 +61,7 @@ class Section:
         focus: The words that were searched for, in lower case. A line that is shortened keeps the parts with them.
         repeats_arguments: Whether an external tool's result can repeat text that only the model has supplied. This is
             false if the source has confirmed everything in it.
+        is_verbatim: Whether the model may have to copy the lines exactly, so that they keep their tabs.
     """
 
     name: str
@@ -72,6 +75,7 @@ class Section:
     notes: Sequence[str] = ()
     focus: Sequence[str] = ()
     repeats_arguments: bool = True
+    is_verbatim: bool = False
 
 
 class Note(str):
@@ -156,11 +160,7 @@ class Shown:
         """Mask a section before it is shortened, because a partial secret would not be recognised."""
         whole = (line[: 20 * MAX_LINE_LENGTH] for line in section.lines[: section.max_lines])
         text = self.masks.hide("\n".join(line.replace("\n", " ") if section.is_by_service else line for line in whole))
-        lines = [
-            _shorten_around_words(remove_control_characters(line), section.focus)
-            for line in text.split("\n")
-            if line.strip()
-        ]
+        lines = [_clean_line(line, section) for line in text.split("\n") if line.strip()]
         notes = (remove_control_characters(self.masks.hide(each)).replace("\n", " ") for each in section.notes)
         bracketed = [f"[{shorten_text(each, MAX_LINE_LENGTH // 2, _CUT)}]" for each in notes]
         return replace(section, name=self.masks.hide(section.name), lines=lines, notes=bracketed)
@@ -187,6 +187,12 @@ class Shown:
 def remove_control_characters(text: str) -> str:
     """Remove all control characters except line breaks from a text."""
     return "".join(each if each.isprintable() or each == "\n" else " " for each in text)
+
+
+def _clean_line(line: str, section: Section) -> str:
+    if section.is_verbatim:
+        return shorten_text("\t".join(map(remove_control_characters, line.split("\t"))), MAX_VERBATIM_LINE_LENGTH, _CUT)
+    return _shorten_around_words(remove_control_characters(line), section.focus)
 
 
 def _goes_beyond(prefix: str, quotation: re.Pattern[str], line: str) -> bool:

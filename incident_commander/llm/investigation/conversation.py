@@ -372,9 +372,8 @@ class _Conversation(Generic[A, T]):
             room = min(tool.max_result_bytes, self._sizing.free_bytes(self._message_bytes) // 2)
             result = ToolResult(self._shown.show([section], room) or NOTHING_FOUND)
         self._message_bytes += len(call.encode()) + len(json.dumps(result.text, ensure_ascii=False).encode())
-        await self._with.note(
-            ConversationStep(kind="tool", title=call[:1000], text=result.text, summary=tool.summary(arguments))
-        )
+        step = ConversationStep(kind="tool", title=call[:1000], text=result.text, summary=tool.summary(arguments))
+        await self._with.note(step.updated({"may_quote_diffs": tool.is_confidential}))
         return result
 
     async def _run(self, tool: Tool, arguments: JsonValue) -> Section:

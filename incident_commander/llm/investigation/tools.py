@@ -31,6 +31,7 @@ class Tool:
         advice: Our instructions on when to use the tool, which follow the data of an investigation.
         summarise: A function that says in plain words what a call with some arguments does. It must not quote them.
         max_result_bytes: The size to which a result is shortened.
+        is_confidential: Whether its results are only for people who are signed in, like the diffs of files on hosts.
     """
 
     name: str
@@ -41,6 +42,7 @@ class Tool:
     advice: str = ""
     summarise: Callable[[JsonObject], str] | None = None
     max_result_bytes: int = MAX_TOOL_RESULT_BYTES
+    is_confidential: bool = False
 
     @classmethod
     def of(cls, name: str, form: type[F], run: Callable[[F], Awaitable[Section]], *, is_external: bool = False) -> Self:

@@ -5,11 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence, Set
 from dataclasses import replace
 from datetime import datetime
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 from ..platform import Platform
 
 if TYPE_CHECKING:
+    from pydantic import BaseModel
+
     from incident_commander.core.aws.permission import IamStatement, Where
     from incident_commander.core.aws.sdk import AwsAccount
     from incident_commander.core.configuration.stored import SectionDocument
@@ -28,13 +30,16 @@ if TYPE_CHECKING:
     from incident_commander.fixes.journal import JournalExecutor
     from incident_commander.incidents.collecting.platform import Collect, CollectedTelemetry
     from incident_commander.llm.investigation.briefing.platform_states import StateBriefing
+    from incident_commander.llm.investigation.platform import LiveAccess
     from incident_commander.llm.investigation.readers import Readers
+    from incident_commander.llm.investigation.tools import Tool
     from incident_commander.telemetry.sources import Sources
 
     from ..connecting import AwsStackPart, Connector
     from ..drilling import DrillSystems
     from .client.client import Fleet
     from .client.hosts_file import Ec2Selection, HostsFile
+    from .telemetry.source import HostsSource
 
 
 class HostsPlatform(Platform):
@@ -69,6 +74,18 @@ class HostsPlatform(Platform):
         from .tools.readers import HostReportReader
 
         return {HostReportReader: lambda seen: seen.hosts}
+
+    def list_lookup_forms(self) -> Mapping[str, type[BaseModel]]:
+        from .tools.inspecting import INSPECTIONS
+
+        return {form.name: form for form in INSPECTIONS}
+
+    def create_lookup_tools(self, seen: Observations, onset: datetime, live: LiveAccess | None) -> Sequence[Tool]:
+        if live is None or live.environment.hosts is None:
+            return ()
+        from .tools.inspecting import build_inspection_tools
+
+        return build_inspection_tools(seen.hosts, cast("HostsSource", live.environment.hosts))
 
     def describe_state(self, seen: Observations, onset: datetime) -> StateBriefing:
         from .tools.sections import describe_hosts

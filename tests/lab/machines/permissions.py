@@ -36,9 +36,11 @@ def allow_everything(
     policy["host"] = {
         "allow": " ".join(HOST_SECTION_ACTIONS),
         "users": "*",
+        "any_process": "yes",
         "folders": shlex.join(machine.disks),
         "move_to": str(spare),
     }
+    policy["inspect"] = {"allow": "yes"}
     running = kernel.running_programs()
     for program in system.programs:
         if policy.has_section(title := f"service {program.name}"):

@@ -30,7 +30,7 @@ READING = {"list_incidents", "explain_incident", "read_evidence", "diagnose_inci
 TELEMETRY = {
     *("read_overview", "search_logs", "list_metrics", "read_metric", "read_traces", "read_changes"),
     *("read_cluster_objects", "read_aws_resources", "read_host", "query_metrics", "search_runbooks"),
-    *("call_aws", "read_cloudwatch"),
+    *("call_aws", "read_cloudwatch", "read_host_file", "list_host_folder", "list_host_processes"),
 }
 PROPOSAL = {"action": "restart", "target": "billing", "reason": "session 4711 blocks the others"}
 

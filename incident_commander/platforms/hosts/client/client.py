@@ -15,6 +15,7 @@ from incident_commander.core.base import JsonObject
 from incident_commander.core.hosts import (
     ActionStatus,
     HostReport,
+    InspectionAnswer,
     LogsAnswer,
     Name,
     ProbeAnswer,
@@ -93,6 +94,11 @@ class ProbeClient:
         answers = [await self._ask("read", {**request, "logs": [*batch]}, LogsAnswer) for batch in _batches(names)]
         logs = tuple(log for answer in answers for log in answer.logs)
         return answers[0].model_copy(update={"logs": logs, "is_shortened": any(each.is_shortened for each in answers)})
+
+    async def inspect(self, request: JsonObject, first_line: int = 1) -> InspectionAnswer:
+        """Return as many lines as fit about a `file`, a `folder` or `processes`. See `probe/inspecting/`."""
+        page: JsonObject = {"first_line": first_line, "max_characters": self.transport.max_characters}
+        return await self._ask("read", {**request, **page}, InspectionAnswer)
 
     async def status(self, token: str) -> ActionStatus:
         """Return the state of the action with this token."""

@@ -59,7 +59,7 @@ def diff_lines(before: bytes, after: bytes) -> Iterator[str]:
 def _compared_lines(content: bytes, other: bytes) -> tuple[list[str], list[str]]:
     """Return the lines of a file as they are compared and as they are shown. Their endings count where they differ."""
     lines = split_lines(content)
-    shown = [_escape_unprintable(line) for line in redact_lines(lines)]
+    shown = [escape_unprintable(line) for line in redact_lines(lines)]
     if len(set(re.findall(rb"\r\n?|\n", content + b" " + other))) > 1:
         endings = [LINE_ENDINGS.get(line[len(line.rstrip(b"\r\n")) :], "") for line in content.splitlines(True)]
         lines = [f"{line}\n{ending}" for line, ending in zip(lines, endings)]
@@ -74,7 +74,7 @@ def split_lines(content: bytes) -> list[str]:
     return [line.decode(errors="surrogateescape") for line in content.splitlines()]
 
 
-def _escape_unprintable(line: str) -> str:
+def escape_unprintable(line: str) -> str:
     """Write each invisible character but the tab as its code, and each byte that is not UTF-8 as its value."""
 
     def escape(character: str) -> str:

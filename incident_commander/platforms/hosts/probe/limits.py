@@ -73,6 +73,8 @@ MAX_LOG_BYTES = 16_000_000
 """How much is read for one request, divided among the logs that it asks for."""
 MAX_LOG_LINES = 20_000
 MAX_LINE_CHARACTERS = 8_000
+MAX_INSPECTED_LINES = 5_000
+"""The lines in one answer about a file, a folder or processes. A further request reads the next ones."""
 MAX_LOG_CHUNKS = 1_000
 MAX_WATCHED_FILES = 20_000
 MAX_FILES_PER_FOLDER = 5_000

@@ -71,6 +71,9 @@ class Policy(NamedTuple):
     reads_firewall: bool
     host: HostPolicy
     has_host_section: bool
+    allows_inspection: bool
+    has_inspect_section: bool
+    stops_any_process: bool
     services: dict[str, ServicePolicy]
     runbooks: dict[str, Runbook]
 
@@ -81,7 +84,8 @@ class Policy(NamedTuple):
 
 POLICY_KEYS = {
     "probe": {"state", "written_fixes"},
-    "host": {"allow", "users", "folders", "move_to"},
+    "inspect": {"allow"},
+    "host": {"allow", "users", "any_process", "folders", "move_to"},
     "read": {"logs", "watch", "ignore", "journal", "firewall"},
     "service": {
         "files",
@@ -97,6 +101,7 @@ POLICY_KEYS = {
     },
     "runbook": {"service", "command", "purpose", "harm", "undo", "fixes", "propose"},
 }
+_SECTION_TITLES = "[probe], [read], [inspect], [host], [service NAME] and [runbook NAME]"
 HOST_SECTION_ACTIONS = ("stop_process", "move_file", "truncate_file")
 """The actions that the `allow` key of `[host]` can list."""
 _STARTING_ACTIONS = ("restart", "restore_file", "restore_release", "raise_limit")
@@ -135,7 +140,7 @@ def _policy_of(parser: configparser.ConfigParser, path: str) -> Policy:
     for title in parser.sections():
         kind, _, name = title.partition(" ")
         if kind not in POLICY_KEYS or bool(name.strip()) != (kind in named):
-            raise ValueError(f"[{title}] is not one of [probe], [read], [host], [service NAME] and [runbook NAME]")
+            raise ValueError(f"[{title}] is not one of {_SECTION_TITLES}")
         keys = {key for key in parser[title] if kind != "runbook" or not PARAMETER_KEY.fullmatch(key)}
         if unknown := sorted(keys - POLICY_KEYS[kind]):
             raise ValueError(f"[{title}] has no key {unknown[0]}; use {', '.join(sorted(POLICY_KEYS[kind]))}")
@@ -155,6 +160,9 @@ def _policy_of(parser: configparser.ConfigParser, path: str) -> Policy:
         reads_firewall=read_policy_flag(parser, "read", "firewall", default=True),
         host=_host_policy(parser["host"] if parser.has_section("host") else {}),
         has_host_section=parser.has_section("host"),
+        allows_inspection=read_policy_flag(parser, "inspect", "allow", default=False),
+        has_inspect_section=parser.has_section("inspect"),
+        stops_any_process=read_policy_flag(parser, "host", "any_process", default=False),
         services={
             name: _service_policy(section, has_consent=has_consent) for name, section in named["service"].items()
         },

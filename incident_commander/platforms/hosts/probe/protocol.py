@@ -52,10 +52,22 @@ def is_token(value: object) -> bool:
     return isinstance(value, str) and re.fullmatch(r"[0-9a-f-]{16,64}", value) is not None
 
 
+def _is_positive(value: object) -> bool:
+    return type(value) is int and value > 0
+
+
+def _allow_absence(is_valid: Callable[[object], bool]) -> Callable[[object], bool]:
+    return lambda value: value is None or is_valid(value)
+
+
+_PAGE_FIELDS = {"first_line": _is_positive, "max_characters": _is_size}
 OPERATIONS: dict[str, dict[str, dict[str, Callable[[object], bool]]]] = {
     "read": {
         "report": {"since": is_time, "max_characters": _is_size},
         "logs": {"logs": are_names, "start": is_time, "end": is_time, "max_characters": _is_size},
+        "file": {"service": _allow_absence(is_name), "path": _allow_absence(is_name), **_PAGE_FIELDS},
+        "folder": {"service": is_name, "path": _allow_absence(is_name), **_PAGE_FIELDS},
+        "processes": {"of": _allow_absence(is_name), "pid": _allow_absence(_is_positive), **_PAGE_FIELDS},
     },
     "act": {"status": {"token": is_token}, "confirm": {"token": is_token}},  # `register_action` adds the actions.
 }

@@ -37,7 +37,7 @@ from .limits import (
     limit_fairly,
 )
 from .policy import Policy
-from .runaways.processes import MAX_RUNAWAYS
+from .runaways.processes import MAX_RUNAWAYS, MAX_STOPPABLE_PROCESSES
 from .versions import list_versions
 from .warnings import list_policy_warnings
 
@@ -123,6 +123,8 @@ def build_report(policy: Policy, state: Json, since: float, share: float = 1.0) 
         "releases": [_reported_release(policy, state, release, actions) for release in events("release")],
         "runaway_processes": list(state.get("runaways", {}).values())[: limit(MAX_RUNAWAYS)],
         "runaway_files": state.get("runaway_files", [])[: limit(MAX_RUNAWAYS)],
+        "stoppable_processes": state.get("stoppable_processes", [])[: limit(MAX_STOPPABLE_PROCESSES)],
+        "allows_inspection": policy.allows_inspection,
         "host_policy": policy.host._asdict(),
         **build_firewall_report(state, firewall_events, limit(MAX_REPORTED_RULES)),
         "problems": _first_sentences(problems, limit(MAX_PROBLEMS)),

@@ -1,1 +1,1 @@
-"""Writes what the probes on hosts have reported as lines for a model. Nothing here contacts a host."""
+"""Writes what the probes on hosts have reported as lines for a model. Only `inspecting` contacts a host."""

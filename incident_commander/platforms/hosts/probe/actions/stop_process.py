@@ -1,4 +1,4 @@
-"""Stops a runaway process, together with its descendants."""
+"""Stops a process that the probe has reported, together with its descendants."""
 
 from __future__ import annotations
 
@@ -26,7 +26,8 @@ TERM_SECONDS = 10
 @register_action("stop_process", process=is_name)
 def plan_stop(policy: Policy, state: Json, request: Json) -> Callable[[], tuple[str, str]]:
     """Return the work of stopping a `process`, which is identified by its ID and its start time."""
-    record = next((entry for entry in state.get("runaways", {}).values() if entry["id"] == request["process"]), None)
+    known = (*state.get("runaways", {}).values(), *state.get("stoppable_processes", ()))
+    record = next((entry for entry in known if entry["id"] == request["process"]), None)
     if record is None:
         raise Refused("The probe has not measured this process as a runaway, or the process has ended.")
     require_permit(record["stop"])

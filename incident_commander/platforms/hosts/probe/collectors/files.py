@@ -227,8 +227,11 @@ def _named_change(policy: Policy, old: Json | None, new: Json) -> Json:
 
 
 def _permissions(version: Json | None) -> Json | None:
-    if version is None or version["digest"] == ABSENT:
-        return None
+    return None if version is None or version["digest"] == ABSENT else describe_ownership(version)
+
+
+def describe_ownership(version: Json) -> Json:
+    """Return the `user`, the `group` and the `mode` of a file as people write them."""
     user, group = map(str, version["owner"])
     with contextlib.suppress(KeyError):  # An owner without a name is shown as a number.
         user = pwd.getpwuid(int(user)).pw_name

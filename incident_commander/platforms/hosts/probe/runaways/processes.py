@@ -13,6 +13,7 @@ from ..commands import SHELLS, WRAPPERS
 from ..errors import build_permit
 from ..history import Process, Sample
 from ..limits import HOUR, Json, limit_fairly
+from ..system import matches_pattern
 from .owners import ProcessOwners, find_process_user
 from .usage import Usage, identify_process, measure_usage
 
@@ -20,11 +21,16 @@ MAX_RUNAWAYS = 30
 RUNAWAY_MEMORY_SECONDS = HOUR
 """For this long after its last measurement, a process may still be stopped, for example after its file was emptied."""
 MAX_NAMED_CHILDREN = 5
+MAX_STOPPABLE_PROCESSES = 100
+"""How many processes that need not be runaways a report lists, if the policy file allows stopping any process."""
 
 
 def collect_runaway_processes(sample: Sample) -> None:
     known = sample.state.pop("runaways", {})  # If this fails, no permit from an earlier policy file may remain.
+    sample.state["stoppable_processes"] = []
     owners = ProcessOwners(sample)
+    if sample.policy.stops_any_process and not sample.is_routine:
+        sample.state["stoppable_processes"] = _list_stoppable_processes(sample, owners)
     for (script, resource, subject, port), amount in _total_usage(measure_usage(sample, owners), owners).items():
         key = f"{identify_process(script)} {resource} {subject} {port}"
         fresh = {"id": identify_process(script), "pid": script.pid, "first_seen": sample.now}
@@ -41,6 +47,19 @@ def collect_runaway_processes(sample: Sample) -> None:
     sample.state["runaways"] = {
         key: {**record, **_describe_runaway(sample, process, owners)} for key, record, process in kept
     }
+
+
+def _list_stoppable_processes(sample: Sample, owners: ProcessOwners) -> list[Json]:
+    """Return the listed users' processes that pass every guard. Those outside any service come first, oldest first."""
+    unmeasured = {"resource": "", "amount": 0, "first_seen": sample.now, "last_seen": sample.now}
+    records = []
+    for process in sorted(owners.by_pid.values(), key=lambda process: process.start_ticks):
+        record = {"id": identify_process(process), "pid": process.pid, **_describe_runaway(sample, process, owners)}
+        users = set(filter(None, map(find_process_user, owners.list_family(process))))
+        if users and not record["stop"] and all(matches_pattern(user, sample.policy.host.users) for user in users):
+            records.append({**record, **unmeasured})
+    records.sort(key=lambda record: bool(record["service"]))
+    return limit_fairly(records, lambda record: record["group"], MAX_STOPPABLE_PROCESSES)
 
 
 def _total_usage(usages: list[Usage], owners: ProcessOwners) -> dict[tuple[Process, str, str, int], float]:

@@ -21,6 +21,11 @@ FIX_DESCRIPTIONS = {
     "restore_release": "undo a release",
     "truncate_file": "empty a file in {folders} that fills the disk (its content is lost)",
 }
+INSPECTION_DESCRIPTION = (
+    "A language model could inspect this host during an incident. It would see the listed configuration files,\n"
+    "without the secrets that the probe recognises. It would also see the names, owners and sizes in the services'\n"
+    "folders, and each process's open files and connections, but never its command line or environment."
+)
 SUGGESTION_HEADING = "# Suggested by `incident-commander-probe suggest`.\n"
 
 
@@ -39,12 +44,12 @@ def suggest_policy(policy: Policy, *, is_agreed: bool) -> None:
     write_atomically(_get_suggestion_path(policy), _format_sections(sections).encode())
     print(_describe_sections(sections))
     print(f"The exact settings are in {_get_suggestion_path(policy)}.")
-    if (is_agreed and not _allows_anything(policy)) or _ask_root("Allow these fixes on this host? [y/N] "):
+    if (is_agreed and not _allows_anything(policy)) or _ask_root("Allow all of this on this host? [y/N] "):
         apply_suggestion(policy)
         return
     option = "" if policy.path == os.path.realpath(POLICY_FILE) else f" --policy {policy.path}"
     mode = "suggest" if sys.stdout.isatty() else "accept"  # Without a terminal, `suggest` cannot ask.
-    print(f"These fixes are not allowed yet. To allow them, run:\n\n  sudo {sys.argv[0]}{option} {mode}")
+    print(f"None of this is allowed yet. To allow it, run:\n\n  sudo {sys.argv[0]}{option} {mode}")
 
 
 def apply_suggestion(policy: Policy) -> None:
@@ -70,7 +75,7 @@ def apply_suggestion(policy: Policy) -> None:
     os.rename(trial, policy.path)
     os.unlink(path)
     take_sample(load_policy(policy.path))  # A file can be restored only to a version that a sample has stored.
-    print(f"{policy.path} now allows these fixes. Choose in Incident Commander which of them may run.")
+    print(f"{policy.path} now has these settings. Choose in Incident Commander which fixes may run.")
 
 
 def _get_suggestion_path(policy: Policy) -> str:
@@ -90,13 +95,16 @@ def _format_sections(sections: SuggestedSections) -> str:
 
 
 def _describe_sections(sections: SuggestedSections) -> str:
-    lines = ["Incident Commander could run these fixes on this host:", ""]
-    for title, keys in sections.items():
+    with_fixes = {title: keys for title, keys in sections.items() if title != "inspect"}
+    lines = ["Incident Commander could run these fixes on this host:", ""] if with_fixes else []
+    for title, keys in with_fixes.items():
         fixes = [FIX_DESCRIPTIONS[action].format(**keys) for action in keys["allow"].split(", ")]
         subject = "Disks" if title == "host" else title.removeprefix("service ")
         lines.append(f"  {subject}: {', '.join(fixes)}")
     if any("files" in keys for keys in sections.values()):
         lines += ["", "It would also see the changes to those files, without the secrets that the probe recognises."]
+    if "inspect" in sections:
+        lines += ["", INSPECTION_DESCRIPTION]
     return "\n".join([*lines, ""])
 
 

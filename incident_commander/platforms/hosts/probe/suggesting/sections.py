@@ -39,12 +39,14 @@ SUGGESTION_PROPERTIES = "Id,LoadState,Type,Transient,DefaultDependencies,User,Ca
 
 
 def suggest_sections(policy: Policy, state: Json) -> SuggestedSections:
-    """Return a section for each suitable service that the policy file does not have yet, and one for full disks."""
+    """Return a section for each suitable service that the policy file does not have yet, and those for the host."""
     services = state.get("services", {})
     candidates = _suggest_for_units(services) if has_systemd() else _suggest_for_init_scripts(services)
     sections = {f"service {name}": keys for name, keys in sorted(candidates) if name not in policy.services}
     if not policy.has_host_section:
         sections["host"] = {"allow": "truncate_file", "folders": "/var/log"}
+    if not policy.has_inspect_section:
+        sections["inspect"] = {"allow": "yes"}
     return sections
 
 
