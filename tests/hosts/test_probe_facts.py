@@ -353,6 +353,16 @@ def test_a_closed_log_with_the_name_of_a_service_is_found_in_any_folder(host):
     assert logs == [("/var/log/redis/redis-server.log", "redis-server")]
 
 
+def test_every_current_text_file_in_a_services_log_folder_is_a_log(host):
+    host.write(probe.POLICY_FILE, "[service pbx]\n")
+    for name in ("messages", "messages-20260101", "messages.1", "calls/today.csv", "stale", "tls.key"):
+        host.write(f"/var/log/pbx/{name}", "Ready\n")
+    host.run(r"cd /var/log/pbx; printf 'a\0b' >binary; touch -d '2 days ago' stale; ln -s /etc/hosts link")
+    logs = [log.name for log in report_of(host).logs if log.service == "pbx"]
+    assert logs == ["/var/log/pbx/calls/today.csv", "/var/log/pbx/messages"]
+    assert lines_of(host, "/var/log/pbx/messages") == ["Ready"]
+
+
 @pytest.mark.full
 def test_it_reports_the_client_of_a_short_connection_that_the_server_closed_first(host):
     host.run("ip address add 10.9.0.1/32 dev lo")

@@ -6,7 +6,7 @@ import random
 
 import pytest
 
-from incident_commander.core.hosts import ActionStatus
+from incident_commander.core.hosts import ActionStatus, InspectionAnswer
 from incident_commander.platforms.hosts.client.client import ProbeFailed, read_answer
 from incident_commander.platforms.hosts.probe.limits import POLICY_FILE
 from incident_commander.platforms.hosts.probe.protocol import OPERATIONS
@@ -125,3 +125,45 @@ def test_a_malformed_or_altered_request_is_refused_and_changes_nothing():
         assert host.run(SNAPSHOT) == before
         rehearsals = [{**request, "dry_run": True} for request in valid if "dry_run" in request]
         assert {read_answer(answer, ActionStatus).state for answer in ask_each(host, rehearsals)} == {"ready"}
+
+
+INSPECTIONS = (
+    {"operation": "file", "service": "shop", "path": "/etc/shop/shop.conf"},
+    {"operation": "folder", "service": "shop", "path": "/etc/shop"},
+    {"operation": "processes", "of": "root", "pid": 1},
+)
+UNLISTED_PATHS = ("/etc/shop/out", "/etc/shop/out/planted", "/etc/shop/../other", "/etc/shop/../other/planted")
+
+
+def read_inspection(answer):
+    try:
+        return read_answer(answer, InspectionAnswer).lines
+    except ProbeFailed as failure:
+        if not failure.nothing_done:
+            raise
+    return None
+
+
+def test_an_altered_inspection_is_refused_or_shows_nothing_outside_of_the_consent():
+    generator = random.Random(7)
+    assert {"report", "logs", *(request["operation"] for request in INSPECTIONS)} == OPERATIONS["read"].keys()
+    valid = [{**request, "first_line": 1, "max_characters": 24_000} for request in INSPECTIONS]
+    altered = [
+        {**request, field: value}
+        for request in valid
+        for field in (*request, "command")
+        for value in (*list_other_values(generator, request.get(field)), *UNLISTED_PATHS)
+    ]
+    with runaway_host(f"{ALLOWING_POLICY}\n[inspect]\nallow = yes\n") as host:
+        host.write("/opt/answer.py", ANSWER_EACH_LINE.replace('"act"', '"read"'))
+        host.write("/etc/shop/shop.conf", "workers = 1\npassword = confidential\n")
+        host.write("/etc/other/planted", "confidential")
+        host.write("/etc/other/confidential", "")
+        host.run("ln -s /etc/other /etc/shop/out")
+        host.sample()
+
+        assert all(map(read_inspection, ask_each(host, valid)))
+        answers = [read_inspection(answer) for answer in ask_each(host, altered)]
+
+    assert len(answers) == len(altered)
+    assert not [lines for lines in answers if "confidential" in str(lines) or "root:x:0" in str(lines)]

@@ -48,6 +48,24 @@ def stopping(process):
     return action("stop_process", "web-1", process=process.id)
 
 
+def test_an_idle_process_of_a_listed_user_is_stopped_only_with_the_consent_for_any_process(host):
+    idle = start_script(host, "idle.sh", "sleep 600")
+    start_script(host, "roots.sh", "sleep 600", user="")
+    start_script(host, "postgres", "sleep 600")
+    wait_until(lambda: len(host.run("pgrep -x sleep", check=False).split()) >= 3)
+    host.write(POLICY_FILE, f"{POLICY}any_process = yes\n")
+    script, child = report_of(host).stoppable_processes
+    assert (script.pid, child.program) == (idle, "sleep")
+
+    host.write(POLICY_FILE, POLICY)
+    assert report_of(host).stoppable_processes == ()
+    assert "has not measured this process" in refusal_of(host, stopping(script))
+
+    host.write(POLICY_FILE, f"{POLICY}any_process = yes\n")
+    assert perform(host, stopping(script)).state == "done"
+    assert report_of(host).stoppable_processes == ()
+
+
 @pytest.mark.succeeds("hosts", "stop_process", "move_file")
 def test_a_loop_that_fills_a_disk_is_stopped_and_its_file_is_moved_away_and_back(host):
     pid = fill_disk(host, f"trap '' TERM; {WRITING_LOOP}")

@@ -9,6 +9,7 @@ SentenceKind = Literal[
     "fix_not_allowed", "fix_blocked", "fixes_declined", "no_fix_chosen", "fix_withdrawn", "no_evidence",
     # Findings, and data that is missing
     "continuing", "restatement", "no_resource_metrics", "missing_file", "unknown_file", "summary_failed", "outdated",
+    "no_log_lines",
     # The work of a model
     "draft", "nothing_found", "left_out", "too_large", "requests_differ",
     # System health

@@ -57,7 +57,13 @@ def partition_gaps(gaps: Sequence[Gap]) -> tuple[list[Gap], list[Gap]]:
 def sort_gaps_by_importance(gaps: Sequence[Gap]) -> list[Gap]:
     """Sort gaps so that failures to read a source come before the sources that are not connected."""
     ranks = {signal: rank for rank, signal in enumerate(_SIGNALS_BY_IMPORTANCE)}
-    return sorted(gaps, key=lambda gap: (lacks_source(gap), ranks.get(gap.signal, len(ranks))))
+    ordered = sorted(gaps, key=lambda gap: (lacks_source(gap), ranks.get(gap.signal, len(ranks))))
+    return sorted(ordered, key=lambda gap: not is_alerting_service_without_logs(gap))
+
+
+def is_alerting_service_without_logs(gap: Gap) -> bool:
+    """Return whether a gap says that an alerting service has no log lines, which matters more than any other gap."""
+    return has_kind(gap.reason, "no_log_lines")
 
 
 def _failures(gaps: list[Gap]) -> str:

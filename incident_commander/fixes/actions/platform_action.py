@@ -36,12 +36,14 @@ class FixContext:
     Attributes:
         relieved: The services whose alerts and metrics can show that a fix worked.
         fault: The kind of fault that the plan addresses. None for a person's order.
+        cited: The lines that a model has cited as evidence of that fault.
     """
 
     telemetry: Observations
     catalogue: Catalogue
     relieved: tuple[ServiceName, ...]
     fault: FaultKind | None = None
+    cited: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -55,6 +57,7 @@ class FixCandidate:
         cures: The cures that it carries out. Its plan records the first.
         addresses: The kinds of fault for which the agents propose it even if it is no defect's cure.
         concerns: The components for which a model is offered it.
+        cited_as: If nothing was measured against its subject, the phrases of which a model must have cited one.
         change: The change that it undoes, or that caused the defect.
         restores: The host, the path and the version of a file that it puts back.
         parameters: What a model chooses, as values that code has listed or bounded. The use is then only an example.
@@ -74,6 +77,7 @@ class FixCandidate:
     cures: tuple[DefectFix, ...] = ()
     addresses: Collection[str] = ()
     concerns: Collection[ServiceName] = ()
+    cited_as: tuple[str, ...] = ()
     change: Change | None = None
     restores: tuple[str, str, str] | None = None
     parameters: Mapping[str, ArgumentSpec] = field(default_factory=dict)

@@ -2,6 +2,7 @@
 
 - A mild fix needs a real problem, and a target that is connected to it.
 - Any other fix needs a defect, a change or a measurement that links its target to the symptoms.
+- A fix for something that only the model has singled out, such as a process, needs a real problem, and has a warning.
 - A restart or a failover of a data store needs a measurement of a fault that the action addresses.
 """
 
@@ -28,6 +29,7 @@ _BUILD_UP_SLOWLY: frozenset[FaultKind] = frozenset(
 """The kinds of fault that can first show long after the change that caused them."""
 _MIN_QUOTED_LINE_LENGTH = 6
 """A shorter line of a diff, such as a closing brace, does not identify a change."""
+CITED_TARGET_WARNING = "The model chose what this fix acts on. No check confirms that it causes the problem."
 QUOTED_CHANGE_WARNING = (
     "The problem began after this change, but no check confirms the model's conclusion that the change caused it."
 )
@@ -44,6 +46,10 @@ class FixEvidence:
 def find_fix_evidence(candidate: CandidatePlan, facts: ComponentFacts, cited: Sequence[Citation] = ()) -> FixEvidence:
     """Return the evidence for a candidate. `cited` has the quotations of the conclusion that the fix responds to."""
     action, change = candidate.action, candidate.use.change
+    if candidate.use.cited_as:
+        return FixEvidence(
+            facts.list_symptoms() if facts.may_affect_alerts(action.target) else (), CITED_TARGET_WARNING
+        )
     responds_to_change = candidate.undoes_change or candidate.use.measured is None
     if change is not None and responds_to_change and facts.is_response(change):
         return FixEvidence()

@@ -60,7 +60,7 @@ def list_possible_fixes(
     for position, service, fault in _list_blamed_components(faults, facts):
         relieved = _find_services_to_relieve(service, context, is_only_fault=len(faults) == 1)
         cited = faults[position].citations
-        examples = build_candidate_plans(service, fault, relieved, context)
+        examples = build_candidate_plans(service, fault, relieved, context, cited)
         examples += _plan_undos(_find_related_changes(service, cited, facts), fault, relieved, context)
         for example, candidate, evidence in _attach_evidence(examples, chosen or {}, cited, facts, catalogue):
             spec = catalogue[candidate.action.name]

@@ -1,11 +1,12 @@
 """Selects the uses of actions that a model may propose for a component, and builds a complete plan for each."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Defect, FaultKind
 from incident_commander.core.fixes.plan import Argument, Plan, is_same_fix
+from incident_commander.core.llm.investigation import Citation
 from incident_commander.core.telemetry import Observations
 from incident_commander.diagnosis.root_cause.incident_reading import build_incident_reading
 
@@ -21,14 +22,21 @@ from ..catalogue import OutOfBounds
 
 
 def build_candidate_plans(
-    service: ServiceName, fault: FaultKind, relieved: tuple[ServiceName, ...], context: PlanningContext
+    service: ServiceName,
+    fault: FaultKind,
+    relieved: tuple[ServiceName, ...],
+    context: PlanningContext,
+    cited: Sequence[Citation] = (),
 ) -> list[CandidatePlan]:
     """Return the distinct plans that a model may propose for a component and that can be verified, cures first.
 
     Args:
         relieved: The other services that a fix should help, so that their metrics can verify it.
+        cited: The model's evidence for the fault.
     """
-    fix_context = FixContext(context.telemetry, context.catalogue, relieved, fault)
+    fix_context = FixContext(
+        context.telemetry, context.catalogue, relieved, fault, tuple(citation.line for citation in cited)
+    )
     distinct: list[CandidatePlan] = []
     for candidate in (*_fixes(service, fault, context), *plan_platform_uses(service, fix_context)):
         has_fixed_steps = get_action_kind(candidate.action).has_fixed_steps
@@ -52,16 +60,17 @@ def plan_platform_uses(service: ServiceName, context: FixContext) -> Iterator[Ca
     """Yield the plans for the platforms' uses that concern a component, including those that a setting blocks."""
     for action in list_present_actions(context.telemetry):
         for use in action.list_candidates(service, context.telemetry):
-            if service in use.concerns and _is_worth_offering(use, context.fault):
+            if service in use.concerns and _is_worth_offering(use, context):
                 with suppress(OutOfBounds):  # For example, a runbook's host lists no value for it now.
                     yield _plan_use(action, use, context)
 
 
-def _is_worth_offering(use: FixCandidate, fault: FaultKind | None) -> bool:
+def _is_worth_offering(use: FixCandidate, context: FixContext) -> bool:
     """Return whether a use could help. One that is blocked is not named if it is meant for other faults."""
-    if use.ruled_out:
+    is_cited = any(phrase in line for phrase in use.cited_as for line in context.cited)
+    if use.ruled_out or (use.cited_as and not is_cited):
         return False
-    return (not use.addresses or fault in use.addresses) if use.blocked_by else not use.refusal
+    return (not use.addresses or context.fault in use.addresses) if use.blocked_by else not use.refusal
 
 
 def _plan_use(action: AnyAction, use: FixCandidate, context: FixContext) -> CandidatePlan:

@@ -1,12 +1,14 @@
 """Adds what the probes on the hosts report to the other telemetry of an incident."""
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 
 from incident_commander.core.alert import Alert
 from incident_commander.core.base import ServiceName
+from incident_commander.core.hosts import PROBE_POLICY_FILE
+from incident_commander.core.marks import mark_text
 from incident_commander.core.ports import HostsPort, read_or
 from incident_commander.core.telemetry import Gap, Observations, Signal
 from incident_commander.telemetry.same_lines import remove_known_records
@@ -34,7 +36,7 @@ async def add_host_state(seen: Observations, port: HostsPort | None, alerts: Seq
     def still_open(old: Sequence[Gap]) -> tuple[Gap, ...]:
         return tuple(gap for gap in old if not (gap.has_no_source and gap.signal in provided))
 
-    return replace(
+    seen = replace(
         seen,
         hosts=reading.hosts,
         topology=reading.topology.updated({"gaps": still_open(reading.topology.gaps)}),
@@ -42,3 +44,16 @@ async def add_host_state(seen: Observations, port: HostsPort | None, alerts: Seq
         changes=tuple(sorted((*seen.changes, *changes), key=lambda each: each.at)),
         gaps=(*still_open(seen.gaps), *gaps),
     )
+    return replace(seen, gaps=(*_list_alerting_without_logs(seen, alerts), *seen.gaps))
+
+
+def _list_alerting_without_logs(seen: Observations, alerts: Sequence[Alert]) -> Iterator[Gap]:
+    """Yield a gap for each alerting service on a host that has no log lines from any source."""
+    logging = {record.service for record in seen.logs} | {summary.service for summary in seen.log_summaries}
+    units = {service: unit for host in seen.hosts if host.report for unit, service in host.services}
+    for service in dict.fromkeys(alert.service for alert in alerts):
+        if service is not None and service in units and service not in logging:
+            reason = mark_text("no_log_lines", f"no log lines of the alerting service {service} were found")
+            remedy = f"if it has a log file, add it to `logs` under [service {units[service]}] in {PROBE_POLICY_FILE}"
+            # A gap in the logs would cast doubt on the other services' lines, which are complete.
+            yield Gap(signal="details", reason=reason, remedy=remedy)

@@ -12,6 +12,7 @@ from incident_commander.core.extensions.platforms import list_platforms
 from incident_commander.core.privacy.redaction import redact_field
 from incident_commander.core.telemetry import AlertSignal, Change, Observations
 from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.core.texts.missing_data import is_alerting_service_without_logs
 from incident_commander.core.texts.wording import format_as_one_line
 from incident_commander.diagnosis.call_graph import CallGraph
 from incident_commander.diagnosis.changes.in_effect import find_changes_in_effect
@@ -303,6 +304,7 @@ def is_routine(change: Change) -> bool:
 
 def _describe_monitoring_gaps(reading: IncidentReading) -> Iterator[str]:
     seen, collected = reading.telemetry, group_components_by_signal(reading)
+    yield from (f"logs: {gap.reason}" for gap in seen.gaps if is_alerting_service_without_logs(gap))
     for what in ("metrics", "logs"):
         if lacking := sorted(reading.names - collected[what]):
             which = format_shortened_list(lacking, _MAX_NAMES) if collected[what] else "any component"
@@ -312,6 +314,5 @@ def _describe_monitoring_gaps(reading: IncidentReading) -> Iterator[str]:
     if not reading.components.are_calls_known(*reading.names):
         yield "The list of calls is probably incomplete. A call with a question mark is only assumed."
     yield from (f"{each.claim}: {each.what}." for each in reading.observations if each.kind == "unmonitored")
-    yield from dict.fromkeys(
-        f"{each.signal}: {each.reason}" for each in list_true_gaps(seen) if each.signal != "impact"
-    )
+    others = (gap for gap in list_true_gaps(seen) if not is_alerting_service_without_logs(gap))
+    yield from dict.fromkeys(f"{gap.signal}: {gap.reason}" for gap in others if gap.signal != "impact")

@@ -49,7 +49,8 @@ class HostServices:
 
 def _gone_seconds(report: HostReport, identity: str) -> float:
     """Return 0 if a process still runs. The probe lists a runaway for an hour after it has last measured it."""
-    return 0.0 if any(process.id == identity for process in report.runaway_processes) else math.inf
+    running = (*report.runaway_processes, *report.stoppable_processes)
+    return 0.0 if any(process.id == identity for process in running) else math.inf
 
 
 def _roomy_seconds(report: HostReport, mount: str) -> float:

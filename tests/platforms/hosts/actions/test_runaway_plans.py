@@ -21,6 +21,7 @@ from incident_commander.core.hosts import (
     RunawayProcess,
     ServiceSample,
 )
+from incident_commander.core.llm.investigation import Citation
 from incident_commander.core.telemetry import LogRecord, Machine, MetricSeries
 from incident_commander.core.texts.wording import describe_plan
 from incident_commander.fixes.agents import diagnosis, panel
@@ -36,6 +37,8 @@ from .test_plans import BEGAN, CATALOGUE, host, proposed
 LOG = "/var/log/export.log"
 TIMES = [BEGAN.timestamp() + 60 * minute for minute in range(-20, 4)]
 STOP = "Stop the process 4711 (export.sh, user dev) on app-1"
+CITED_PROCESS = "app-1: 3|the process 4711 (export.sh, user dev) holds a lock on /run/app.lock"
+OTHER_PROCESS = {"id": "4712:1", "pid": 4712, "program": "backup", "group": "backup"}
 NOT_ALLOWED = Permit(refusal="To allow this, add stop_process to `allow` in probe.ini.", needs_setting=True)
 
 
@@ -144,6 +147,35 @@ def test_a_model_is_offered_a_stop_only_if_the_process_can_explain_the_incident(
     assert list_stops(held_connections(total=400)) == []
     assert list_stops(observed(with_report(host(state="running"), runaway_processes=[steady]))) == []
     assert list_stops(busy_cpu(stop=NOT_ALLOWED)) == [NOT_ALLOWED.refusal.replace("probe.ini", "probe.ini on app-1")]
+
+
+def offer_for_citing(line, *, has_symptom=True, **more):
+    idle = runaway("", 0, **more)
+    state = with_report(host(state="running"), stoppable_processes=[idle, idle.updated(OTHER_PROCESS)])
+    seen = (
+        with_error_ratio(observed(state), "app", 1.0)
+        if has_symptom
+        else replace(observed(state), metrics=(), alerts=())
+    )
+    blamed = cause("app", "overload", citations=(Citation(quote=line, line=line, source="processes on app-1"),))
+    fixes = list_possible_fixes(case_of(seen), {0: blamed}, CATALOGUE, has_executor=True).fixes
+    return case_of(seen), [fix.plan for fix in fixes if fix.action.name == "stop_process"]
+
+
+@pytest.mark.parametrize("line", [CITED_PROCESS, "app-1: export.sh on app-1 connects to 10.0.0.9 tcp port 5432"])
+def test_a_model_is_offered_the_stop_of_an_idle_process_that_it_cites_with_a_warning(line):
+    case, (plan,) = offer_for_citing(line)
+
+    assert describe_plan(plan) == STOP
+    assert "No check confirms that it causes the problem." in plan.warnings[-1]
+    assert "process_is_gone" in [check.goal for check in plan.checks]
+    assert not [plan for plan in proposed(case) if plan.action and plan.action.name == "stop_process"]
+
+
+def test_an_idle_process_is_not_offered_without_its_citation_or_without_a_symptom():
+    assert offer_for_citing("app: saving an order failed")[1] == []
+    assert offer_for_citing("app: appd on app-1 is running", service="appd", group="appd")[1] == []
+    assert offer_for_citing(CITED_PROCESS, has_symptom=False)[1] == []
 
 
 def with_error_ratio(seen, service, level):

@@ -3,12 +3,15 @@ from datetime import timedelta
 from functools import partial
 from types import SimpleNamespace
 
+from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.diagnosis.risk import HISTORY
 from incident_commander.core.telemetry import LogRecord, MetricSeries, Suspect, Window
+from incident_commander.core.texts.missing_data import describe_missing_data
 from incident_commander.diagnosis.meaning import infer_metric_measure
 from incident_commander.incidents.collecting.observe import has_telemetry
 from incident_commander.incidents.model.wider_telemetry import WiderTelemetry
 from incident_commander.incidents.risks.assessing import assess_capacities
+from incident_commander.llm.investigation.briefing.overview import build_incident_overview
 from incident_commander.platforms.hosts.telemetry.series import build_host_details
 from incident_commander.web.setup.coverage import coverage_of
 
@@ -35,6 +38,19 @@ async def test_hosts_count_as_telemetry_and_an_answer_is_reused_by_the_next_stag
     assert set(covered.read) == {"cpu", "memory", "logs"}
     assert has_telemetry(system.environment)
     assert [each["operation"] for each in host.requests] == ["report", "logs"]
+
+
+async def test_the_missing_data_begins_with_an_alerting_service_that_has_no_log_lines():
+    reason = "no log lines of the alerting service shop were found"
+    silent = await System(host_with()).observed("shop")
+    logging = await System(host_with({LOG: [chunk(60, 30, "started")]})).observed("shop")
+
+    assert describe_missing_data(Diagnosis(verdict="inconclusive", gaps=silent.gaps[::-1])).startswith(
+        f"Missing data: {reason}"
+    )
+    (unmonitored,) = [part for part in build_incident_overview(silent, {}).sections if part.name == "not monitored"]
+    assert unmonitored.lines[0] == f"logs: {reason}"
+    assert reason not in [gap.reason for gap in logging.gaps]
 
 
 async def test_lines_are_read_in_the_zone_of_the_host_or_of_the_program_or_else_dated_by_their_chunk():

@@ -1,4 +1,4 @@
-"""Stops a process that the host probe has measured as a runaway, together with its descendants."""
+"""Stops a process that the host probe has measured as a runaway or that a model has cited, with its descendants."""
 
 from collections.abc import Iterator
 
@@ -6,7 +6,7 @@ from incident_commander.core.base import JsonObject, ServiceName
 from incident_commander.core.diagnosis.findings import Defect, FaultKind
 from incident_commander.core.fixes.arguments import TextArgument
 from incident_commander.core.fixes.plan import Action, Argument, Check, HostStep, StepSubject
-from incident_commander.core.hosts import HostReport, HostState
+from incident_commander.core.hosts import HostReport, HostState, RunawayProcess
 from incident_commander.core.marks import mark_text
 from incident_commander.core.telemetry import Observations
 from incident_commander.core.texts.wording import capitalise_first_letter, format_utc_date_time, join_with_and
@@ -36,7 +36,9 @@ class ProcessFix(PermittedFix):
     """The stopping of a group of equal processes, which an order can name by any of their IDs."""
 
     def is_named_by(self, order: Action) -> bool:
-        return "pid" not in order.arguments or _parse_pids(order) <= set(_list_pids(self.steps))
+        if "pid" not in order.arguments:
+            return not self.cited_as  # Only a runaway can be meant without its ID.
+        return _parse_pids(order) <= set(_list_pids(self.steps))
 
 
 class HostStopProcess(PermittedAction):
@@ -73,9 +75,14 @@ class HostStopProcess(PermittedAction):
     )
 
     def list_permits(self, telemetry: Observations) -> Iterator[PermittedFix]:
+        components = frozenset(name for host in telemetry.hosts for name in list_host_components(host))
         for host, report in list_reports(telemetry):
             runaways = (runaway for runaway in list_runaways(host.name, report) if runaway.first.resource in FAULTS)
-            yield from (_build_fix(runaway, host, report, telemetry) for runaway in runaways)
+            fixes = [_build_fix(runaway, host, report, telemetry) for runaway in runaways]
+            yield from fixes
+            suspects = {pid for fix in fixes if fix.concerns for pid in _list_pids(fix.steps)}
+            others = (process for process in report.stoppable_processes if str(process.pid) not in suspects)
+            yield from (_build_cited_fix(process, host, report, components) for process in others)
 
     def is_completed_by(self, action: Action, other: Action) -> bool:
         return other.name != action.name and other.host_names == action.host_names
@@ -117,7 +124,7 @@ def _list_pids(steps: tuple[HostStep, ...]) -> list[str]:
 def _build_fix(runaway: Runaway, host: HostState, report: HostReport, telemetry: Observations) -> PermittedFix:
     """Return the fix for a runaway. Its target is the service that the process is part of, or else the machine."""
     first = runaway.first
-    target = host.service_named(first.service) or ServiceName(first.service or host.component)
+    target = _find_target(first, host)
     servers = _find_servers(runaway, host, telemetry)
     affected = list_host_components(host).union(servers, (target,))
     defect = Defect(
@@ -131,23 +138,54 @@ def _build_fix(runaway: Runaway, host: HostState, report: HostReport, telemetry:
         since=first.first_seen,
         affected=tuple(sorted(affected)),
     )
-    subjects = (
-        StepSubject(id=process.id, name=f"{process.pid} ({process.program}, user {process.user})")
-        for process in runaway.processes
-    )
     clients = {caller for caller, callee in telemetry.topology.calls if callee in servers}
     return ProcessFix(
         service=target,
         sign=defect.what,
         since=defect.since,
         arguments={"pid": str(first.pid)},
-        steps=tuple(HostStep(host=host.name, unit=first.service or host.name, subject=subject) for subject in subjects),
+        steps=_build_steps(runaway),
         permit=first.stop,
         cures=(runaway.cure,),
         harms=tuple(_list_harms(runaway, report)),
         concerns=affected | clients if _is_suspect(runaway, report, servers, telemetry) else frozenset(),
         measured=defect,
     )
+
+
+def _build_cited_fix(
+    process: RunawayProcess, host: HostState, report: HostReport, components: frozenset[ServiceName]
+) -> PermittedFix:
+    """Return the fix for a process that need not be a runaway. It can hold up any component, as with a lock."""
+    alone = Runaway(host.name, (process,))
+    # The report's facts give no IDs, so a process outside any service can also be cited by the name of its group.
+    by_group = () if process.service else (f" {process.group} on {host.name}{ending}" for ending in " ,")
+    return ProcessFix(
+        service=_find_target(process, host),
+        arguments={"pid": str(process.pid)},
+        steps=_build_steps(alone),
+        permit=process.stop,
+        harms=tuple(_list_harms(alone, report)),
+        concerns=frozenset() if _is_main_of_server(process, report) else components,
+        cited_as=(alone.name, *by_group),
+    )
+
+
+def _find_target(process: RunawayProcess, host: HostState) -> ServiceName:
+    return host.service_named(process.service) or ServiceName(process.service or host.component)
+
+
+def _build_steps(runaway: Runaway) -> tuple[HostStep, ...]:
+    subjects = (
+        StepSubject(id=process.id, name=f"{process.pid} ({process.program}, user {process.user})")
+        for process in runaway.processes
+    )
+    unit = runaway.first.service or runaway.host
+    return tuple(HostStep(host=runaway.host, unit=unit, subject=subject) for subject in subjects)
+
+
+def _is_main_of_server(process: RunawayProcess, report: HostReport) -> bool:
+    return process.is_main and any(listener.service == process.service for listener in report.listeners)
 
 
 def _find_servers(runaway: Runaway, origin: HostState, telemetry: Observations) -> dict[ServiceName, int]:
@@ -166,7 +204,7 @@ def _find_servers(runaway: Runaway, origin: HostState, telemetry: Observations) 
 def _is_suspect(runaway: Runaway, report: HostReport, servers: dict[ServiceName, int], telemetry: Observations) -> bool:
     """Return whether a runaway can explain an incident. A server that is busy is restarted or scaled, not stopped."""
     first = runaway.first
-    if first.is_main and any(listener.service == first.service for listener in report.listeners):
+    if _is_main_of_server(first, report):
         return False
     if first.resource == "disk":
         return any(is_filling(disk) for disk in report.disks if first.subject in (file.path for file in disk.grown))

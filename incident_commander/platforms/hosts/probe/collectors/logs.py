@@ -8,13 +8,14 @@ from __future__ import annotations
 import contextlib
 import glob
 import os
+import re
 import time
 import zlib
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from typing import NamedTuple
 
 from ..history import Sample
-from ..limits import HOUR, MAX_LOGS, Json
+from ..limits import DETAILED_HISTORY_SECONDS, HOUR, MAX_LOGS, Json
 from ..managers.mounts import is_file_of_host
 from ..policy import Policy
 from ..protocol import is_name
@@ -43,6 +44,9 @@ UNITS_THAT_LOG_COMMANDS = (
     "cloud-*",
     "run-*",
 )
+OTHER_LOG_PLACES = ("", ".*", "_log", "/*", "/*/*")
+"""What can follow a service's name in the path of a log, whatever the name of that log ends in."""
+ROTATION_ENDING = re.compile(r"[._-](?:\d[\d._-]*|old|bak)$")
 HEAD_BYTES = 256
 """How much of a log's first line is used to recognize the file after it has been rotated."""
 
@@ -135,7 +139,23 @@ def _logs_named_after(services: Sequence[str], folders: Sequence[str]) -> dict[s
         stems = [glob.escape(os.path.join(folder, name)) for folder in folders]
         patterns = [stem + ending for stem in stems for ending in (".log", "/*.log", "/*_log")]
         logs.update(dict.fromkeys(expand_patterns(patterns), name))
+    for name in (name for name in services if not matches_pattern(name, UNITS_THAT_LOG_COMMANDS)):
+        stems = [glob.escape(os.path.join(folder, name)) for folder in folders]
+        others = set(expand_patterns(stem + ending for stem in stems for ending in OTHER_LOG_PLACES))
+        logs.update({path: name for path in others - logs.keys() if _is_current_text(path, others)})
     return logs
+
+
+def _is_current_text(path: str, neighbours: Collection[str]) -> bool:
+    """Return whether a file is text that was written lately, and is no rotated copy of one of its neighbours."""
+    rotated = ROTATION_ENDING.search(path)
+    if matches_pattern(path.lower(), NOT_LOG_NAMES) or (rotated and path[: rotated.start()] in neighbours):
+        return False
+    with contextlib.suppress(OSError):  # It is no regular file, may hold secrets, or has just been removed.
+        if os.lstat(path).st_mtime > time.time() - DETAILED_HISTORY_SECONDS:
+            with open_safely(path) as file:
+                return b"\0" not in file.read(HEAD_BYTES)
+    return False
 
 
 def list_logs(policy: Policy, state: Json) -> list[Json]:
