@@ -48,6 +48,11 @@ class Masks:
         """
         return restore_redacted_values(text, self.undone)
 
+    def unmask_contacts(self, text: str) -> str:
+        """Restore only the email addresses and phone numbers in a text. The placeholder of a secret always stays."""
+        contacts = {key: value for key, value in self.undone.items() if key.startswith(("[EMAIL_", "[PHONE_"))}
+        return restore_redacted_values(text, contacts)
+
     def _placeholder(self, kind: str, value: str) -> str:
         if value not in self._placeholders:
             placeholder = ""

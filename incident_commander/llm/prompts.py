@@ -51,8 +51,8 @@ def build_prompt(task: ModelTask, blocks: Mapping[str, str]) -> Prompt:
     return Prompt(load_system_prompt(task), "\n\n".join(parts), masks)
 
 
-def load_system_prompt(task: ModelTask) -> str:
-    """Return the system prompt of a task."""
+def load_system_prompt(task: str) -> str:
+    """Return the system prompt of a task, or the one that has this name."""
     words = _words()
     return f"{words['preamble'].strip()}\n\n{words[task].strip()}"
 

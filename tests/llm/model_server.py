@@ -12,7 +12,7 @@ from typing import Any
 from incident_commander.llm.chat import ToolUse
 from tests.http_server import QuietHandler, http_server
 
-from .scripted import Script, Sent
+from .scripted import Script, Sent, ask_script
 
 MODEL = "scripted"
 PIECE = 12
@@ -108,7 +108,7 @@ def model_server(script: Script, **options: object) -> Iterator[ModelServer]:
             try:
                 server.check(request)
                 server.sent.append(sent := _read(request.body))
-                said = server.script(sent)
+                said = ask_script(server.script, sent)
             except HttpError as error:
                 return self._json(error.status, error.body, error.headers)
             except Drop:

@@ -19,6 +19,16 @@ class Sent:
     tools: tuple[str, ...] = ()
     must_use: str = ""
 
+    @property
+    def is_writing(self) -> bool:
+        """Whether the model is asked to write a fix."""
+        return bool(self.lines("places for a written fix")) and not self.lines("possible actions")
+
+    @property
+    def is_explaining(self) -> bool:
+        """Whether this is the separate request that explains a written fix."""
+        return bool(self.lines("where it runs"))
+
     def lines(self, section: str) -> list[str]:
         """The lines of the blocks whose name starts with `section`."""
         blocks = re.findall(rf'<data name="{re.escape(section)}[^"]*">\n(.*?)\n</data>', self.text, re.DOTALL)
@@ -86,6 +96,46 @@ def choosing(conclude: Script, action: str, fact: str = "", then: tuple[str, ...
     return script
 
 
+ADVICE = "It repairs the service. It can destroy little. The measured facts explain every step."
+
+
+def writing(conclude: Script, script: str = "", edits: tuple = (), place: str = "", fact: str = "") -> Script:
+    """Concludes like another script, and chooses no listed action. Then writes a fix, and explains it with `ADVICE`.
+
+    Each of the `edits` is (path, before, after). The place is the first whose line contains the words `place`, such as
+    "(copy)" or "root", among those that fit the text. It cites the facts whose lines contain the words `fact`.
+    """
+
+    def write(sent: Sent) -> ToolUse | tuple[ToolUse, ...] | str:
+        if sent.is_explaining:
+            effect, damage, unexplained = ADVICE.split(". ")
+            return ToolUse(name=ANSWER, input={"effect": effect, "damage": damage, "unexplained": unexplained})
+        if sent.lines("possible actions"):
+            return ToolUse(name=ANSWER, input={"reason": "No action ends the fault.", "action": "none"})
+        if not sent.is_writing:
+            return conclude(sent)
+        kinds = ("(patch)",) if edits else ("(command)", "(copy)")
+        places = [line.split() for line in sent.lines("places for a written fix") if place in line]
+        given = {
+            "evidence": [line.split()[0] for line in sent.lines("measured facts") if fact in line],
+            "reason": "It ends the fault.",
+            "place": next((label for label, kind, *_ in places if kind in kinds), "none"),
+            "edits": [{"path": path, "before": before, "after": after} for path, before, after in edits],
+            "script": script,
+        }
+        return ToolUse(name=ANSWER, input=given)
+
+    return write
+
+
+def ask_script(script: Script, sent: Sent) -> ToolUse | tuple[ToolUse, ...] | str:
+    """Returns a script's reply. If it concludes again when it is asked to write a fix, it writes none."""
+    said = script(sent)
+    if sent.is_writing and isinstance(said, ToolUse) and isinstance(said.input, dict) and "findings" in said.input:
+        return ToolUse(name=ANSWER, input={"reason": "I know no fix.", "place": "none"})
+    return said
+
+
 def inventing(sent: Sent) -> ToolUse:
     """Blames the first component, with a log line that does not exist."""
     component = re.split("[: ]", sent.lines("components")[0])[0]
@@ -121,7 +171,7 @@ class ScriptedChat:
         text = "\n".join(part["text"] for part in results if "text" in part)
         self.requests.append(request)
         self.sent.append(Sent(text, tuple(str(tool["name"]) for tool in request.tools), request.must_use))
-        said = self.script(self.sent[-1])
+        said = ask_script(self.script, self.sent[-1])
         usage = Usage(
             task=request.task,
             agent=asked.agent,

@@ -12,11 +12,13 @@ from ..event import EventKind
 from ..hosts import CommandLimits
 from ..llm.investigation import Citation
 from .plan import HostStep, Plan
+from .possible_fixes import MeasuredFact
 
 WRITTEN_FIX_EVENTS: tuple[EventKind, ...] = ("fix.written", "fix.reviewed")
 MAX_SCRIPT_LINES = 10
 MAX_SCRIPT_CHARACTERS = 1000
 """A reviewer must be able to judge all of a command at once, also on a phone."""
+BorrowedSource = Literal["log", "alert", "runbook"]
 
 
 class TextEdit(Value):
@@ -59,6 +61,24 @@ class WrittenFix(Value):
         return self.script or "\n".join(line for edit in self.edits for line in edit.diff_lines)
 
 
+class OfferedBlank(Value):
+    """A place for which a model may write a fix. Its `fix` and its `plan` lack only the text.
+
+    Attributes:
+        description: Where the text would run, with which rights, and what it may touch.
+        relieved: The services whose alerts and metrics can show that the fix worked.
+        symptoms: The evidence for a fix in this place. The model must cite one of them.
+        facts: Those symptoms, and whatever else was measured about the target.
+    """
+
+    fix: WrittenFix
+    description: str
+    plan: Plan
+    relieved: tuple[ServiceName, ...]
+    symptoms: tuple[MeasuredFact, ...]
+    facts: tuple[MeasuredFact, ...]
+
+
 class BorrowedText(Value):
     """A command, a URL or an address in a fix that somebody else could have planted.
 
@@ -69,7 +89,7 @@ class BorrowedText(Value):
 
     start: int
     end: int
-    source: Literal["log", "alert", "runbook"]
+    source: BorrowedSource
 
 
 class WrittenFixReview(Value):

@@ -3,6 +3,8 @@
 All text in these values is untrusted. It contains the same placeholders, such as `[EMAIL_1]`, that the model saw.
 """
 
+import html
+import re
 from collections.abc import Iterable
 from decimal import Decimal
 from typing import Literal
@@ -253,6 +255,18 @@ TOOL_UNAVAILABLE = "A runbook or tool is not available"
 ALL_FIXES_DECLINED = mark_text("fixes_declined", "The model chose none of the possible actions.")
 """Ends `ModelInvestigation.ended` if the model wanted no fix. Workers of version 0.5 would reject a field for that."""
 INTERRUPTED = "The investigation was interrupted by a restart."
+WRITING_QUESTION = "Which patch or command would end the fault?"
+"""The title of the `question` step in which a model may write a fix that can run."""
+FIX_WRITTEN = "The model wrote a fix."
+"""The title of the `answer` step that has the model's reason, the place and the text of a written fix."""
+_BLOCK = re.compile(r'<data name="([^"]*)">\n(.*?)\n</data>', re.DOTALL)
+
+
+def parse_data_blocks(step: ConversationStep) -> list[tuple[str, list[str]]]:
+    """Return the name and the lines of each block of data that the model received in a step."""
+    if step.kind not in ("question", "tool"):
+        return []
+    return [(html.unescape(name), html.unescape(lines).split("\n")) for name, lines in _BLOCK.findall(step.text)]
 
 
 def extract_model_investigations(events: Iterable[Event]) -> tuple[ModelInvestigation, ...]:

@@ -138,7 +138,7 @@ class ComponentFacts:
         # Log lines can speak against an action, such as by showing that a process runs. They can also say which change
         # is meant. That it was made, and when, is still known first-hand.
         self._everything = everything = build_incident_reading(telemetry)
-        self._graph = build_call_graph(replace(self.reading.telemetry, traces=telemetry.traces))
+        self.graph = build_call_graph(replace(self.reading.telemetry, traces=telemetry.traces))
         self._authenticated = authenticated
         self._running = {each.about for each in everything.observations if each.kind == "unmonitored"}
         self._harmful_defects = [each.stored for each in everything.defects if not each.is_latent]
@@ -162,7 +162,7 @@ class ComponentFacts:
     def list_problems(self, service: ServiceName) -> list[ComponentFact]:
         """Return the measured problems of a component, and those of its dependencies that it may cause."""
         problems = [fact for fact in self.about(service) if fact.is_problem]
-        for server in sorted(self._graph.callees.get(service, ())):
+        for server in sorted(self.graph.callees.get(service, ())):
             caused = (fact for fact in self.about(server) if fact.sign in _CAUSED_BY_CLIENTS)
             problems += (replace(fact, faults=frozenset(), is_effect=False) for fact in caused)
         return problems
@@ -174,7 +174,7 @@ class ComponentFacts:
         """
         effects: list[ComponentFact] = []
         kind_of = self.reading.telemetry.topology.kind_of
-        for name in (service, *sorted(self._graph.callers.get(service, ()))):
+        for name in (service, *sorted(self.graph.callers.get(service, ()))):
             queues = (callee for callee in self.list_direct_dependencies(name) if kind_of(callee) in _HOLD_QUEUES)
             places = sorted({name, *queues, *self.reading.components.machines_of(name)})
             effects += self.list_problems(name)
@@ -183,7 +183,7 @@ class ComponentFacts:
 
     def list_direct_dependencies(self, service: ServiceName) -> frozenset[ServiceName]:
         """Return the components that a service is known to call."""
-        return frozenset(self._graph.callees.get(service, ()))
+        return frozenset(self.graph.callees.get(service, ()))
 
     def list_symptoms(self) -> tuple[ComponentFact, ...]:
         """Return what shows that the incident is real: measured problems near the alerts, or authenticated alerts."""
@@ -195,11 +195,11 @@ class ComponentFacts:
     def is_connected(self, service: ServiceName) -> bool:
         """Return whether a service alerts, or shares a call, a dependency or a machine with one that does."""
         affected, machines_of = self._affected, self.reading.components.machines_of
-        if service in affected or not affected.isdisjoint(self._graph.callees.get(service, ())):
+        if service in affected or not affected.isdisjoint(self.graph.callees.get(service, ())):
             return True
         machines = affected.union(*map(machines_of, affected))
         is_on_same_machine = not machines.isdisjoint((service, *machines_of(service)))
-        return is_on_same_machine or not self._alerting.isdisjoint(self._graph.dependencies(service))
+        return is_on_same_machine or not self._alerting.isdisjoint(self.graph.dependencies(service))
 
     def may_affect_alerts(self, service: ServiceName) -> bool:
         """Return False only if all calls of the alerting services are known, and none leads near a service."""
@@ -274,13 +274,13 @@ class ComponentFacts:
     def _alerting(self) -> frozenset[ServiceName]:
         """The alerting components or, if the call graph has none of them, also those with measured symptoms."""
         named = self.reading.alerted | self.reading.alerted_machines
-        is_known = not named.isdisjoint((*self._graph.callers, *self._graph.callees))
+        is_known = not named.isdisjoint((*self.graph.callers, *self.graph.callees))
         return named if is_known else named.union(self.reading.symptomatic)
 
     @cached_property
     def _affected(self) -> frozenset[ServiceName]:
         """The alerting components with their dependencies."""
-        return self._alerting.union(*map(self._graph.dependencies, self._alerting))
+        return self._alerting.union(*map(self.graph.dependencies, self._alerting))
 
     def _defects(self) -> Iterator[ComponentFact]:
         return (_of_defect(each) for each in self.reading.defects if not each.is_latent)

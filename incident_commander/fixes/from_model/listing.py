@@ -58,7 +58,7 @@ def list_possible_fixes(
     fixes: list[PossibleFix] = []
     concerned: list[ServiceName] = []
     for position, service, fault in _list_blamed_components(faults, facts):
-        relieved = _find_services_to_relieve(service, context, is_only_fault=len(faults) == 1)
+        relieved = find_services_to_relieve(service, context, is_only_fault=len(faults) == 1)
         cited = faults[position].citations
         examples = build_candidate_plans(service, fault, relieved, context, cited)
         examples += _plan_undos(_find_related_changes(service, cited, facts), fault, relieved, context)
@@ -84,9 +84,9 @@ def _list_blamed_components(
 ) -> Iterator[tuple[int, ServiceName, FaultKind]]:
     for position, cause in faults.items():
         services = [cause.service] if cause.is_monitored else []
-        services += _list_represented(cause.service, facts)
+        services += list_represented(cause.service, facts)
         if cause.link_to is not None:
-            services += (cause.link_to, *_list_represented(cause.link_to, facts))
+            services += (cause.link_to, *list_represented(cause.link_to, facts))
         yield from ((position, service, cause.fault) for service in dict.fromkeys(services))
 
 
@@ -141,7 +141,7 @@ def _attach_evidence(
                 yield partner, partner, build_rollout_evidence(partner, evidence, facts)
 
 
-def _list_represented(name: ServiceName, facts: ComponentFacts) -> list[ServiceName]:
+def list_represented(name: ServiceName, facts: ComponentFacts) -> list[ServiceName]:
     """Return the components that a name stands for. Of several, only those with a measured problem are meant."""
     services: set[ServiceName] = set()
     for platform in list_platform_fixes():
@@ -157,7 +157,7 @@ def _enlarges_idle_resource(candidate: CandidatePlan, spec: ActionSpec, facts: C
     return facts.has_room(candidate.action.target, resource, spec.addresses)
 
 
-def _find_services_to_relieve(
+def find_services_to_relieve(
     service: ServiceName, context: PlanningContext, *, is_only_fault: bool
 ) -> tuple[ServiceName, ...]:
     """Return the incident's services that a fix should help. Those that suffer from another fault would fail it."""

@@ -17,7 +17,12 @@ from incident_commander.core.event import EventKind, NewEvent
 from incident_commander.core.fixes.plan import Plan, is_same_fix
 from incident_commander.core.fixes.possible_fixes import ChosenValues, PossibleFixes
 from incident_commander.core.incident import Incident
-from incident_commander.core.llm.investigation import ConversationStep, ModelInvestigation, SuggestedCause
+from incident_commander.core.llm.investigation import (
+    WRITING_QUESTION,
+    ConversationStep,
+    ModelInvestigation,
+    SuggestedCause,
+)
 from incident_commander.core.llm.requests import Asked
 from incident_commander.core.llm.usage import Usage
 from incident_commander.core.ports import Clock, Environment
@@ -40,6 +45,7 @@ from .follow_up import describe_developments, list_conversation_so_far, list_exp
 from .fresh_runbooks import reread_runbooks
 from .possible_fixes import apply_listed_resources, filter_runnable_fixes
 from .related import describe_related_incidents, note_shared_conclusions
+from .written_fixes import IncidentWriting, repeats_written_fix
 
 if TYPE_CHECKING:
     from incident_commander.llm.investigation.investigator import Investigator
@@ -73,7 +79,12 @@ class ModelInvestigations:
     async def has_evidence(self, done: ModelInvestigation, case: Case, environment: Environment) -> bool:
         """Return whether a fix has become possible that a model could not choose before. The model is not called."""
         possible = await self._possible_fixes(case, environment, done.confident_faults)
-        return any(not any(is_same_fix(action, seen) for seen in done.possible_fixes) for action in possible.actions)
+        if any(not any(is_same_fix(action, seen) for seen in done.possible_fixes) for action in possible.actions):
+            return True
+        writing = IncidentWriting(self.database, self.analysts, self.catalogue, case, environment)
+        if not writing.has_consent or any(step.title == WRITING_QUESTION for step in done.steps):
+            return False
+        return any(blank.plan.action for blank in await writing.list_blanks(done.confident_faults))
 
     async def run(
         self, record: IncidentRecord, case: Case, found: Diagnosis, environment: Environment, news: Sequence[str] = ()
@@ -113,6 +124,8 @@ class ModelInvestigations:
             earlier=[*map(build_answered_question, earlier)],
             happened=happened,
             read_related=partial(describe_related_incidents, self.database, record.incident.id),
+            writing=IncidentWriting(self.database, self.analysts, self.catalogue, case, environment),
+            number=begun.number,
         )
         lookups = LookupLog(partial(store_aws_lookup, self.database, record.incident.id))
         screen = partial(screen_case, self.guard, asked)
@@ -129,7 +142,9 @@ class ModelInvestigations:
         check_fix = partial(self._explain_refusal, case, environment)
         done = await investigator.investigate(asked, overview, tools, case.alerts, journal.note, list_fixes, check_fix)
         if done.conclusion is not None:
-            done = done.updated({"conclusion": done.conclusion.updated({"may_quote_diffs": journal.may_quote_diffs})})
+            record = await load_record(self.database, record.incident.id)
+            is_confidential = journal.may_quote_diffs or repeats_written_fix(done.conclusion, record)
+            done = done.updated({"conclusion": done.conclusion.updated({"may_quote_diffs": is_confidential})})
         result = await self._result(begun, mark_shared_causes(done, found), case)
         await journal.write("model.finished", result.model_dump(mode="json"))
         await note_shared_conclusions(self.database, record.incident.id)
@@ -195,10 +210,11 @@ class _Journal:
 
     async def note(self, step: ConversationStep) -> str | None:
         """Record a step. If the incident has ended, return the reason to stop instead."""
-        self.may_quote_diffs |= step.may_quote_diffs  # Once the model has read a file, any later step may quote it.
+        # Once the model has read a file, any later step may quote it.
+        self.may_quote_diffs |= step.may_quote_diffs and step.kind == "tool"
         if step.kind in ("question", "tool") and await self._has_ended():
             return "The incident ended before the model had finished."
-        step = step.updated({"may_quote_diffs": self.may_quote_diffs})
+        step = step.updated({"may_quote_diffs": self.may_quote_diffs or step.may_quote_diffs})
         await self.write("model.step", {"number": self.number, "step": step.model_dump(mode="json")})
         return None
 

@@ -4,8 +4,10 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
-_RESERVED_SHARE = 0.2
+CHOICE_SHARE = 0.2
 """The share of the tokens and of the time that is kept for choosing a fix. By default, it pays for three attempts."""
+WRITING_SHARE = 0.45
+"""The share that is kept if a written fix could run. It also pays for a few tool calls, and for the second request."""
 
 
 @dataclass(slots=True)
@@ -15,8 +17,8 @@ class Allowance:
     Attributes:
         spent: A sentence that explains why the allowance is used up. It is empty while some allowance remains.
         used_tokens: The tokens so far. A token from the prompt cache counts in proportion to its price.
-        has_reserve: Whether a share is kept for choosing a fix. Tool calls never use that share. A conclusion may use
-            it, because no fix can be chosen without one.
+        reserved_share: The share that is kept for later questions. Tool calls never use it. An answer may use it,
+            because the later questions depend on that answer.
     """
 
     tokens: int
@@ -24,11 +26,17 @@ class Allowance:
     clock: Callable[[], float] = time.monotonic
     spent: str = ""
     used_tokens: int = 0
-    has_reserve: bool = False
+    reserved_share: float = 0.0
     _began: float = field(init=False)
+    _stage_began: float = field(init=False)
 
     def __post_init__(self) -> None:
-        self._began = self.clock()
+        self._began = self._stage_began = self.clock()
+
+    def begin_stage(self, reserved_share: float) -> None:
+        """Begin another question, which must leave a share of the whole allowance to those after it."""
+        self.reserved_share = reserved_share
+        self._stage_began = self.clock()
 
     @property
     def seconds_left(self) -> float:
@@ -43,20 +51,16 @@ class Allowance:
     @property
     def unreserved_tokens(self) -> int:
         """The tokens until only the reserve is left."""
-        return self.tokens_left - int(self._reserved_share * self.tokens)
-
-    @property
-    def _reserved_share(self) -> float:
-        return _RESERVED_SHARE if self.has_reserve else 0
+        return self.tokens_left - int(self.reserved_share * self.tokens)
 
     def find_near_limit(self, turns: int, turn_tokens: int) -> str:
         """Return the name of the limit that leaves room for only one more turn, or an empty string if none does.
 
         Args:
-            turns: The turns so far, from which the duration of a turn is estimated.
+            turns: The turns of this stage so far, from which the duration of a turn is estimated.
         """
-        turn_seconds = (self.seconds - self.seconds_left) / max(1, turns)
-        if self.seconds_left - self._reserved_share * self.seconds < 2 * turn_seconds:
+        turn_seconds = (self.clock() - self._stage_began) / max(1, turns)
+        if self.seconds_left - self.reserved_share * self.seconds < 2 * turn_seconds:
             return "time"
         return "allowance of tokens" if self.unreserved_tokens < 2 * turn_tokens else ""
 

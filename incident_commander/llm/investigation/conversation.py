@@ -95,6 +95,8 @@ class ModelQuestion(Generic[A, T]):
             Rejected if the check fails.
         on_answer: A callback that receives the answer while it is streamed. See `TurnRequest`.
         request: Our own instructions for this question, which follow its data. They must contain no untrusted text.
+        instructions: The name of the system prompt, if it is not that of the task.
+        is_verbatim: Whether `accept` gets the answer with its control characters, because it has a text that may run.
     """
 
     task: ModelTask
@@ -104,6 +106,8 @@ class ModelQuestion(Generic[A, T]):
     accept: Callable[[A, Shown], T | Awaitable[T]]
     on_answer: Callable[[str, Shown], None] | None = None
     request: str = ""
+    instructions: str = ""
+    is_verbatim: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -177,7 +181,7 @@ class _Conversation(Generic[A, T]):
     def __init__(self, participants: Participants, question: ModelQuestion[A, T], context_tokens: int) -> None:
         self._with, self._question = participants, question
         self._shown = Shown(participants.masks)
-        self._system = load_system_prompt(question.task)
+        self._system = load_system_prompt(question.instructions or question.task)
         answer: JsonObject = {
             "name": ANSWER,
             "description": "Give your answer.",
@@ -227,7 +231,8 @@ class _Conversation(Generic[A, T]):
         """Run the tool that the model called. If the model called the `answer` tool, check the answer instead."""
         if self.is_over:
             return ToolResult("The conversation is over.", refused=True)
-        arguments = map_json_texts(arguments, remove_control_characters, in_keys=True)
+        if name != ANSWER or not self._question.is_verbatim:
+            arguments = map_json_texts(arguments, remove_control_characters, in_keys=True)
         return await (self._answer(arguments) if name == ANSWER else self._call(self._tools[name], arguments))
 
     def _divide_room(self, *, is_short: bool) -> tuple[int, int]:
@@ -283,8 +288,8 @@ class _Conversation(Generic[A, T]):
             must_use="" if self._may_look else ANSWER,
             on_answer=None if on_answer is None else lambda text: on_answer(text, self._shown),
             repeats=min(MAX_SLIP_REPEATS, allowance.tokens_left // turn_tokens - 1),
-            is_always_forced=self._with.is_choosing_fix,
-            reserved=_FIX_CHOICE if allowance.has_reserve else None,
+            is_always_forced=self._with.is_choosing_fix and not self._tools,
+            reserved=_FIX_CHOICE if allowance.reserved_share else None,
         )
         request = request.add_notice(_CUT_NOTICE) if cuts else request
         return request.as_last(limit) if limit else request
@@ -345,12 +350,13 @@ class _Conversation(Generic[A, T]):
                 raise AnswerRejected(describe_argument_error(error)) from error
         except AnswerRejected as rejected:
             self.is_over = self._attempts >= MAX_ANSWER_ATTEMPTS
-            claim = json.dumps(arguments, ensure_ascii=False)[:MAX_TOOL_RESULT_BYTES]
+            claim = remove_control_characters(json.dumps(arguments, ensure_ascii=False)[:MAX_TOOL_RESULT_BYTES])
             await self._with.note(
                 ConversationStep(kind="rejected", title=str(rejected), text=claim, invented=rejected.invented)
             )
             advice = "Answer again, after more tool calls if you need them." if self._tools else "Answer again."
-            return ToolResult(f"{rejected} {advice} Copy exactly, and calculate no numbers.", refused=True)
+            reminder = "" if self._question.is_verbatim else " Copy exactly, and calculate no numbers."
+            return ToolResult(f"{rejected} {advice}{reminder}", refused=True)
         self.is_over = True
         return ToolResult("The answer was accepted.")
 

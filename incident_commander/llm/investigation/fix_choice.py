@@ -45,7 +45,7 @@ CheckFix = Callable[[Plan], Awaitable[str]]
 MAX_OFFERED_ACTIONS = 3
 """How many actions a person is offered for one cause, so that the choice stays quick."""
 NO_EVIDENCE = "No cited metric, object state or change shows this fault in the action's target."
-_FACTS = "measured facts"
+FACTS = "measured facts"
 _ONLY_LATER = "This was already tried, so it can only follow another action:"
 _SEVERAL_ACTIONS = re.compile(r"\W*A\d+(?:\W+(?:(?:then|and)\W+)*A\d+)+\W*", re.IGNORECASE)
 _SENTENCE_END = re.compile(r"(?<=\.) (?=[A-Z])")
@@ -54,8 +54,8 @@ _MAX_UNMASKED_LINE_LENGTH = MAX_LINE_LENGTH - 100
 _LABEL = re.compile(r"\W*(\w*)")
 
 # A model may copy a whole line instead of its label, or give a single label instead of a list.
-_Label = Annotated[str, BeforeValidator(lambda said: "".join(_LABEL.findall(str(said))[:1]).upper())]
-_Listed = BeforeValidator(lambda said: [said] if isinstance(said, str) else said)
+Label = Annotated[str, BeforeValidator(lambda said: "".join(_LABEL.findall(str(said))[:1]).upper())]
+AsList = BeforeValidator(lambda said: [said] if isinstance(said, str) else said)
 
 log = logging.getLogger(__name__)
 
@@ -69,9 +69,9 @@ class ListFixes(Protocol):
 
 class _Form(BaseModel):
     # The action follows its reasons, because a model writes the fields in this order.
-    evidence: Annotated[list[_Label], _Listed] = Field(default=[], description="labels of measured facts, such as F1")
+    evidence: Annotated[list[Label], AsList] = Field(default=[], description="labels of measured facts, such as F1")
     reason: str = Field(max_length=900, description="why the action ends the fault, or why none does")
-    action: _Label = Field(description='the label of one possible action, such as A1, or "none"')
+    action: Label = Field(description='the label of one possible action, such as A1, or "none"')
     values: Annotated[list[str], BeforeValidator(list_assignments)] = Field(
         default=[], description="a value for each parameter of the action, such as A1.factor=2"
     )
@@ -82,7 +82,7 @@ class _Form(BaseModel):
 
 
 class _FormWithSteps(_Form):
-    then: Annotated[list[_Label], _Listed] = Field(
+    then: Annotated[list[Label], AsList] = Field(
         default=[], description="labels of actions to run afterwards, in order; usually empty"
     )
 
@@ -109,8 +109,13 @@ async def add_fix_choice(
     list_fixes: ListFixes,
     check_fix: CheckFix | None = None,
     read_related: ReadRelated | None = None,
+    blanks: Section | None = None,
 ) -> ModelInvestigation:
-    """Return an investigation with the possible fixes and the model's choice. If that fails, the conclusion stands."""
+    """Return an investigation with the possible fixes and the model's choice. If that fails, the conclusion stands.
+
+    Args:
+        blanks: Where the model can write a fix afterwards, if it chooses none.
+    """
     if not (faults := done.confident_faults):
         return done
     try:
@@ -118,11 +123,9 @@ async def add_fix_choice(
         if not possible.fixes and not possible.blocked:
             return done
         done = _with_offers(done, possible)
-        answered = (*participants.earlier, build_answered_question(done))
-        earlier = [_remove_tool_advice(question, participants.tools) for question in answered]
         choice = _Choice(possible.without_repetitions(), partial(list_fixes, faults), check_fix)
         related = await read_related_section(read_related)
-        fix = await choice.ask(replace(participants, tools=(), earlier=earlier), related)
+        fix = await choice.ask(replace(participants, tools=()), related, blanks)
     except Exception as error:
         log.exception("incident=<%s> | the choice of a fix by a model failed", participants.asked.incident_id)
         failure = f"The choice of a fix failed with {type(error).__name__}. See the server's log."
@@ -135,8 +138,14 @@ async def add_fix_choice(
     return done.model_copy(update={"fix": fix})
 
 
+def recall_conclusion(participants: Participants, done: ModelInvestigation) -> list[AnsweredQuestion]:
+    """Return the conversation up to a conclusion, for a question that follows it."""
+    answered = (*participants.earlier, build_answered_question(done))
+    return [_remove_tool_advice(question, participants.tools) for question in answered]
+
+
 def _remove_tool_advice(question: AnsweredQuestion, tools: Sequence[Tool]) -> AnsweredQuestion:
-    """Return an earlier question without the advice to use tools, because the question about the fix has none."""
+    """Return an earlier question without the advice to use tools, which the questions about the fix lack or repeat."""
     opening = question.opening
     for tool in tools:
         opening = opening.replace(tool.advice, "")
@@ -178,22 +187,25 @@ class _Choice:
         self.is_answered = False
         self.has_wanted_action = False
 
-    async def ask(self, participants: Participants, related: Section) -> ModelFix | None:
+    async def ask(self, participants: Participants, related: Section, blanks: Section | None) -> ModelFix | None:
         """Return the model's last choice. It is withheld if it lacks evidence, or if it would be refused."""
         shared = self._find_shared_warnings()
         lines = [line for label in self._actions for line in self._describe_action(label, shared)]
         lines += (
             f"{label} (not allowed here) {fix.description} {fix.blocked_by}" for label, fix in self._blocked.items()
         )
-        actions = _continue_long_lines([line.replace("\n", " ") for line in lines])
-        facts = [_format_fact(label, fact) for label, fact in self._facts.items()]
-        sections = (Section("possible actions", actions, is_evidence=False), Section(_FACTS, facts), related)
+        actions = continue_long_lines([line.replace("\n", " ") for line in lines])
+        facts = [format_fact(label, fact) for label, fact in self._facts.items()]
+        sections = [Section("possible actions", actions, is_evidence=False), Section(FACTS, facts), related]
         title, request = "Would one of the possible actions end the fault?", load_request_text("choose_fix")
         form = _Form
         if self._max_steps > 1:
             form, request = _FormWithSteps, f"{request}\n{load_request_text('choose_steps')}"
         if related.lines:
             request += f"\n{load_request_text('choose_beside_others')}"
+        if blanks is not None:
+            sections.append(blanks)
+            request += f"\n{load_request_text('choose_or_write')}"
         question: ModelQuestion[_Form, str] = ModelQuestion(
             "investigate", title, sections, form, self._accept, request=request
         )
@@ -304,7 +316,7 @@ class _Choice:
         return f"The model chose this fix: {add_full_stop(describe_plan(self._fix.plan))} {self._fix.withheld}".rstrip()
 
 
-def _continue_long_lines(lines: Sequence[str]) -> list[str]:
+def continue_long_lines(lines: Sequence[str]) -> list[str]:
     """Split lines between sentences, so that none is cut. The continuations come last, and so displace no action."""
     beginnings, continuations = [], []
     for line in lines:
@@ -341,7 +353,7 @@ def _build_fix(steps: Sequence[PossibleFix], cited: Sequence[MeasuredFact], reas
     if not all(_is_supported(step, cited) for step in steps):
         return ModelFix(plan=plan, reason=reason, withheld=NO_EVIDENCE)
     facts = (fact for fact in cited if any(fact in step.support for step in steps))
-    return ModelFix(plan=plan, reason=reason, evidence=tuple(_build_citation(fact, shown) for fact in facts))
+    return ModelFix(plan=plan, reason=reason, evidence=tuple(build_fact_citation(fact, shown) for fact in facts))
 
 
 def _explain_to_model(refusal: str, shown: Shown) -> AnswerRejected:
@@ -349,10 +361,12 @@ def _explain_to_model(refusal: str, shown: Shown) -> AnswerRejected:
     return AnswerRejected(f'{reason} Choose other values, another action, or "none".')
 
 
-def _format_fact(label: str, fact: MeasuredFact) -> str:
+def format_fact(label: str, fact: MeasuredFact) -> str:
+    """Return the line with which a model is shown a fact."""
     return " ".join(f"{label} {fact.service}: {fact.text}".split())
 
 
-def _build_citation(fact: MeasuredFact, shown: Shown) -> Citation:
+def build_fact_citation(fact: MeasuredFact, shown: Shown) -> Citation:
+    """Return a fact that a model has cited, as it saw that fact."""
     text = " ".join(remove_control_characters(shown.masks.hide(fact.text)).split())[:MAX_LINE_LENGTH]
-    return Citation(quote=text, line=f"{fact.service}: {text}", source=_FACTS, service=fact.service)
+    return Citation(quote=text, line=f"{fact.service}: {text}", source=FACTS, service=fact.service)

@@ -9,20 +9,23 @@ from incident_commander.core.alert import Alert
 from incident_commander.core.base import get_utc_now
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.llm.investigation import TOOL_UNAVAILABLE, ConversationStep, ModelInvestigation
+from incident_commander.core.llm.proposals import find_proposal
 from incident_commander.core.llm.requests import Asked
 from incident_commander.core.llm.usage import Usage
 from incident_commander.core.texts.model_texts import describe_model_conclusion
 
 from ..chat import Chat
+from .allowance import CHOICE_SHARE, WRITING_SHARE
 from .briefing.overview import Overview
 from .citations import Section
 from .conclusion import ask_for_conclusion
 from .conversation import Allowance, Participants, explain_missing_answer
-from .fix_choice import CheckFix, ListFixes, add_fix_choice
+from .fix_choice import CheckFix, ListFixes, add_fix_choice, recall_conclusion
 from .related import ReadRelated, read_related_section
 from .team_knowledge import TeamKnowledge
 from .tools import Tool
 from .transcript import AnsweredQuestion
+from .writing.question import FixWriting, add_written_fix, describe_blanks, list_blanks_safely
 
 MAX_INVESTIGATION_TOKENS, MAX_INVESTIGATION_SECONDS = 300_000, 300.0
 """The default limits of one investigation. Each turn counts the whole conversation, and cached tokens by their cost."""
@@ -42,6 +45,8 @@ class Investigator:
         earlier: The questions that the model has already answered, if its conversation goes on.
         happened: What has happened in the incident that those answers do not account for, such as a failed fix.
         read_related: A function that describes the fixes so far and the related incidents, as they are now.
+        writing: Where the model may write a fix if it chooses no listed one. Without it, the model writes none.
+        number: The position of the investigation among those of its incident.
     """
 
     chat: Chat
@@ -52,6 +57,8 @@ class Investigator:
     earlier: Sequence[AnsweredQuestion] = ()
     happened: Sequence[str] = ()
     read_related: ReadRelated | None = None
+    writing: FixWriting | None = None
+    number: int = 1
 
     async def investigate(
         self,
@@ -87,7 +94,7 @@ class Investigator:
         try:
             async with self.knowledge.about(asked, alerts) as known:
                 searches, allowance = known.used, Allowance(self.max_tokens, self.max_seconds, self.clock)
-                allowance.has_reserve = list_fixes is not None
+                allowance.begin_stage(0 if list_fixes is None else self._share_for_fixes)
                 for problem in known.problems:
                     await note(ConversationStep(kind="tool", title=TOOL_UNAVAILABLE, text=problem))
                 every_tool = (*tools, *known.tools)
@@ -106,13 +113,34 @@ class Investigator:
             ended = f"The investigation failed with {type(error).__name__}. See the server's log."
         conclusion, causes = answer or (None, ())
         done = ModelInvestigation(
-            started_at=began, steps=tuple(steps), suggestions=causes, conclusion=conclusion, ended=ended
+            number=self.number,
+            started_at=began,
+            steps=tuple(steps),
+            suggestions=causes,
+            conclusion=conclusion,
+            ended=ended,
         )
         if answer is not None and list_fixes is not None:
-            allowance.has_reserve = False
-            choosing = replace(participants, is_choosing_fix=True)
-            done = await add_fix_choice(choosing, done, list_fixes, check_fix, self.read_related)
+            # The connections of the team's own tools are closed by now.
+            fixing = replace(participants, tools=tools, earlier=recall_conclusion(participants, done))
+            done = await self._add_fix(replace(fixing, is_choosing_fix=True), done, list_fixes, check_fix)
         return done.model_copy(update={"steps": tuple(steps)})
+
+    @property
+    def _share_for_fixes(self) -> float:
+        return WRITING_SHARE if self.writing is not None and self.writing.has_consent else CHOICE_SHARE
+
+    async def _add_fix(
+        self, participants: Participants, done: ModelInvestigation, list_fixes: ListFixes, check_fix: CheckFix | None
+    ) -> ModelInvestigation:
+        """Have the model choose a listed action or, if none will be proposed, write a fix."""
+        participants.allowance.begin_stage(0)
+        blanks = await list_blanks_safely(self.writing, done)
+        offered = describe_blanks(blanks) if blanks else None
+        done = await add_fix_choice(participants, done, list_fixes, check_fix, self.read_related, offered)
+        if self.writing is None or not blanks or find_proposal(done) or participants.allowance.spent:
+            return done
+        return await add_written_fix(participants, done, self.writing, blanks, self.read_related)
 
 
 def mark_shared_causes(done: ModelInvestigation, found: Diagnosis) -> ModelInvestigation:

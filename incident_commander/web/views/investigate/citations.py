@@ -16,12 +16,12 @@ from incident_commander.core.diagnosis.telemetry_summary import (
     MetricItem,
     TelemetrySummary,
 )
-from incident_commander.core.llm.investigation import CALL_SEPARATOR, Citation, ModelInvestigation
+from incident_commander.core.llm.investigation import CALL_SEPARATOR, Citation, ModelInvestigation, parse_data_blocks
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
 
 from ..local_times import Verbatim
-from ..model.steps import describe_citation_source, parse_data_blocks
+from ..model.steps import describe_citation_source
 from ..model.suggestions import compute_citation_key, list_model_citations
 
 _MIN_SHARED_WORDS = 0.75

@@ -4,7 +4,6 @@ The words are derived from the stored steps, so older investigations get them to
 wrote: the component in a tool call is named only if the incident's own data has a component with that name.
 """
 
-import html
 import json
 import re
 from collections.abc import Mapping, Sequence
@@ -16,6 +15,7 @@ from incident_commander.core.llm.investigation import (
     TOOL_UNAVAILABLE,
     ConversationStep,
     ModelInvestigation,
+    parse_data_blocks,
 )
 from incident_commander.core.marks import has_kind
 from incident_commander.core.texts import wording as text
@@ -73,7 +73,6 @@ TOOL_WORDS = {
 }
 """The words for each built-in tool. Other tools are shown by name."""
 _ROLES = {"cause": "suggested as the cause", "victim": "judged a victim", "unrelated": "judged unrelated"}
-_BLOCK = re.compile(r'<data name="([^"]*)">\n(.*?)\n</data>', re.DOTALL)
 """Matches a block of the data that the model received. The data is escaped, so it cannot imitate a block."""
 _COMPONENT = re.compile(r"^([^\s\[]+)(?: \([^)\n]*\))?: ", re.MULTILINE)
 
@@ -88,13 +87,6 @@ def build_step_lines(investigation: ModelInvestigation) -> tuple[StepLine, ...]:
 def is_tool_call(step: ConversationStep) -> bool:
     """Return whether a step is a call to a tool, rather than a note that a tool is missing."""
     return step.kind == "tool" and step.title != TOOL_UNAVAILABLE
-
-
-def parse_data_blocks(step: ConversationStep) -> list[tuple[str, list[str]]]:
-    """Return the name and the lines of each block of data that the model received in a step."""
-    if step.kind not in ("question", "tool"):
-        return []
-    return [(html.unescape(name), html.unescape(lines).split("\n")) for name, lines in _BLOCK.findall(step.text)]
 
 
 def describe_citation_source(source: str) -> str:
