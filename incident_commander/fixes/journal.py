@@ -456,11 +456,16 @@ class JournalExecutor(ABC):
             detail=f"{'half done, not undone: ' if ended == 'half_done' else ''}{hide_earlier_webhook_urls(detail)}",
             provenance=Provenance(kind="live", source=task.source()),
             ended=ended,
+            output=await self._quote_output(execution, task) if ended in ("applied", "half_done") else "",
         )
         whole = execution.model_copy(update={"outcome": ended, "receipt": receipt})
         async with self._database.write() as unit:
             await unit.executions.begin(execution)
             return await unit.executions.finish(whole)
+
+    async def _quote_output(self, execution: Execution, task: RunningOperation) -> str:
+        """Return the `output` of a receipt. Raises CallFailed."""
+        return ""
 
     async def _explain_kill_switch(self) -> str:
         """Return why the kill switch stops further calls, or an empty string while it is off."""

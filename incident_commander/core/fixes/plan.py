@@ -442,6 +442,8 @@ class Receipt(Value):
         applied: Whether the action was carried out completely. If not, `ended` gives the outcome and `detail` the
             reason.
         repeated: True if the executor had already received this key and did not run the action again.
+        output: A sentence that quotes what a written command has printed, as a log line of its service. Unlike
+            `detail`, it is never part of a message.
     """
 
     idempotency_key: str
@@ -453,6 +455,7 @@ class Receipt(Value):
     detail: str
     provenance: Provenance
     ended: Ended = Field(default_factory=_ended_by)
+    output: str = Field(default="", exclude_if=lambda text: not text)
 
     @model_validator(mode="after")
     def _one_word(self) -> Self:

@@ -111,9 +111,11 @@ class ActionStatus(ProbeAnswer):
             `failed` if its service runs with neither version.
         accepts_others: Whether a request can name the other services that it may touch, as from version 0.7.
         awaits_confirmation: Whether the running action has made its change, and reverts it unless it is confirmed.
+        output: The end of what a written command has printed.
     """
 
     state: Literal["unknown", "ready", "running", "done", "reverted", "failed", "interrupted"]
     awaits_confirmation: bool = Field(default=False, exclude_if=lambda awaits: not awaits)
     accepts_others: bool = Field(default=False, exclude_if=lambda accepts: not accepts)
     detail: SecretFreeText = ""
+    output: SecretFreeText = Field(default="", exclude_if=lambda output: not output)

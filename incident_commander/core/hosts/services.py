@@ -8,6 +8,7 @@ from ..base import UtcDatetime
 from ..fixes.action_names import HostActionName
 from ..fixes.runbooks import RunbookDescription
 from .fields import MAX_ITEMS, Amount, Count, Name, OptionalName, Port, Reported, Seconds
+from .permits import CommandLimits
 
 
 class ServiceSample(NamedTuple):
@@ -84,6 +85,7 @@ class HostService(Reported):
         blocking_sessions: They are listed only if the runbook that ends them is enabled.
         has_check: Whether the host knows a command that checks its configuration.
         has_restart_command: For a container, whether the host restarts it with a command of its policy file.
+        command_limits: Each way in which the host would run a written command for it.
         manager: What runs it other than the system's systemd, such as `docker`, `podman`, `supervisord` or `pm2`.
         user: The user who runs that manager, unless it is root. The service's name then ends in `@USER`.
         handle: What the manager's commands call it, such as the name of a container or the folder of a service.
@@ -117,6 +119,9 @@ class HostService(Reported):
         default=(), max_length=MAX_ITEMS, exclude_if=lambda sessions: not sessions
     )
     limits: tuple[ConfiguredLimit, ...] = Field(default=(), max_length=MAX_ITEMS, exclude_if=lambda limits: not limits)
+    command_limits: tuple[CommandLimits, ...] = Field(
+        default=(), max_length=MAX_ITEMS, exclude_if=lambda limits: not limits
+    )
     samples: tuple[ServiceSample, ...] = Field(default=(), max_length=MAX_ITEMS)
     manager: OptionalName = ""
     user: OptionalName = ""

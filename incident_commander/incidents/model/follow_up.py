@@ -144,13 +144,14 @@ def _failed_fixes(record: IncidentRecord, since: int) -> Iterator[str]:
             continue
         then = IncidentRecord(record.incident, tuple(e for e in record.events if e.sequence <= finished.sequence))
         run = then.newest_investigation
+        output = f" {run.receipt.output}" if run.receipt and run.receipt.output else ""
         if finished.payload["stage"] == "verify" and (applied := list_attempts(run)):
             yield (
                 f"This fix did not end the incident: {text.describe_actions(applied[-1].steps)}. Its verification "
-                f"ended at {finished.occurred_at:%H:%M:%S}. {then.status_reason}"
+                f"ended at {finished.occurred_at:%H:%M:%S}. {then.status_reason}{output}"
             )
         elif _was_refused_by_target(run):
-            yield f"This fix could not be carried out: {text.describe_plan(then.chosen)}. {then.status_reason}"
+            yield f"This fix could not be carried out: {text.describe_plan(then.chosen)}. {then.status_reason}{output}"
 
 
 def _was_refused_by_target(run: IncidentRecord) -> bool:

@@ -11,6 +11,7 @@ from incident_commander.core.fixes.policy import FixPlace
 from incident_commander.core.ports import ActionFailed, CallFailed, Clock
 from incident_commander.core.store import Database
 from incident_commander.core.texts.wording import add_full_stop, describe_action, join_sentences, join_with_and
+from incident_commander.diagnosis.words import quote_log_message
 from incident_commander.fixes.catalogue import Catalogue
 from incident_commander.fixes.journal import (
     POLL,
@@ -27,6 +28,7 @@ from ..client.failures import REPLACE_LOST_KEY
 from ..client.hosts_file import HostsFile
 from ..fixes import HostFixes
 from ..places import build_host_place, build_live_name, name_step_subject, predict_host_place
+from .kinds.run_command import HostRunCommand
 from .operation import HostRollout, Statuses
 from .outside_changes import list_outside_changes
 from .states import HISTORY
@@ -182,6 +184,13 @@ class HostExecutor(JournalExecutor):
             if Statuses.model_validate(now).changed_nothing:
                 ended, detail = "refused", detail.replace(f"it failed: {progress.detail}", progress.detail)
         return await super()._finish(execution, task, ended, detail)
+
+    async def _quote_output(self, execution: Execution, task: RunningOperation) -> str:
+        if execution.action.name != HostRunCommand.name:
+            return ""
+        _, now = await self._look(execution, task)
+        output, service = Statuses.model_validate(now).steps[0].output, execution.action.target
+        return output and f"The command for {service} logged {quote_log_message(output, source=service)}."
 
 
 def _resource_of(action: Action) -> str:

@@ -18,6 +18,8 @@ class WrittenRollout(HostRollout):
         super().__init__(action, fleet, kind.build_request)
         self._kind = kind
         self._database = database
+        # A host whose disk is full keeps its record of a token only until it restarts.
+        self.repeatable = kind.entry.reversible
 
     async def _build_fields(self, step: HostStep, *, dry_run: bool) -> JsonObject:
         async with self._database.read() as unit:

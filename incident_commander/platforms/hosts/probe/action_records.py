@@ -8,6 +8,7 @@ import glob
 import os
 import time
 
+from .confinement.leftovers import kill_command_processes
 from .history import get_spare_path, get_state_path, hold_state_lock, load_record, save_record
 from .limits import HISTORY_SECONDS, Json
 from .policy import Policy
@@ -24,7 +25,7 @@ def read_action_status(policy: Policy, token: str) -> Json:
 
 
 def get_status(record: Json) -> Json:
-    status = {"state": record["state"], "detail": record["detail"]}
+    status = {key: record[key] for key in ("state", "detail", "output") if key in record}
     return {**status, "awaits_confirmation": True} if record.get("unconfirmed", {}).get("is_applied") else status
 
 
@@ -36,6 +37,8 @@ def close_interrupted_actions(policy: Policy) -> None:
         return
     os.close(free)
     for record in running:
+        if record["request"]["operation"] == "run_command":  # Nothing enforces its time limit any more.
+            kill_command_processes(record["request"]["token"])
         end_action(policy, record, "interrupted", "The probe was killed, or the host restarted, during the action.")
 
 

@@ -28,6 +28,7 @@ from .action_records import read_action_status
 from .actions.restore_firewall import confirm_firewall_restore, undo_unconfirmed_restores
 from .actions.starting import start_action
 from .collectors.files import list_restore_lines
+from .confinement.offers import add_command_limits
 from .errors import CommandFailed, Refused
 from .inspecting.requests import INSPECTORS, answer_inspection
 from .limits import HOUR, MAX_REQUEST_CHARACTERS, MAX_RUN_SECONDS, POLICY_FILE
@@ -65,7 +66,7 @@ def main(arguments: Sequence[str]) -> int:
         elif options.mode == "show" and options.request:
             sys.stdout.writelines(f"{line}\n" for line in list_whole_restore_diffs(policy, options.request))
         elif options.mode == "show":
-            state = add_runbook_offers(policy, take_sample(policy))
+            state = add_command_limits(policy, add_runbook_offers(policy, take_sample(policy)))
             print(json.dumps(build_report(policy, state, since=time.time() - HOUR), indent=2))
         elif not is_pausing(policy):
             gc.disable()  # The history has many lists and no cycles, and the process is about to end.
@@ -83,7 +84,7 @@ def answer_request(mode: str, line: str, policy_file: str) -> str:
         request = parse_request(mode, line)
         policy = load_policy(policy_file)
         if request["operation"] == "report":
-            state = add_runbook_offers(policy, take_sample(policy))
+            state = add_command_limits(policy, add_runbook_offers(policy, take_sample(policy)))
             return fit_answer(
                 lambda share: build_report(policy, state, request["since"], share), request["max_characters"]
             )

@@ -15,6 +15,8 @@ STATE_FOLDER = "/var/lib/incident-commander-probe"
 SPARE_FOLDER = "/run/incident-commander-probe"
 """A folder in memory, for the history and the records of actions while the disk is full or read-only."""
 COMMAND_ENVIRONMENT = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C"}
+FULL_ROOT = "It runs as root, with all of root's rights."
+"""The `root_reason` of the written command that has no limit but its time."""
 
 
 HOUR = 3600

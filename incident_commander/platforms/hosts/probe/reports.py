@@ -162,6 +162,7 @@ def _reported_service(policy: Policy, state: Json, name: str, samples: list[list
         **({"has_restart_command": True} if listed and listed.restart and "container_id" in service else {}),
         **state.get("runbook_offers", {}).get(name, {}),
         **({"limits": limits} if limits else {}),
+        **({"command_limits": state["command_limits"][name]} if name in state.get("command_limits", ()) else {}),
         "samples": samples,
     }
 

@@ -7,6 +7,7 @@ import os
 import time
 
 from .action_records import close_interrupted_actions
+from .collectors.accounts import collect_accounts
 from .collectors.certificates import collect_certificates
 from .collectors.disks import collect_disks
 from .collectors.files import collect_data_permissions, collect_files, collect_restore_diffs
@@ -39,6 +40,7 @@ def take_sample(policy: Policy, *, is_routine: bool = False) -> Json:
         "its records of actions": lambda sample: close_interrupted_actions(sample.policy),
         "the host's memory and load": collect_host,
         "services": collect_services,
+        "the users of services": collect_accounts,
         "sockets": collect_sockets,
         "logs": collect_logs,
         "configuration files": collect_files,

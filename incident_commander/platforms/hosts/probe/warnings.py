@@ -25,6 +25,7 @@ from .versions import CERTIFICATE_NAMES, UNREAD, is_link
 def list_policy_warnings(policy: Policy, state: Json) -> Iterator[str]:
     """Yield a sentence for each part of the policy file that is valid, but cannot work or hides something."""
     yield from (warning for service in policy.services.values() for warning in service.warnings)
+    yield from state.get("command_warnings", ())
     yield from (runbook.warning for runbook in policy.runbooks.values() if runbook.warning)
     for name, service in policy.services.items():
         warnings = (

@@ -53,6 +53,7 @@ def render_action(done: ActionView, none: str) -> rx.Component:
                 class_name="row-meta",
             ),
             rx.cond((done.detail != "") & (done.state != "applied"), rx.el.p(done.detail)),
+            rx.cond(done.output != "", rx.el.p(done.output)),
             rx.cond(done.rollback_state != "", rx.el.p(rx.el.strong(done.rollback_state), ": ", done.rollback)),
             render_expandable(
                 "Policy, approval and result",

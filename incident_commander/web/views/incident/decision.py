@@ -29,6 +29,7 @@ class ActionView(Value):
     state_text: str = ""
     text: str = ""
     detail: str = ""
+    output: Verbatim = ""
     at: str = ""
     kind: str = ""
     source: str = ""
@@ -118,6 +119,7 @@ def _build_receipt_fields(receipt: Receipt) -> dict[str, str]:
         "state": "applied" if receipt.applied else "unknown" if receipt.ended == "unknown" else "not_applied",
         "state_text": "Applied" if receipt.applied else text.format_as_label(ENDED_WORDS[receipt.ended]),
         "detail": update_stored_wording(receipt.detail),
+        "output": receipt.output,
         "at": format_local_time(receipt.received_at),
         "kind": receipt.provenance.kind,
         "source": receipt.provenance.source,

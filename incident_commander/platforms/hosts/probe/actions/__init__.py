@@ -1,6 +1,16 @@
 """The actions that the probe can run. Importing a module registers its action."""
 
-from . import free_space, raise_limit, restart, restore, restore_firewall, restore_release, runbook, stop_process
+from . import (
+    free_space,
+    raise_limit,
+    restart,
+    restore,
+    restore_firewall,
+    restore_release,
+    runbook,
+    stop_process,
+    written_command,
+)
 
 __all__ = [
     "free_space",
@@ -11,4 +21,5 @@ __all__ = [
     "restore_release",
     "runbook",
     "stop_process",
+    "written_command",
 ]

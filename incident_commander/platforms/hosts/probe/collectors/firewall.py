@@ -17,6 +17,8 @@ from ..limits import DETAILED_HISTORY_SECONDS, MAX_FIREWALL_RULES, MAX_QUOTED_CH
 from ..system import has_program, read_kernel_text, run_query
 from .firewall_sets import compare_firewall_sets, count_set_packets, list_set_members
 
+COMMAND_TABLE = "inet incident-commander-command"
+"""The probe's own table, which limits a written command while it runs."""
 MAX_REPORTED_RULES = 400
 MAX_REORDERED_RULES = 100
 """How many rules a change of order lists, from the first that has another place to the last."""
@@ -151,7 +153,7 @@ def _list_nft_ruleset() -> str:
 
 
 def _read_rules(nft_listing: str) -> list[Json]:
-    rules = list(_nft_rules(nft_listing))
+    rules = [rule for rule in _nft_rules(nft_listing) if rule["table"] != COMMAND_TABLE]
     tables = filter(None, map(IPTABLES_TABLE.fullmatch, {rule["table"] for rule in rules}))
     for family in {table[1] for table in tables}:
         with contextlib.suppress(CommandFailed):  # iptables is not installed, or cannot read what nft has written.
