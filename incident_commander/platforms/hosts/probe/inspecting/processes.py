@@ -29,7 +29,12 @@ def inspect_processes(sample: Sample, request: Json) -> list[str]:
     owners, wanted = ProcessOwners(sample), request.get("of")
     if (pid := request.get("pid")) is None:
         newest_first = sorted(owners.by_pid.values(), key=lambda process: -process.start_ticks)
-        selected = (process for process in newest_first if wanted is None or _is_process_of(wanted, process, owners))
+        members = sample.part("services").get(wanted or "", {}).get("members", ())
+        selected = (
+            process
+            for process in newest_first
+            if wanted is None or owners.services[process.pid] in members or _is_process_of(wanted, process, owners)
+        )
         return [_describe_process(sample, process, owners) for process in selected]
     if pid not in owners.by_pid:
         raise Refused(f"No process has the ID {pid}.")
