@@ -47,6 +47,7 @@ files = /etc/app/*
 allow = restart, restore_file
 check = {APP} check
 reload = {APP} reload
+reload_is_enough = yes
 restart = {APP} restart
 
 [runbook flush]

@@ -152,7 +152,7 @@ def test_an_action_whose_process_is_killed_is_interrupted_and_never_runs_again(h
 
     assert start(host, action("restart")).state == "running"
     assert start(host, request).state == "interrupted"
-    assert host.run("ls -A /etc/app; cat /etc/app/*") == f"app.conf\n{GOOD}"
+    assert host.run("ls -A /etc/app; cat /etc/app/*") == f"app.conf\n{CHANGED}"
 
 
 @pytest.mark.full

@@ -17,6 +17,7 @@ files = {FILE}
 allow = restart, restore_file, restore_release
 check = RUNTIME exec cart /bin/busybox grep -q valid /cart.conf
 reload = RUNTIME exec cart /bin/busybox cp /cart.conf /tmp/loaded
+reload_is_enough = yes
 
 [host]
 allow = stop_process, truncate_file

@@ -9,6 +9,7 @@ import os
 import time
 
 from .confinement.leftovers import kill_command_processes
+from .editing.writing import FileSwap, put_files_back
 from .history import get_spare_path, get_state_path, hold_state_lock, load_record, save_record
 from .limits import HISTORY_SECONDS, Json
 from .policy import Policy
@@ -30,7 +31,7 @@ def get_status(record: Json) -> Json:
 
 
 def close_interrupted_actions(policy: Policy) -> None:
-    """Record the end of the actions whose process has gone without a result. A timer ends an unconfirmed one."""
+    """End the actions whose process has gone, and put back their files. A timer ends an unconfirmed one."""
     unfinished = (record for record in list_recent_actions(policy) if record["state"] == "running")
     running = [record for record in unfinished if "unconfirmed" not in record]
     if not running or (free := take_action_lock(policy)) is None:
@@ -39,7 +40,11 @@ def close_interrupted_actions(policy: Policy) -> None:
     for record in running:
         if record["request"]["operation"] == "run_command":  # Nothing enforces its time limit any more.
             kill_command_processes(record["request"]["token"])
-        end_action(policy, record, "interrupted", "The probe was killed, or the host restarted, during the action.")
+        detail = "The probe was killed, or the host restarted, during the action."
+        if swaps := [FileSwap(*swap) for swap in record.get("swaps", ())]:
+            outcome = put_files_back(policy, swaps) or "All files were put back."
+            detail += f" {outcome} Restart {record['request']['service']}, which may have loaded the changed files."
+        end_action(policy, record, "interrupted", detail)
 
 
 def identify_action(request: Json) -> Json:

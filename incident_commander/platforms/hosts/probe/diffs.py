@@ -11,6 +11,7 @@ import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import accumulate, islice
+from typing import Any
 
 from .limits import MAX_COMPARED_LINES, MAX_DIFF_CHARACTERS, MAX_DIFF_LINE_CHARACTERS, MAX_DIFF_LINES
 from .redaction import HIDDEN, Span, redact_lines
@@ -43,7 +44,7 @@ def join_diff_lines(lines: Iterable[str], max_lines: int) -> str:
 def diff_lines(before: bytes, after: bytes) -> Iterator[str]:
     """Yield the lines of a unified diff. The original lines are compared, and the redacted ones are shown."""
     (old, shown_old), (new, shown_new) = _compared_lines(before, after), _compared_lines(after, before)
-    for group in _Matcher(None, old, new).get_grouped_opcodes(DIFF_CONTEXT_LINES):
+    for group in LineMatcher(None, old, new).get_grouped_opcodes(DIFF_CONTEXT_LINES):
         old_start, new_start = group[0][1], group[0][3]
         yield f"@@ -{old_start + 1},{group[-1][2] - old_start} +{new_start + 1},{group[-1][4] - new_start} @@"
         for operation, old_from, old_to, new_from, new_to in group:
@@ -92,7 +93,7 @@ def _shorten_changed_lines(removed: list[str], added: list[str]) -> tuple[list[s
         return removed, added
     old, new = LINE_PART.findall("\n".join(removed)), LINE_PART.findall("\n".join(added))
     old_offsets, new_offsets = [0, *accumulate(map(len, old))], [0, *accumulate(map(len, new))]
-    changes = [change for change in _Matcher(None, old, new).get_opcodes() if change[0] != "equal"]
+    changes = [change for change in LineMatcher(None, old, new).get_opcodes() if change[0] != "equal"]
     return (
         _shorten_lines(removed, [(old_offsets[start], old_offsets[end]) for _, start, end, _, _ in changes]),
         _shorten_lines(added, [(new_offsets[start], new_offsets[end]) for _, _, _, start, end in changes]),
@@ -125,14 +126,14 @@ def _shorten_line(line: str, changes: Sequence[Span]) -> str:
     return "".join(parts) + (UNCHANGED_PART if position < len(line) else "")
 
 
-class _Matcher(difflib.SequenceMatcher):  # type: ignore[type-arg]
+class LineMatcher(difflib.SequenceMatcher):  # type: ignore[type-arg]
     """Aligns the lines of two files, or the parts of long lines, in a time that grows about as they do."""
 
-    a: list[str]
-    b: list[str]
+    a: list[Any]
+    b: list[Any]
 
     def get_matching_blocks(self) -> list[difflib.Match]:
-        head, tail = _equal_ends(self.a, self.b)
+        head, tail = count_equal_ends(self.a, self.b)
         old, new = self.a[head : len(self.a) - tail], self.b[head : len(self.b) - tail]
         middle: Iterable[tuple[int, int, int]] = _blocks_around_unique_items(old, new)
         if max(len(old), len(new)) <= MAX_COMPARED_LINES:
@@ -151,7 +152,7 @@ def _blocks_around_unique_items(old: list[str], new: list[str]) -> Iterator[tupl
     """Yield the equal blocks around the items that occur once in each list, as in a patience diff."""
     old_start = new_start = 0
     for old_end, new_end in (*_unique_pairs(old, new), (len(old), len(new))):
-        head, tail = _equal_ends(old[old_start:old_end], new[new_start:new_end])
+        head, tail = count_equal_ends(old[old_start:old_end], new[new_start:new_end])
         yield old_start, new_start, head
         yield old_end - tail, new_end - tail, tail
         old_start, new_start = old_end, new_end
@@ -175,7 +176,7 @@ def _unique_pairs(old: list[str], new: list[str]) -> list[tuple[int, int]]:
     return pairs[::-1]
 
 
-def _equal_ends(old: list[str], new: list[str]) -> tuple[int, int]:
+def count_equal_ends(old: list[str], new: list[str]) -> tuple[int, int]:
     """Return how many items are the same at the start of two lists, and how many of the others at their end."""
     head = _equal_start(old, new)
     return head, _equal_start(old[head:][::-1], new[head:][::-1])

@@ -101,6 +101,8 @@ MAX_FIREWALL_RULES = 5_000
 MAX_DISK_ENTRIES = 20_000
 """How many files are examined to find out what fills a disk."""
 MAX_ACTIONS_PER_HOUR = 20
+MAX_CHANGES_PER_REQUEST = 20
+"""How many files one restore can have, and how many edits one patch."""
 MAX_RUNBOOK_VALUES = 50
 """How many choices or listed IDs a runbook's parameter can have."""
 MAX_LISTING_SECONDS = 8

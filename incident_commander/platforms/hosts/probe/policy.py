@@ -24,6 +24,7 @@ class ServicePolicy(NamedTuple):
 
     Attributes:
         allow: The allowed actions, without those that are off.
+        reload_is_enough: Whether the admin says that `reload` applies every change of the files.
         runbooks: The enabled runbooks among those that come with the probe.
         client: The command that reaches the service's database, if the probe cannot find it.
         root_commands: Whether a written command may run as root, or with rights that amount to that.
@@ -36,6 +37,7 @@ class ServicePolicy(NamedTuple):
     allow: list[str]
     check: list[str]
     reload: list[str]
+    reload_is_enough: bool
     restart: list[str]
     runbooks: list[str]
     client: list[str]
@@ -94,6 +96,7 @@ POLICY_KEYS = {
         "allow",
         "check",
         "reload",
+        "reload_is_enough",
         "restart",
         "runbooks",
         "client",
@@ -104,10 +107,10 @@ POLICY_KEYS = {
 _SECTION_TITLES = "[probe], [read], [inspect], [host], [service NAME] and [runbook NAME]"
 HOST_SECTION_ACTIONS = ("stop_process", "move_file", "truncate_file")
 """The actions that the `allow` key of `[host]` can list."""
-_STARTING_ACTIONS = ("restart", "restore_file", "restore_release", "raise_limit")
+_STARTING_ACTIONS = ("restart", "restore_file", "restore_release", "raise_limit", "apply_patch")
 ACTIONS_OF_COMMAND = {
     "check": _STARTING_ACTIONS,
-    "reload": ("restore_file", "raise_limit"),
+    "reload": ("restore_file", "raise_limit", "apply_patch"),
     "restart": _STARTING_ACTIONS,
 }
 """The actions that may run each command. A restore restarts a service that is stopped."""
@@ -213,6 +216,7 @@ def _service_policy(section: configparser.SectionProxy, *, has_consent: bool) ->
         allow=[action for action in allowed if action not in turned_off],
         check=split_command(section.get("check", "")),
         reload=split_command(section.get("reload", "")),
+        reload_is_enough=read_policy_flag(section.parser, section.name, "reload_is_enough", default=False),
         restart=split_command(section.get("restart", "")),
         runbooks=enabled_runbooks,
         client=split_command(section.get("client", "")),

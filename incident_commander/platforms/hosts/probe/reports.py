@@ -11,6 +11,7 @@ from itertools import islice
 from typing import Any
 
 from .action_records import list_recent_actions
+from .actions.apply_patch import MAX_PATCHABLE_FILES, list_patchable_files
 from .actions.firewall_changes import add_firewall_undo
 from .actions.restore import find_restore_obstacle
 from .actions.restore_release import identify_release, list_release_sharers, require_switchable
@@ -21,6 +22,7 @@ from .collectors.firewall import MAX_REPORTED_RULES, build_firewall_report
 from .collectors.logs import list_logs
 from .collectors.services import LASTING_KINDS, is_notable
 from .diffs import join_diff_lines
+from .editing.loading import list_reloaded_files
 from .errors import build_permit
 from .history import keep_latest_events
 from .limits import (
@@ -105,6 +107,7 @@ def build_report(policy: Policy, state: Json, since: float, share: float = 1.0) 
         "samples": samples(host),
         "services": [
             _reported_service(policy, state, name, samples(service), limit(MAX_LIMITS_PER_SERVICE))
+            | _describe_editing(policy, state, name, limit(MAX_PATCHABLE_FILES))
             for name, service in services
         ],
         "listeners": first(listeners, MAX_LISTENERS),
@@ -165,6 +168,13 @@ def _reported_service(policy: Policy, state: Json, name: str, samples: list[list
         **({"command_limits": state["command_limits"][name]} if name in state.get("command_limits", ()) else {}),
         "samples": samples,
     }
+
+
+def _describe_editing(policy: Policy, state: Json, name: str, max_files: int) -> Json:
+    if name not in policy.services:
+        return {}
+    patchable = list_patchable_files(policy, state, name, max_files)
+    return {"reloaded_files": list_reloaded_files(policy, state, name), "patchable_files": patchable}
 
 
 def _reported_file_change(policy: Policy, state: Json, event: Json, actions: Sequence[Json], max_lines: int) -> Json:

@@ -91,7 +91,9 @@ def is_stored(policy: Policy, version: Json) -> bool:
 
 
 def read_stored_content(policy: Policy, version: Json) -> bytes | None:
-    """Return the content of a version, or None if it was not stored."""
+    """Return the content of a version, or None if it was not stored and does not carry it."""
+    if version.get("content") is not None:
+        return bytes(version["content"])
     if not is_stored(policy, version):
         return None
     with open(get_state_path(policy, "versions", version["digest"]), "rb") as file:

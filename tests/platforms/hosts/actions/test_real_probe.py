@@ -35,6 +35,7 @@ files = /etc/app/*
 allow = restart, restore_file
 check = {APP} check
 reload = {GATE} {APP} reload
+reload_is_enough = yes
 restart = {GATE} {APP} restart
 
 [runbook flush]

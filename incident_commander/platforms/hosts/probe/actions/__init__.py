@@ -1,6 +1,7 @@
 """The actions that the probe can run. Importing a module registers its action."""
 
 from . import (
+    apply_patch,
     free_space,
     raise_limit,
     restart,
@@ -13,6 +14,7 @@ from . import (
 )
 
 __all__ = [
+    "apply_patch",
     "free_space",
     "raise_limit",
     "restart",

@@ -6,13 +6,14 @@ from collections.abc import Callable
 
 from ..action_records import list_recent_actions
 from ..capacity.listing import compute_highest_value, list_file_limits, needs_restart_for_limit, record_raised_value
+from ..editing.writing import FileSwap, adapt_to_present, add_content
 from ..errors import Refused
 from ..limits import Json
 from ..policy import Policy
 from ..protocol import is_flag, is_name
-from ..versions import compute_digest, read_stored_content
+from ..versions import read_stored_content
 from .registry import register_action
-from .restore import plan_file_replacement
+from .replacement import plan_replacement
 from .running import require_allowed_service
 
 
@@ -41,14 +42,14 @@ def plan_raise(policy: Policy, state: Json, request: Json) -> Callable[[], tuple
     current = state["versions"][path][-1]
     before = read_stored_content(policy, current) or b""
     after = before[: setting.start] + str(wanted).encode() + before[setting.end :]
-    replace_file = plan_file_replacement(
+    replace_file = plan_replacement(
         policy,
+        state,
         request,
-        {**current, "digest": compute_digest(after), "content": after},
-        {**current, "content": before},
+        [adapt_to_present(policy, FileSwap(path, current, add_content(current, after)))],
         subject=f"new value of {setting.name} in {path}",
         result=f"{setting.name} in {path} is now {wanted}{setting.unit}",
-        needs_restart=needs_restart_for_limit(policy, state, name, setting),
+        needs_restart=needs_restart_for_limit(policy, state, name, path, setting),
     )
 
     def work() -> tuple[str, str]:

@@ -1,46 +1,27 @@
-"""Restores an earlier version of a configuration file."""
+"""Restores the earlier versions of configuration files."""
 
 from __future__ import annotations
 
-import contextlib
 import os
 import re
 import shutil
 import stat
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable
+from functools import cache
 
 from ..action_records import list_recent_actions
 from ..commands import find_programs
-from ..errors import CommandFailed, Refused
-from ..history import get_state_path, load_state
-from ..limits import COMMAND_ENVIRONMENT, Json
-from ..managers.mounts import is_mounted_by_itself
+from ..editing.writing import FileSwap, adapt_to_present
+from ..errors import Refused
+from ..history import get_state_path
+from ..limits import COMMAND_ENVIRONMENT, MAX_CHANGES_PER_REQUEST, Json
 from ..policy import Policy
 from ..protocol import is_name
-from ..system import is_inside, matches_pattern, pin_path, require_plain, write_atomically
-from ..versions import (
-    ABSENT,
-    LINK,
-    get_stamp,
-    has_same_content,
-    is_link,
-    is_same_version,
-    is_stored,
-    list_versions,
-    read_stored_content,
-    read_version,
-)
+from ..system import is_inside, matches_pattern
+from ..versions import ABSENT, has_same_content, is_link, is_stored, list_versions, read_stored_content
 from .registry import register_action
-from .running import (
-    can_reload,
-    check_configuration,
-    list_members,
-    require_allowed_service,
-    require_named_services,
-    require_running,
-    restart_service,
-    run_command,
-)
+from .replacement import plan_replacement
+from .running import require_allowed_service
 
 NEVER_RESTORED = (
     "*/sudo*", "*/doas.conf", "*/polkit-1/*", "/etc/ssh/*", "*/.ssh/*", "*/sshd_config*", "/etc/default/ssh*",
@@ -59,64 +40,36 @@ NEVER_RESTORED = (
 """The files that decide who can log in and what runs as root, including the probe's own."""
 
 
-@register_action("restore_file", path=is_name, version=is_name, current=is_name)
+def _are_more_files(value: object) -> bool:
+    """Test the optional list of the other files of a rollout, each with the same three fields as the first file."""
+    if not isinstance(value, list) or not 0 < len(value) < MAX_CHANGES_PER_REQUEST:
+        return value is None
+    has_fields = all(isinstance(file, dict) and file.keys() == {"path", "version", "current"} for file in value)
+    return has_fields and all(is_name(text) for file in value for text in file.values())
+
+
+@register_action("restore_file", path=is_name, version=is_name, current=is_name, more_files=_are_more_files)
 def plan_restore(policy: Policy, state: Json, request: Json) -> Callable[[], tuple[str, str]]:
-    """Return the work of putting back `version` of a file, which must still be at the version `current`."""
-    service, path = require_allowed_service(policy, request), request["path"]
-    versions = list_versions(state, path)
-    if not matches_pattern(path, service.files) or not {request["version"], request["current"]} <= versions.keys():
-        raise Refused("The probe has not listed these versions of this file for this service.")
-    wanted, current = versions[request["version"]], versions[request["current"]]
-    undone = (record["request"] for record in list_recent_actions(policy) if record["state"] == "done")
-    is_undo = any((earlier.get("path"), earlier.get("current")) == (path, wanted["id"]) for earlier in undone)
-    request = {**request, "is_undo": is_undo}
-    _require_restorable(policy, request, wanted, current)
-    return plan_file_replacement(
-        policy, request, wanted, current, subject=f"earlier version of {path}", result=f"{path} was restored"
-    )
+    """Return the work of undoing, in each file, what has changed between its versions `version` and `current`."""
+    service, files = require_allowed_service(policy, request), _list_requested_files(request)
+    done = (record["request"] for record in list_recent_actions(policy) if record["state"] == "done")
+    replaced = {(file.get("path"), file.get("current")) for earlier in done for file in _list_requested_files(earlier)}
+    request = {**request, "is_undo": all((file["path"], file["version"]) in replaced for file in files)}
+    swaps = []
+    for file in files:
+        path, versions = file["path"], list_versions(state, file["path"])
+        if not matches_pattern(path, service.files) or not {file["version"], file["current"]} <= versions.keys():
+            raise Refused("The probe has not listed these versions of this file for this service.")
+        swap = FileSwap(path, versions[file["current"]], versions[file["version"]])
+        _require_restorable(policy, request, swap)
+        swaps.append(adapt_to_present(policy, swap))
+    paths = " and ".join(swap.path for swap in swaps)
+    result = f"{paths} {'was' if len(swaps) == 1 else 'were'} restored"
+    return plan_replacement(policy, state, request, swaps, subject=f"earlier version of {paths}", result=result)
 
 
-def plan_file_replacement(
-    policy: Policy,
-    request: Json,
-    wanted: Json,
-    current: Json,
-    *,
-    subject: str,
-    result: str,
-    needs_restart: bool = False,
-) -> Callable[[], tuple[str, str]]:
-    """Return the work of writing a version of a request's file and loading it. If either fails, it is reverted.
-
-    Args:
-        wanted, current: The versions. One that is not stored has its `content`.
-        subject, result: A noun phrase for what is written, and a clause that says that it was.
-    """
-    name, path = request["service"], request["path"]
-    require_named_services(request, [*policy.services_naming(path), *list_members(load_state(policy), [name])])
-    _require_version(path, current)
-
-    def work() -> tuple[str, str]:
-        try:
-            _put_version(policy, path, wanted, current)
-        except (OSError, Refused) as error:
-            _require_version(path, current)
-            return "reverted", f"{path} could not be written, so it was left as it is. {error}"
-        try:
-            check_configuration(policy, name)
-        except CommandFailed as error:
-            _put_version(policy, path, current, wanted)
-            return "reverted", f"The {subject} failed the check, so it was taken out again. {error}"
-        try:
-            _reload(policy, name, path, needs_restart)
-        except CommandFailed as error:
-            _put_version(policy, path, current, wanted)
-            failure = _reload_after_revert(policy, name, path, needs_restart)
-            state = "failed" if failure and request["is_undo"] else "reverted"
-            return state, f"{name} did not load the {subject}, so it was taken out. {error}{failure}"
-        return "done", f"{result}, and {name} has loaded it."
-
-    return work
+def _list_requested_files(request: Json) -> list[Json]:
+    return [request, *(request.get("more_files") or ())]
 
 
 def find_restore_obstacle(policy: Policy, path: str, wanted: Json, current: Json) -> str:
@@ -156,10 +109,14 @@ def is_protected(policy: Policy, path: str, versions: Iterable[Json]) -> bool:
 
 def _names_file(word: str, path: str) -> bool:
     """Return whether a word of a command names a file, a link to it, or, for `run-parts`, its folder."""
-    found = os.path.join("/", shutil.which(word, path=COMMAND_ENVIRONMENT["PATH"]) or word)
-    names = {os.path.normpath(found), os.path.realpath(found)}
     may_follow_cd = not word.startswith("/") and "." in word and path.endswith(f"/{os.path.normpath(word)}")
-    return may_follow_cd or not names.isdisjoint((path, os.path.dirname(path)))
+    return may_follow_cd or not _resolve_command_word(word).isdisjoint((path, os.path.dirname(path)))
+
+
+@cache  # A report asks about each file that a patch may change.
+def _resolve_command_word(word: str) -> set[str]:
+    found = os.path.join("/", shutil.which(word, path=COMMAND_ENVIRONMENT["PATH"]) or word)
+    return {os.path.normpath(found), os.path.realpath(found)}
 
 
 def _is_program(policy: Policy, version: Json) -> bool:
@@ -169,115 +126,9 @@ def _is_program(policy: Policy, version: Json) -> bool:
     return content.startswith((b"#!", b"\x7fELF"))
 
 
-def _require_restorable(policy: Policy, request: Json, wanted: Json, current: Json) -> None:
-    path = request["path"]
+def _require_restorable(policy: Policy, request: Json, swap: FileSwap) -> None:
+    path, current, wanted = swap
     if obstacle := find_restore_obstacle(policy, path, wanted, current):
         raise Refused(obstacle)
     if wanted["digest"] == ABSENT and not request["is_undo"]:
         raise Refused(f"{path} did not exist in that version, and the probe deletes only a file that it has put back.")
-
-
-def _require_version(path: str, expected: Json) -> Json:
-    """Return the present version of a file, or raise Refused unless it is the expected version."""
-    present: Json = {"digest": ABSENT}
-    try:
-        with pin_path(os.path.dirname(path)):
-            if is_link(expected) and os.path.islink(path):
-                present = read_version(path, os.lstat(path))[0]
-            elif os.path.lexists(path):
-                with pin_path(path) as name:
-                    present = read_version(path, require_plain(name, path))[0]
-    except OSError as error:
-        raise Refused(f"{path} was left as it is, because it cannot be replaced safely: {error}") from None
-    if not is_same_version(present, expected):
-        raise Refused(f"{path} has changed since this fix was proposed, so it was left as it is.")
-    return present
-
-
-def _put_version(policy: Policy, path: str, wanted: Json, current: Json) -> None:
-    """Give a file the content, the owner and the mode of a version, unless someone has changed it meanwhile."""
-    present = _require_version(path, current)
-    if wanted["digest"] == ABSENT:
-        with pin_path(os.path.dirname(path)) as folder:
-            os.unlink(os.path.join(folder, os.path.basename(path)))
-    elif is_link(wanted):
-        _put_link(path, wanted)
-    elif has_same_content(wanted, current):
-        with _pin_version(path, present) as name:
-            _set_permissions(name, wanted)
-    else:
-        content = wanted.get("content") or read_stored_content(policy, wanted)
-        if content is None:
-            raise Refused(f"The stored version of {path} is gone.")
-        has_same_access = all(wanted[key] == present.get(key) for key in ("owner", "mode"))
-        if has_same_access and is_mounted_by_itself(load_state(policy), path):
-            with _pin_version(path, present) as name:
-                _overwrite_file(name, content)
-            return
-        attributes = _extended_attributes(path) if current["digest"] != ABSENT else {}
-        write_atomically(path, content, lambda descriptor: _set_permissions(descriptor, wanted, attributes))
-
-
-@contextlib.contextmanager
-def _pin_version(path: str, present: Json) -> Iterator[str]:
-    """Yield a name for the file that has just been examined. Another file must never get its owner or content."""
-    with pin_path(path) as name:
-        if get_stamp(require_plain(name, path)) != present["stamp"]:
-            raise Refused(f"{path} has just been replaced, so it was left as it is.")
-        yield name
-
-
-def _overwrite_file(name: str, content: bytes) -> None:
-    """Change a file without replacing it. The space is reserved first, so that a full disk leaves it as it was."""
-    with open(name, "r+b") as file:
-        size = os.fstat(file.fileno()).st_size
-        try:
-            if len(content) > size:
-                os.posix_fallocate(file.fileno(), size, len(content) - size)
-        except OSError:
-            file.truncate(size)
-            raise
-        file.write(content)
-        file.truncate()
-        os.fsync(file.fileno())
-
-
-def _put_link(path: str, version: Json) -> None:
-    """Replace a symbolic link in one step. Its target is never opened."""
-    with pin_path(os.path.dirname(path)) as folder:
-        temporary = f"{folder}/.probe-new"
-        with contextlib.suppress(FileNotFoundError):
-            os.unlink(temporary)
-        os.symlink(version["digest"][len(LINK) :], temporary)
-        os.rename(temporary, os.path.join(folder, os.path.basename(path)))
-
-
-def _extended_attributes(path: str) -> dict[str, bytes]:
-    """Return the SELinux label and the access control list of a file, which its replacement must keep."""
-    with pin_path(path) as name:
-        kept = set(os.listxattr(name)) & {"security.selinux", "system.posix_acl_access"}
-        return {attribute: os.getxattr(name, attribute) for attribute in kept}
-
-
-def _set_permissions(file: int | str, version: Json, attributes: dict[str, bytes] | None = None) -> None:
-    for attribute, value in (attributes or {}).items():
-        os.setxattr(file, attribute, value)
-    os.chown(file, *version["owner"])
-    os.chmod(file, version["mode"])
-
-
-def _reload(policy: Policy, name: str, path: str, needs_restart: bool) -> None:
-    """Make a service read a file. If a reload is impossible or would not do that, the service is restarted."""
-    if (command := policy.services[name].reload) and not needs_restart and can_reload(policy, name, [path]):
-        run_command(command)
-    else:
-        restart_service(policy, name)
-    require_running(policy, name)
-
-
-def _reload_after_revert(policy: Policy, name: str, path: str, needs_restart: bool) -> str:
-    try:
-        _reload(policy, name, path, needs_restart)
-    except CommandFailed as error:
-        return f" {name} does not run with the file as it was either. {error}"
-    return ""

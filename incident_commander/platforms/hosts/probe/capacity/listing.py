@@ -6,12 +6,13 @@ from collections.abc import Iterator
 from itertools import islice
 
 from ..actions.restore import find_restore_obstacle
+from ..editing.loading import list_reloaded_files
 from ..history import load_record, save_record
 from ..limits import Json
 from ..policy import Policy
 from ..system import matches_pattern
 from ..versions import is_text, read_stored_content
-from .names import NAMES_READ_AT_START, READ_ONLY_AT_START, UNUSED_FILES
+from .names import NAMES_READ_AT_START, UNUSED_FILES
 from .settings import CapacitySetting, find_capacity_settings, split_setting_name
 
 MAX_RAISE_FACTOR = 4
@@ -36,7 +37,7 @@ def _describe_limits(policy: Policy, state: Json, name: str) -> Iterator[Json]:
                 "path": path,
                 **{key: getattr(setting, key) for key in ("name", "resource", "value", "unit", "unit_bytes")},
                 "maximum": compute_highest_value(policy, state, name, path, setting),
-                "needs_restart": needs_restart_for_limit(policy, state, name, setting),
+                "needs_restart": needs_restart_for_limit(policy, state, name, path, setting),
                 "shared_with": [other for other in policy.services_naming(path) if other != name],
             }
 
@@ -61,12 +62,9 @@ def compute_highest_value(policy: Policy, state: Json, name: str, path: str, set
     return int(highest)
 
 
-def needs_restart_for_limit(policy: Policy, state: Json, name: str, setting: CapacitySetting) -> bool:
-    service = state["services"].get(name, {})
-    if not policy.services[name].reload or service.get("state") != "running":
-        return True
-    has_fixed_limits = not set(service.get("programs", ())).isdisjoint(READ_ONLY_AT_START)
-    return has_fixed_limits or split_setting_name(setting.name).endswith(NAMES_READ_AT_START)
+def needs_restart_for_limit(policy: Policy, state: Json, name: str, path: str, setting: CapacitySetting) -> bool:
+    is_reloaded = matches_pattern(path, list_reloaded_files(policy, state, name, is_for_limit=True))
+    return not is_reloaded or split_setting_name(setting.name).endswith(NAMES_READ_AT_START)
 
 
 def record_raised_value(policy: Policy, path: str, setting: CapacitySetting, value: int) -> None:

@@ -12,6 +12,7 @@ from collections.abc import Iterator, Sequence
 from itertools import islice
 
 from ..collectors.units import parse_units
+from ..editing.loading import RELOADS_LIMITS, list_files_reloaded_by
 from ..limits import MAX_FILES_PER_FOLDER, Json
 from ..policy import Policy
 from ..runaways.guards import ACCESS_PROGRAMS, DATA_STORE_NAMES, DATA_STORE_PROGRAMS, SYSTEM_PROGRAMS
@@ -58,7 +59,8 @@ def _suggest_for_units(services: Json) -> Iterator[tuple[str, dict[str, str]]]:
         if service.get("kind") != "unit" or not _is_roots_unit(unit):
             continue
         if program := find_known_program(name) or _describe_application(name, unit, service):
-            can_reload = systemctl and unit.get("CanReload") == "yes"
+            is_reload_used = list_files_reloaded_by(name) or name in RELOADS_LIMITS
+            can_reload = systemctl and unit.get("CanReload") == "yes" and is_reload_used
             yield name, _build_service_keys(program, reload=f"{systemctl} reload {name}" if can_reload else "")
 
 

@@ -1,0 +1,1 @@
+"""Changes the configuration files of services, and puts them back."""
