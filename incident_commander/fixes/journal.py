@@ -456,7 +456,7 @@ class JournalExecutor(ABC):
             detail=f"{'half done, not undone: ' if ended == 'half_done' else ''}{hide_earlier_webhook_urls(detail)}",
             provenance=Provenance(kind="live", source=task.source()),
             ended=ended,
-            output=await self._quote_output(execution, task) if ended in ("applied", "half_done") else "",
+            output=await self._quote_output(execution, task) if ended in ("applied", "half_done", "refused") else "",
         )
         whole = execution.model_copy(update={"outcome": ended, "receipt": receipt})
         async with self._database.write() as unit:

@@ -37,7 +37,7 @@ def released_probe(commit, tmp_path):
 async def test_the_released_probe_reports_and_the_new_one_keeps_its_history(commit, released_probe):
     since = datetime.now(UTC) - timedelta(hours=1)
     with private_host() as host:
-        host.install_probe()
+        host.install_probe(APP_POLICY.replace("reload_is_enough = yes\n", ""))
         host.write(PROBE, released_probe, 0o755)
         host.install_app()
         host.sample()

@@ -151,6 +151,10 @@ class HostStep(Value):
         """Whether the step reverses an earlier one. The undo of a runbook is an ordinary runbook."""
         return any(part.is_undo for part in (self.subject, self.firewall, self.limit, self.file) if part)
 
+    def is_joined_with(self, other: "HostStep") -> bool:
+        """Return whether two steps restore files of the same service on the same host, which is done in one request."""
+        return bool(self.file and other.file) and (self.host, self.unit) == (other.host, other.unit)
+
     def reverse(self) -> "HostStep":
         """Return the step that undoes this one."""
         parts = {"subject": self.subject, "firewall": self.firewall, "limit": self.limit, "file": self.file}
@@ -442,8 +446,8 @@ class Receipt(Value):
         applied: Whether the action was carried out completely. If not, `ended` gives the outcome and `detail` the
             reason.
         repeated: True if the executor had already received this key and did not run the action again.
-        output: A sentence that quotes what a written command has printed, as a log line of its service. Unlike
-            `detail`, it is never part of a message.
+        output: A sentence that quotes what a written command or the failed check of a patch has printed, as a log line
+            of its service. Unlike `detail`, it is never part of a message.
     """
 
     idempotency_key: str

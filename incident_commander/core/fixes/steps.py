@@ -9,6 +9,9 @@ _STEP_MARK = "/step-"
 
 def join_plans(steps: Sequence[Plan]) -> Plan:
     """Return one plan that runs some plans in order, and has the checks and the warnings of all of them."""
+    # The restore of any file of a service's rollout also restores the others, so a second one has nothing to do.
+    restored = [{file for action in step.actions for file in action.restored_files} for step in steps]
+    steps = [step for index, step in enumerate(steps) if not restored[index] or restored[index] not in restored[:index]]
     if len(steps) == 1:
         return steps[0]
     can_be_undone = all(step.undo is not None for step in steps)

@@ -111,7 +111,7 @@ class ActionStatus(ProbeAnswer):
             `failed` if its service runs with neither version.
         accepts_others: Whether a request can name the other services that it may touch, as from version 0.7.
         awaits_confirmation: Whether the running action has made its change, and reverts it unless it is confirmed.
-        output: The end of what a written command has printed.
+        output: The end of what a written command has printed, or a command that failed during a patch.
     """
 
     state: Literal["unknown", "ready", "running", "done", "reverted", "failed", "interrupted"]

@@ -98,6 +98,11 @@ class FileChange(ProbeEvent):
     manager: Name = ""
     restore: Restore | None = Field(default=None, exclude_if=lambda restore: restore is None)
 
+    @property
+    def changed_lines(self) -> set[str]:
+        """The lines that it has removed or added."""
+        return {line[1:] for line in self.diff.splitlines() if line.startswith(("+", "-"))}
+
     def reference_on(self, host: str) -> str:
         """Return the `reference` of the Change that describes this one."""
         return f"{host}:{self.subject}@{self.at:%Y%m%dT%H%M%SZ}"

@@ -165,8 +165,9 @@ class HostAction(PlatformAction[Fix, Fix, "Fleet"]):
     def list_touched(self, action: Action, telemetry: Observations) -> tuple[TouchedService, ...]:
         """Return each service that the steps change without naming it as their unit."""
         units = {(unit.host.name, unit.reported.name): unit for unit in list_host_units(telemetry)}
-        own = {(step.host, step.unit): step for step in action.hosts}
-        touched = [other for key in own if key in units for other in self.list_sharers(own[key], units[key])]
+        own = [(step.host, step.unit) for step in action.hosts]
+        steps = ((step, units.get((step.host, step.unit))) for step in action.hosts)
+        touched = [other for step, unit in steps if unit for other in self.list_sharers(action, step, unit)]
         restarted = [*own, *((other.host, other.unit) for other in touched if other.is_restarted)]
         for unit in filter(None, map(units.get, restarted if self.can_restart_unit else ())):
             members = unit.reported.members
@@ -174,7 +175,7 @@ class HostAction(PlatformAction[Fix, Fix, "Fleet"]):
         distinct = {(other.host, other.unit): other for other in touched}
         return tuple(distinct[key] for key in sorted(distinct) if key not in own)
 
-    def list_sharers(self, step: HostStep, unit: HostUnit) -> Iterable[TouchedService]:
+    def list_sharers(self, action: Action, step: HostStep, unit: HostUnit) -> Iterable[TouchedService]:
         """Return the services that use the file or the release which a step changes. They may include its own unit."""
         return ()
 

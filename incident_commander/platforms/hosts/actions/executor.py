@@ -28,7 +28,7 @@ from ..client.failures import REPLACE_LOST_KEY
 from ..client.hosts_file import HostsFile
 from ..fixes import HostFixes
 from ..places import build_host_place, build_live_name, name_step_subject, predict_host_place
-from .kinds.run_command import HostRunCommand
+from .kinds.apply_patch import list_patched_paths
 from .operation import HostRollout, Statuses
 from .outside_changes import list_outside_changes
 from .states import HISTORY
@@ -134,7 +134,7 @@ class HostExecutor(JournalExecutor):
         for step, host in zip(execution.action.hosts, await self._task_of(execution).hosts(), strict=True):
             age = await self._clock.now() - execution.begun_at
             report = await host.probe.report(execution.begun_at - HISTORY)  # The host's clock may be behind.
-            changes += list_outside_changes(step, report, report.now - age)
+            changes += list_outside_changes(step, report, report.now - age, list_patched_paths(execution.action))
         return changes[-1] if changes else None
 
     def _task_of(self, execution: Execution) -> HostRollout:
@@ -186,11 +186,13 @@ class HostExecutor(JournalExecutor):
         return await super()._finish(execution, task, ended, detail)
 
     async def _quote_output(self, execution: Execution, task: RunningOperation) -> str:
-        if execution.action.name != HostRunCommand.name:
+        if execution.action.written_fix is None:
             return ""
         _, now = await self._look(execution, task)
-        output, service = Statuses.model_validate(now).steps[0].output, execution.action.target
-        return output and f"The command for {service} logged {quote_log_message(output, source=service)}."
+        output = "".join(status.output for status in Statuses.model_validate(now).steps)
+        service = execution.action.target
+        subject = "The check or the start of" if list_patched_paths(execution.action) else "The command for"
+        return output and f"{subject} {service} logged {quote_log_message(output, source=service)}."
 
 
 def _resource_of(action: Action) -> str:

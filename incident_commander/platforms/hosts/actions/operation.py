@@ -84,7 +84,7 @@ class HostRollout:
         """Return the `Statuses` of the action."""
 
         async def status_of(position: int, host: ListedHost) -> ActionStatus:
-            return await _naming(host, host.probe.status(_step_token(token, position)))
+            return await _naming(host, host.probe.status(self._derive_step_token(token, position)))
 
         steps = await asyncio.gather(*(status_of(*each) for each in enumerate(await self.hosts())))
         return Statuses(steps=tuple(steps)).model_dump(mode="json")
@@ -111,18 +111,18 @@ class HostRollout:
         if position is None:
             return token
         await self._send(position, statuses.steps[position], token, dry_run=False)
-        return _step_token(token, position)
+        return self._derive_step_token(token, position)
 
     async def confirm(self, position: int, token: str) -> None:
         """Let a step keep its change. That this request arrives shows that the change has not locked the server out."""
         host = (await self.hosts())[position]
-        await _naming(host, host.probe.confirm(_step_token(token, position)))
+        await _naming(host, host.probe.confirm(self._derive_step_token(token, position)))
 
     async def _send(self, position: int, status: ActionStatus, token: str, *, dry_run: bool) -> None:
         step, host = self._action.hosts[position], (await self.hosts())[position]
         request: JsonObject = {
             "operation": self._action.name,
-            "token": _step_token(token, position),
+            "token": self._derive_step_token(token, position),
             "service": step.unit,
             "expires_at": (status.now + REQUEST_LIFE).timestamp(),  # on the host's clock, which may differ from ours
             "dry_run": dry_run,
@@ -130,16 +130,20 @@ class HostRollout:
         }
         if status.accepts_others and not step.is_undo:  # The probe has its own record of what an undo reverses.
             on_host = (other for other in self._action.also_touches if other.host == step.host)
-            of_steps = {other.unit: True for other in self._action.hosts if other.host == step.host and other != step}
+            of_steps = {
+                other.unit: True for other in self._action.hosts if other.host == step.host and other.unit != step.unit
+            }
             request["others"] = {**of_steps, **{other.unit: other.is_restarted for other in on_host}}
         await _naming(host, host.probe.act(request))
 
+    def _derive_step_token(self, token: str, position: int) -> str:
+        """Return the token of a step. Joined steps share that of the first one, and so its request and its status."""
+        steps = self._action.hosts
+        first = next((index for index, step in enumerate(steps) if step.is_joined_with(steps[position])), position)
+        return derive_idempotency_token(f"{token}/{first}")
+
     async def _build_fields(self, step: HostStep, *, dry_run: bool) -> JsonObject:
         return self._build_request(self._action, step)
-
-
-def _step_token(token: str, position: int) -> str:
-    return derive_idempotency_token(f"{token}/{position}")
 
 
 async def _naming(host: ListedHost, request: Awaitable[_Result]) -> _Result:
@@ -162,4 +166,4 @@ def _describe_steps(steps: Sequence[HostStep], statuses: Sequence[ActionStatus])
         else:
             detail = add_full_stop(format_as_one_line(status.detail, MAX_DETAIL_CHARACTERS))
             sentences.append(detail if has_one_host else f"On {step.host}: {detail}")
-    return " ".join(sentences)
+    return " ".join(dict.fromkeys(sentences))

@@ -1,6 +1,6 @@
 """Finds what a person or a tool has changed on a host, among the things that a fix had set there."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from datetime import datetime
 
 from incident_commander.core.fixes.plan import FirewallEdit, HostStep
@@ -9,8 +9,10 @@ from incident_commander.diagnosis.words import quote_log_message
 from incident_commander.fixes.journal import OutsideChange
 
 
-def list_outside_changes(step: HostStep, report: HostReport, since: datetime) -> Iterator[OutsideChange]:
-    """Yield the changes to a step's release, file, limit or firewall rule after a time on the host's clock."""
+def list_outside_changes(
+    step: HostStep, report: HostReport, since: datetime, patched: Sequence[str] = ()
+) -> Iterator[OutsideChange]:
+    """Yield the changes to a step's release, file, limit, rule or `patched` files after a time on the host's clock."""
 
     def is_later(event: ProbeEvent) -> bool:
         return event.at > since and not event.is_by_probe
@@ -20,14 +22,14 @@ def list_outside_changes(step: HostStep, report: HostReport, since: datetime) ->
             yield OutsideChange(step.host, f"{release.path} is at {release.now}", release.now == step.subject.present)
     edited = step.file or step.limit
     for file in filter(is_later, report.file_changes):
-        if edited and file.subject == edited.path:
+        if file.subject in patched or (edited and file.subject == edited.path):
             yield _describe_file_change(step, file, report)
     if any(_repeats(change, step.firewall) for change in filter(is_later, report.firewall_changes) if step.firewall):
         yield OutsideChange(step.host, "the change to the firewall was made again", is_revert=True)
 
 
 def _describe_file_change(step: HostStep, file: FileChange, report: HostReport) -> OutsideChange:
-    is_revert = _reverses_restore(file, report) if step.file else _has_old_limit(step, report)
+    is_revert = _has_old_limit(step, report) if step.limit else _reverses_restore(file, report)
     manager = "" if file.manager in ("", "unknown") else f", and says that {file.manager} manages it"
     return OutsideChange(step.host, f"{file.subject} was changed again{manager}", is_revert)
 
@@ -36,13 +38,9 @@ def _reverses_restore(change: FileChange, report: HostReport) -> bool:
     """Return whether a change puts back the lines and the permissions that the change before it had replaced."""
     restores = (restore for restore in report.file_changes if restore.version == change.previous_version)
     return any(
-        restore.is_by_probe and restore.before == change.now and _list_lines(restore) == _list_lines(change)
+        restore.is_by_probe and restore.before == change.now and restore.changed_lines == change.changed_lines
         for restore in restores
     )
-
-
-def _list_lines(change: FileChange) -> set[str]:
-    return {line[1:] for line in change.diff.splitlines() if line.startswith(("+", "-"))}
 
 
 def _has_old_limit(step: HostStep, report: HostReport) -> bool:

@@ -114,6 +114,8 @@ class ProbeClient:
 
     async def _ask(self, mode: Mode, request: JsonObject, expected: type[AnswerType]) -> AnswerType:
         line = base64.b64encode(json.dumps(request).encode()).decode()
+        if len(line) > MAX_REQUEST_CHARACTERS:  # Systems Manager would quote the request in its error.
+            raise ProbeFailed("the request is too long for its probe", "make the change smaller", nothing_done=True)
         return await asyncio.to_thread(read_answer, await self.transport.exchange(mode, line), expected)
 
 

@@ -64,8 +64,16 @@ def count_added(diff: str, character: str) -> int:
 
 def list_new_words(diff: str) -> set[str]:
     """Return the words that only the added lines of a change have. An address counts as its parts."""
-    added, removed = (set(_WORD.findall(" ".join(_list_effective_lines(diff, mark)))) for mark in "+-")
-    return added - removed - set(_WORD.findall(HIDDEN))
+    return _list_words(diff, "+") - _list_words(diff, "-")
+
+
+def list_changed_words(diff: str) -> set[str]:
+    """Return the words that a change has either brought in or taken out."""
+    return _list_words(diff, "+") ^ _list_words(diff, "-")
+
+
+def _list_words(diff: str, mark: str) -> set[str]:
+    return set(_WORD.findall(" ".join(_list_effective_lines(diff, mark)))) - set(_WORD.findall(HIDDEN))
 
 
 def _list_effective_lines(diff: str, mark: str) -> list[str]:

@@ -3,13 +3,13 @@
 Each of these changes needs the others, so undoing only one of them can break a service that works.
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from datetime import datetime, timedelta
 
 from incident_commander.core.hosts import FileChange, HostReport, HostState
 from incident_commander.core.telemetry import Observations
 
-from .diffs import list_new_words
+from .diffs import list_changed_words, list_new_words
 from .file_content import is_distinctive_text
 
 MAX_ROLLOUT_GAP = timedelta(seconds=60)
@@ -36,6 +36,11 @@ def list_rollout_partners(host_name: str, change: FileChange, telemetry: Observa
             if not is_same_file and other.subject not in restored and _is_same_rollout(change, other):
                 partners.setdefault((host.name, other.subject), other)
     return [(name, other) for (name, _), other in partners.items()]
+
+
+def are_changes_interdependent(one: FileChange, other: FileChange) -> bool:
+    """Return whether the changes of two files of one service may need each other, as a definition and its use do."""
+    return _is_same_rollout(one, other, list_changed_words)
 
 
 def find_first_save(change: FileChange, report: HostReport, hosts: Sequence[HostState]) -> datetime:
@@ -68,11 +73,13 @@ def _is_restored_by_probe(change: FileChange, changes: tuple[FileChange, ...]) -
     return change is of_file[-1] and sum(other.is_by_probe for other in of_file) % 2 == 1
 
 
-def _is_same_rollout(one: FileChange, other: FileChange) -> bool:
-    """Return whether two changes were made at about the same time, and bring in the same value."""
+def _is_same_rollout(
+    one: FileChange, other: FileChange, list_words: Callable[[str], set[str]] = list_new_words
+) -> bool:
+    """Return whether two changes were made at about the same time, and have a value in common."""
     if other.is_by_probe or max(one.earliest - other.at, other.earliest - one.at) > MAX_ROLLOUT_GAP:
         return False
-    shared = list_new_words(one.diff) & list_new_words(other.diff)
+    shared = list_words(one.diff) & list_words(other.diff)
     return any(is_distinctive_text(word) or _is_name(word) for word in shared)
 
 

@@ -19,6 +19,7 @@ from incident_commander.fixes.catalogue import ActionSpec, OutOfBounds
 
 from ...limits import LimitUse, list_limit_uses
 from ..base import HostAction, HostFix
+from ..loading import describe_restart_harm
 from ..permitted import ALL_SERVICE_KINDS
 from ..units import HostUnit
 
@@ -152,7 +153,7 @@ class HostRaiseLimit(HostAction[LimitFix]):
         )
         return tuple(unit.step.updated({"limit": edit}) for unit in fix.units)
 
-    def list_sharers(self, step: HostStep, unit: HostUnit) -> Iterator[TouchedService]:
+    def list_sharers(self, action: Action, step: HostStep, unit: HostUnit) -> Iterator[TouchedService]:
         for service in unit.report.services:
             for limit in service.limits:
                 if step.limit and limit.path == step.limit.path:
@@ -171,10 +172,8 @@ class HostRaiseLimit(HostAction[LimitFix]):
 
     def list_harms(self, action: Action, fix: LimitFix, telemetry: Observations) -> Iterator[str]:
         service, path = fix.service, fix.limit.path
-        if fix.needs_restart and is_data_store(service, telemetry):
-            yield f"{service} stores data. Its restart ends open transactions, and loses what it has only in memory."
-        elif fix.needs_restart:
-            yield f"{service} will be down on {join_with_and(action.host_names)} while it restarts there."
+        if fix.needs_restart:
+            yield describe_restart_harm(service, action.host_names, telemetry)
         yield f"With a higher limit, {service} can use more memory and put more load on its dependencies."
         for unit, use in zip(fix.units, fix.uses, strict=True):
             if use.main_client and use.reached_at is not None:

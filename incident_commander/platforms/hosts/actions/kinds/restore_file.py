@@ -1,13 +1,14 @@
-"""Puts back the earlier version of a configuration file, on each host that has the same change."""
+"""Puts back a configuration file and those that were changed with it, on each host that has the same change."""
 
 import glob
 import shlex
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
+from itertools import takewhile
 
 from incident_commander.core.base import JsonObject
 from incident_commander.core.diagnosis.findings import DefectFix, Hypothesis
-from incident_commander.core.fixes.plan import Action, HostStep, Plan, TouchedService
+from incident_commander.core.fixes.plan import Action, FileVersions, HostStep, Plan, TouchedService
 from incident_commander.core.fixes.restore_diffs import find_omissions
 from incident_commander.core.fixes.steps import format_partial_rollout_warning
 from incident_commander.core.hosts import PROBE_POLICY_FILE, FileChange
@@ -18,7 +19,7 @@ from incident_commander.core.texts.host_texts import (
     format_managed_file_warning,
 )
 from incident_commander.core.texts.unseen_changes import warn_of_unseen_file_change
-from incident_commander.core.texts.wording import describe_utc_time_range, format_utc_date_time
+from incident_commander.core.texts.wording import describe_utc_time_range, format_utc_date_time, join_with_and
 from incident_commander.core.utilities.grouping import group_by, group_pairs
 from incident_commander.fixes.actions.kinds import RestoreFileKind
 from incident_commander.fixes.actions.platform_action import MAX_ROLLBACKS
@@ -26,7 +27,9 @@ from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.preference import DOUBTFUL, PLAUSIBLE, SHOWN, Rating, rate_without_evidence
 from incident_commander.fixes.catalogue import Catalogue
 
+from ...probe.limits import MAX_CHANGES_PER_REQUEST
 from ..base import HostAction, HostFix, describe_allow_setting, mark_blocked
+from ..loading import describe_loading
 from ..units import MAX_CHANGE_DELAY, HostFileEdit, HostUnit, list_host_units, list_undoable_edits
 
 
@@ -66,9 +69,9 @@ class HostRestoreFile(HostAction[FileFix], RestoreFileKind):
     def build_steps(self, fix: FileFix, telemetry: Observations) -> tuple[HostStep, ...]:
         if not fix.edit.change.is_restorable:
             return (fix.edit.unit.step,)
-        return tuple(edit.step for edit in self._find_same_edits(fix.edit, telemetry))
+        return tuple(edit.step for edit in self._list_undone_edits(fix.edit, telemetry))
 
-    def list_sharers(self, step: HostStep, unit: HostUnit) -> list[TouchedService]:
+    def list_sharers(self, action: Action, step: HostStep, unit: HostUnit) -> list[TouchedService]:
         changes = (change for change in unit.file_changes if step.file and change.subject == step.file.path)
         return [unit.build_touched(name, change.subject) for change in changes for name in change.services]
 
@@ -76,7 +79,8 @@ class HostRestoreFile(HostAction[FileFix], RestoreFileKind):
         if step.file is None:
             path = action.arguments.get("path")
             return f"Restore {path}" if path else f"{self.spec.verb} {action.target}"
-        return f"{'Put back the newer version of' if step.file.is_undo else 'Restore'} {step.file.path}"
+        paths = join_with_and(list(dict.fromkeys(file.path for _, file in action.restored_files)))
+        return f"{'Put back the newer version of' if step.file.is_undo else 'Restore'} {paths}"
 
     def describe_details(self, action: Action, plan: Plan) -> str:
         file = action.hosts[0].file
@@ -85,6 +89,11 @@ class HostRestoreFile(HostAction[FileFix], RestoreFileKind):
         version = (
             f"version from before {format_utc_date_time(file.changed_at)} UTC" if file.changed_at else "earlier version"
         )
+        if len(action.hosts) > len(action.host_names):
+            return (
+                "These files were changed together, so they go back to their earlier versions in one step. "
+                "The incident page shows their diffs to people who are signed in."
+            )
         permissions = format_file_permissions(file.permissions)
         return (
             f"The file goes back to its {version}, with the owner and mode {permissions}. "
@@ -92,22 +101,20 @@ class HostRestoreFile(HostAction[FileFix], RestoreFileKind):
         )
 
     def explain_outdated(self, action: Action, telemetry: Observations) -> str:
-        latest: dict[tuple[str, str], str] = {}
-        for host in telemetry.hosts:
-            changes = host.report.file_changes if host.report else ()
-            latest |= {(host.name, change.subject): change.version for change in changes if change.version}
-        is_newer = any(
-            latest.get((host, file.path), file.current) != file.current for host, file in action.restored_files
-        )
-        return FILE_CHANGED_AGAIN if is_newer else ""
+        units = {(unit.host.name, unit.reported.name): unit for unit in list_host_units(telemetry)}
+        files = ((units.get((step.host, step.unit)), step.file) for step in action.hosts)
+        return FILE_CHANGED_AGAIN if any(unit and file and _is_outdated(file, unit) for unit, file in files) else ""
 
     def list_harms(self, action: Action, fix: FileFix, telemetry: Observations) -> Iterator[str]:
         if not fix.edit.change.is_restorable:
             return
-        edits = self._find_same_edits(fix.edit, telemetry)
+        edits = self._list_undone_edits(fix.edit, telemetry)
         yield from _unseen_warnings(edits)
+        restored = {(host, file.path) for host, file in action.restored_files}
         for host, other in _list_partners(fix.edit, telemetry):
-            yield format_partial_rollout_warning(other.subject, host)
+            if (host, other.subject) not in restored:
+                yield format_partial_rollout_warning(other.subject, host)
+        yield from describe_loading([(edit.unit, edit.change.subject) for edit in edits], telemetry)
         for edit in edits:
             path, host = edit.change.subject, edit.unit.host.name
             if later := [change for change in edit.undone[1:] if not change.is_by_probe]:
@@ -137,7 +144,9 @@ class HostRestoreFile(HostAction[FileFix], RestoreFileKind):
         return Rating(SHOWN, f"{fix.edit.unit.host.name} has the earlier version of {path}, and can undo the restore.")
 
     def build_request(self, action: Action, step: HostStep) -> JsonObject:
-        return step.file.model_dump(include={"path", "version", "current"}) if step.file else {}
+        files = (other.file for other in action.hosts if other.file and other.is_joined_with(step))
+        first, *more = [file.model_dump(include={"path", "version", "current"}) for file in files] or [{}]
+        return {**first, "more_files": [*more]} if more else first
 
     def build_undo(self, action: Action, catalogue: Catalogue) -> Action | None:
         return super().build_undo(catalogue.reverse_arguments(action).updated({"hosts": action.hosts}), catalogue)
@@ -148,6 +157,7 @@ class HostRestoreFile(HostAction[FileFix], RestoreFileKind):
     def _list_rollout_edits(self, edit: HostFileEdit, telemetry: Observations) -> list[HostFileEdit]:
         """Return the other changes of an edit's rollout that can be undone, each once for all its hosts."""
         references = {other.reference_on(host) for host, other in _list_partners(edit, telemetry)}
+        references -= {joint.reference for joint in _list_joint_edits(edit)}
         distinct: list[HostFileEdit] = []
         for other in self._list_edits(telemetry) if references else ():
             is_covered = any(known.reference == other.reference or _is_same_change(other, known) for known in distinct)
@@ -155,10 +165,35 @@ class HostRestoreFile(HostAction[FileFix], RestoreFileKind):
                 distinct.append(other)
         return distinct
 
-    def _find_same_edits(self, edit: HostFileEdit, telemetry: Observations) -> list[HostFileEdit]:
-        """Return a change, followed by the same change of the same service on each other host."""
+    def _list_undone_edits(self, edit: HostFileEdit, telemetry: Observations) -> list[HostFileEdit]:
+        """Return a change, and the same change of the same service on each other host, each with its joint ones."""
         by_host = {other.unit.host.name: other for other in self._list_edits(telemetry) if _is_same_change(other, edit)}
-        return [edit, *(other for host, other in by_host.items() if host != edit.unit.host.name)]
+        same = [edit, *(other for host, other in by_host.items() if host != edit.unit.host.name)]
+        return [joint for own in same for joint in _list_joint_edits(own)]
+
+
+def _list_joint_edits(edit: HostFileEdit) -> list[HostFileEdit]:
+    """Return a change, followed by those of the service's other files that its host undoes in the same step."""
+    from ...defects.rollouts import are_changes_interdependent
+
+    others = [] if edit.unit.reported.reloaded_files is None else list(list_undoable_edits([edit.unit]))
+    joint = [edit]
+    for known in joint:  # The list grows while it is read.
+        for other in others:
+            is_new_file = all(other.change.subject != added.change.subject for added in joint)
+            if is_new_file and are_changes_interdependent(known.change, other.change):
+                joint.append(other)
+    return joint[:MAX_CHANGES_PER_REQUEST]
+
+
+def _is_outdated(file: FileVersions, unit: HostUnit) -> bool:
+    """Return whether a file has changed again in a way for which its host would refuse the restore."""
+    changes = [change for change in unit.report.file_changes if change.subject == file.path and change.version]
+    later = list(takewhile(lambda change: change.version != file.current, reversed(changes)))
+    if unit.reported.reloaded_files is None or len(later) == len(changes):
+        return bool(later)
+    restored = {line for change in changes if change.version in file.undone for line in change.changed_lines}
+    return any(not change.diff or change.before != change.now or change.changed_lines & restored for change in later)
 
 
 def _build_fix(edit: HostFileEdit, telemetry: Observations, *, is_offered: bool = False) -> FileFix:
@@ -206,5 +241,6 @@ def _is_same_change(one: HostFileEdit, other: HostFileEdit) -> bool:
 
 
 def _unseen_warnings(edits: Sequence[HostFileEdit]) -> list[str]:
-    hosts = group_pairs((omission, edit.unit.host.name) for edit in edits for omission in find_omissions(edit.diff))
-    return [warn_of_unseen_file_change(omission, edits[0].change.subject, names) for omission, names in hosts.items()]
+    omissions = ((omission, edit) for edit in edits for omission in find_omissions(edit.diff))
+    hosts = group_pairs(((omission, edit.change.subject), edit.unit.host.name) for omission, edit in omissions)
+    return [warn_of_unseen_file_change(omission, path, names) for (omission, path), names in hosts.items()]

@@ -65,7 +65,7 @@ class HostRestoreRelease(PermittedAction):
                     merged[key] = _join_fixes(merged[key], fix) if key in merged else fix
         return sorted(merged.values(), key=lambda fix: fix.since or telemetry.window.start, reverse=True)
 
-    def list_sharers(self, step: HostStep, unit: HostUnit) -> Iterator[TouchedService]:
+    def list_sharers(self, action: Action, step: HostStep, unit: HostUnit) -> Iterator[TouchedService]:
         """Yield the users of a release. A package's own scripts can restart even those that the probe may not."""
         switch = step.subject and (step.subject.name, step.subject.wanted, step.subject.present)
         allowing = {service.name for service in unit.report.services if service.is_allowed(self.name)}

@@ -1,0 +1,38 @@
+"""Tells an approver how a service will load its changed files. The host probe decides that, and reports its rule."""
+
+from collections.abc import Iterator, Sequence
+from fnmatch import fnmatchcase
+
+from incident_commander.core.base import ServiceName
+from incident_commander.core.telemetry import Observations
+from incident_commander.core.texts.wording import join_with_and
+from incident_commander.core.utilities.grouping import group_pairs
+from incident_commander.fixes.actions.statefulness import is_data_store
+
+from .units import HostUnit
+
+
+def describe_loading(files: Sequence[tuple[HostUnit, str]], telemetry: Observations) -> Iterator[str]:
+    """Say where a change of some files reloads their service, and where it restarts it. An old probe does not tell."""
+    known = group_pairs((unit, path) for unit, path in files if unit.reported.reloaded_files is not None)
+    ways = group_pairs(((unit.service, _predict_loading(unit, paths)), unit.host.name) for unit, paths in known.items())
+    for (service, way), hosts in ways.items():
+        yield f"To load the change, {service} will be {way} on {join_with_and(hosts)}."
+        if way == "restarted":
+            yield describe_restart_harm(service, hosts, telemetry)
+        elif way == "reloaded" and any(unit.reported.container_id for unit in known):
+            yield f"If the container of {service} cannot see the changed files, it will be restarted instead."
+
+
+def describe_restart_harm(service: ServiceName, hosts: Sequence[str], telemetry: Observations) -> str:
+    """Say what the restart of a running service interrupts."""
+    if is_data_store(service, telemetry):
+        return f"{service} stores data. Its restart ends open transactions, and loses what it has only in memory."
+    return f"{service} will be down on {join_with_and(hosts)} while it restarts there."
+
+
+def _predict_loading(unit: HostUnit, paths: Sequence[str]) -> str:
+    if unit.reported.state in ("stopped", "failed"):
+        return "started"
+    patterns = unit.reported.reloaded_files or ()
+    return "reloaded" if all(any(fnmatchcase(path, pattern) for pattern in patterns) for path in paths) else "restarted"

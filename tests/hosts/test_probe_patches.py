@@ -1,0 +1,200 @@
+"""The probe changes several files as one step, puts all of them back on a failure, and makes the service use them."""
+
+from glob import glob
+
+import pytest
+
+from incident_commander.platforms.hosts.client.client import ProbeFailed
+from incident_commander.platforms.hosts.probe.actions.host_log import FALLBACK_LOG
+from incident_commander.platforms.hosts.probe.policy import WRITTEN_FIX_CONSENT
+
+from .private_host import APP, APP_CONFIGURATION, APP_LOG, APP_POLICY, private_host, require_programs, wait_until
+from .probe_requests import action, last_change, outcome, perform, report_of, restoring, service_in, start
+
+pytestmark = pytest.mark.usefixtures("external_programs")
+
+POOLS = "/etc/app/pools.conf"
+CONSENT = f"[probe]\nwritten_fixes = {WRITTEN_FIX_CONSENT}\n"
+CHECK = f"""#!/bin/sh -e
+echo check >>/run/checks
+echo $PPID >/run/probe.pid
+while [ -e /run/hold ]; do sleep 0.05; done
+{APP} check
+grep -q "^$(sed -n 's/^pool = //p' {APP_CONFIGURATION}) = " {POOLS}
+"""
+"""It passes only if the pool that one file uses is defined in the other."""
+POLICY = CONSENT + APP_POLICY.replace("restore_file", "restore_file, apply_patch").replace(f"{APP} check", "/opt/check")
+SETTINGS, DEFINITIONS = "port = 8080\npool = {}\npassword = hunter2\n", "{} = 5\r\n"
+RENAMING = (
+    (APP_CONFIGURATION, ["pool = primary"], ["pool = standby"]),
+    (POOLS, ["primary = 5"], ["standby = 5"]),
+)
+
+
+def patching(*edits, service="app", **fields):
+    listed = [{"path": path, "before": before, "after": after} for path, before, after in edits]
+    return action("apply_patch", service, **{"edits": listed, "is_undo": False, **fields})
+
+
+def install_pools(host):
+    host.write("/opt/check", CHECK, 0o755)
+    host.install_probe(POLICY)
+    host.install_app(SETTINGS.format("primary"))
+    host.write(POOLS, DEFINITIONS.format("primary"), 0o640)
+
+
+def read_files(host):
+    return host.run(f"cat {APP_CONFIGURATION} {POOLS}")
+
+
+def with_pool(name):
+    return SETTINGS.format(name) + DEFINITIONS.format(name)
+
+
+@pytest.fixture
+def host():
+    with private_host() as host:
+        install_pools(host)
+        yield host
+
+
+@pytest.mark.succeeds("hosts", "apply_patch")
+def test_two_files_are_patched_in_one_step_and_undone_after_another_line_has_changed(host):
+    host.run(f"chown app:app {POOLS}")
+    assert start(host, patching(*RENAMING, dry_run=True)).state == "ready"
+    assert (read_files(host), host.run("ls /run/checks", check=False)) == (with_pool("primary"), "")
+
+    assert perform(host, patching(*RENAMING)).state == "done"
+    assert (read_files(host), host.run(f"stat -c '%U %a' {POOLS}")) == (with_pool("standby"), "app 640\n")
+    assert (host.read("/run/checks"), host.read(APP_LOG)) == ("check\n", "INFO started\nINFO reloaded\n")
+    assert "+pool = standby" in host.read(FALLBACK_LOG)
+
+    host.run(f"sed -i s/8080/8081/ {APP_CONFIGURATION}")
+    assert perform(host, patching(*RENAMING, is_undo=True)).state == "done"
+    assert read_files(host) == with_pool("primary").replace("8080", "8081")
+
+
+@pytest.mark.refuses("hosts", "apply_patch")
+def test_a_patch_that_fails_the_check_is_taken_out_and_only_the_output_quotes_it(host):
+    status = perform(host, patching(RENAMING[1], (APP_CONFIGURATION, [], ["nonsense"])))
+    assert (status.state, read_files(host), host.read(APP_LOG)) == ("reverted", with_pool("primary"), "INFO started\n")
+    assert status.detail.endswith("failed the check, so the files are as they were before.")
+    assert "invalid line: nonsense" in status.output
+
+    host.install_probe(POLICY.removeprefix(CONSENT))
+    with pytest.raises(ProbeFailed, match="until you accept its risk"):
+        start(host, patching(*RENAMING))
+
+
+@pytest.mark.full
+def test_only_plain_text_files_of_the_service_can_be_patched(host):
+    host.write("/etc/app/binary", b"a\0")
+    host.write("/etc/app/tls.key", "a\n")
+    host.run(f"cd /etc/app; ln -s {POOLS} link; echo a | tee crontab hard /etc/other.conf; ln hard /root/hard")
+    assert [file.path for file in service_in(report_of(host), "app").patchable_files] == [APP_CONFIGURATION, POOLS]
+    for request, reason in (
+        *((patching((f"/etc/app/{name}", [], ["b"])), "is a link") for name in ("binary", "tls.key", "link", "hard")),
+        *((patching((path, [], ["b"])), "not among") for path in ("/etc/other.conf", "/etc/app/../other.conf")),
+        (patching(RENAMING[0], ("/etc/app/crontab", [], ["b"])), "Edit 2 .* is never changed"),
+        (patching((POOLS, [], ["a\nb"])), "invalid value"),
+        (patching((POOLS, [], ["a" * 20_000])), "too long"),
+        (patching(*RENAMING, is_undo=True), "has not applied this patch"),
+    ):
+        with pytest.raises(ProbeFailed, match=reason) as failure:
+            start(host, request)
+        assert failure.value.nothing_done
+    host.install_probe(f"{POLICY}\n[service other]\nfiles = {POOLS}\n")
+    with pytest.raises(ProbeFailed, match="would also affect other"):
+        start(host, patching(*RENAMING, others={}))
+    assert read_files(host) == with_pool("primary")
+
+
+@pytest.mark.full
+def test_a_patch_with_which_the_service_exits_is_taken_out_and_the_service_is_started(host):
+    status = perform(host, patching(*RENAMING, (APP_CONFIGURATION, [], ["crash = yes"])))
+    assert (status.state, read_files(host)) == ("reverted", with_pool("primary"))
+    assert service_in(report_of(host), "app").state == "running"
+
+
+@pytest.mark.parametrize("is_half_written", [True, pytest.param(False, marks=pytest.mark.full)])
+def test_the_next_sample_puts_back_the_files_of_a_killed_probe(host, is_half_written):
+    request = patching(*RENAMING)
+    host.run("touch /run/hold")
+    start(host, request)
+    wait_until(lambda: host.run("cat /run/probe.pid", check=False))
+    assert read_files(host) == with_pool("standby")
+    host.run("pid=$(cat /run/probe.pid); kill -KILL $pid; while [ -e /proc/$pid/fd/0 ]; do sleep 0.05; done")
+    if is_half_written:
+        host.write(POOLS, DEFINITIONS.format("primary"), 0o640)
+
+    host.sample()
+
+    assert read_files(host) == with_pool("primary")
+    status = outcome(host, request)
+    assert (status.state, "All files were put back." in status.detail) == ("interrupted", True)
+
+
+@pytest.mark.full
+def test_files_that_need_each_other_are_restored_together_with_their_secrets(host):
+    host.sample()
+    host.write(APP_CONFIGURATION, SETTINGS.format("standby").replace("hunter2", "another"))
+    host.write(POOLS, DEFINITIONS.format("standby"), 0o640)
+    report = report_of(host)
+    first, second = (restoring(last_change(report, path)) for path in (APP_CONFIGURATION, POOLS))
+    assert (perform(host, first).state, perform(host, second).state) == ("reverted", "reverted")
+
+    host.run(f"sed -i s/8080/8081/ {APP_CONFIGURATION}")
+    more_files = [{key: second[key] for key in ("path", "version", "current")}]
+    assert perform(host, {**first, "token": "1" * 16, "more_files": more_files}).state == "done"
+    assert read_files(host) == with_pool("primary").replace("8080", "8081")
+
+
+def install_for_program(host, name, files, pidfile, reload, restart):
+    commands = f"reload = sh -c '{reload}'\nrestart = sh -c '{restart}'"
+    allow = "allow = restore_file, apply_patch"
+    host.install_probe(f"{CONSENT}[service {name}]\npidfile = {pidfile}\nfiles = {files}\n{allow}\n{commands}\n")
+
+
+@pytest.mark.full
+def test_dnsmasq_is_restarted_because_its_reload_skips_the_configuration():
+    require_programs("/usr/sbin/dnsmasq")
+    path, run = "/etc/dnsmasq.conf", "/usr/sbin/dnsmasq --user=root --group=root --pid-file=/run/dns.pid"
+    text = "no-resolv\nlisten-address=127.0.0.1\nbind-interfaces\naddress=/db.test/{}\n"
+    stop = "pid=$(cat /run/dns.pid); kill $pid; while [ -e /proc/$pid/fd/0 ]; do sleep 0.05; done"
+    with private_host() as host:
+        host.write("/etc/resolv.conf", "nameserver 127.0.0.1\n")
+        host.write(path, text.format("192.0.2.1"))
+        install_for_program(host, "dns", path, "/run/dns.pid", "kill -HUP $(cat /run/dns.pid)", f"{stop}; {run}")
+        host.sample()
+        host.write(path, text.format("192.0.2.9"))
+        host.run(run)
+        assert host.run("getent hosts db.test").split()[0] == "192.0.2.9"
+
+        status = perform(host, restoring(last_change(report_of(host), path), service="dns"))
+
+        assert status.detail == f"{path} was restored, and dns was restarted."
+        assert host.run("getent hosts db.test").split()[0] == "192.0.2.1"
+
+
+@pytest.mark.full
+def test_postgresql_is_restarted_for_its_settings_and_only_reloaded_for_its_access_rules():
+    programs = max(glob("/usr/lib/postgresql/*/bin"), default="")
+    require_programs(f"{programs}/postgres")
+    as_app = f"setpriv --reuid=app --regid=app --clear-groups {programs}"
+    control, ask = f"{as_app}/pg_ctl -D /srv/db -l /srv/db/log", f"{as_app}/psql -h /tmp -At postgres -c"
+    settings, rules = "/srv/db/postgresql.conf", "/srv/db/pg_hba.conf"
+    with private_host() as host:
+        host.run(f"install -d -o app -m 700 /srv/db; {as_app}/initdb --no-sync /srv/db")
+        host.write(settings, "unix_socket_directories = '/tmp'\nmax_connections = 10\n")
+        host.run(f"{control} start")
+        files = f"{settings} {rules}"
+        install_for_program(host, "db", files, "/srv/db/postmaster.pid", f"{control} reload", f"{control} restart")
+
+        raised = perform(host, patching((settings, ["max_connections = 10"], ["max_connections = 30"]), service="db"))
+        assert (raised.detail.endswith("db was restarted."), host.run(f"{ask} 'SHOW max_connections'")) == (
+            True,
+            "30\n",
+        )
+
+        added = perform(host, patching((rules, [], ["host all all 192.0.2.0/24 reject"]), service="db"))
+        assert added.detail.endswith("db was reloaded.")
