@@ -7,6 +7,7 @@ import pytest
 from incident_commander.core.fixes.possible_fixes import FixRefused
 from incident_commander.core.fixes.steps import join_plans
 from incident_commander.core.fixes.written import TextEdit
+from incident_commander.core.hosts.services import PatchableFile
 from incident_commander.core.texts.wording import describe_action
 from incident_commander.fixes.actions.platform_action import FixContext
 from incident_commander.fixes.actions.platform_fixes import plan_order_on_platform
@@ -22,13 +23,13 @@ UNRELATED = EDIT.updated({"subject": RULES, "diff": "@@ -1 +1 @@\n-colour = red\
 
 
 def patchable_host(name="app-1", paths=(PATH, POOLS), reloaded=(PATH,), state="running"):
-    files = [{"path": path, "services": ("appd", "cron") if path == POOLS else ("appd",)} for path in paths]
+    files = tuple(PatchableFile(path=path, services=("appd", "cron") if path == POOLS else ("appd",)) for path in paths)
     return host(name, state, also_allows=("apply_patch",), patchable_files=files, reloaded_files=reloaded)
 
 
 def plan_patch(seen, *paths, line="secretive = 1"):
     blank, *_ = HostApplyPatch().list_blanks("inc-1", "app", seen)
-    fix = blank.fix.updated({"edits": [TextEdit(path=path, before=(), after=(line,)) for path in paths]})
+    fix = blank.fix.updated({"edits": tuple(TextEdit(path=path, before=(), after=(line,)) for path in paths)})
     return HostApplyPatch().plan_written_fix(fix, FixContext(seen, CATALOGUE, ("edge",)))
 
 
