@@ -18,7 +18,7 @@ _DECODES = re.compile(
 )
 _RUNS_TEXT = re.compile(
     rf"(?<!\|)\|(?!\|)\s*(?:(?:sudo|env|xargs)\b[^|;&]*?)?(?:\S*/)?(?:{_INTERPRETER}|psql|mysql|crontab)\b(?! -m json)"
-    rf"|(?<![\w.-]){_INTERPRETER}\s+(?:-\w+\s+)*[\"']?(?:[<$`]|[\w.~-]*[/.]\w)"
+    rf"|(?<![\w.-]){_INTERPRETER}(?! -m json)\s+(?:-\w+\s+)*[\"']?(?:[<$`]|[\w.~-]*[/.]\w)"
     r"|\beval\b|\b(?:exec|system)\s*\(|\bchmod\s+(?:\w*\+\w*x|0?[57]\d\d)"
     r"|(?:^|[;&|])\s*(?:source\s|\.\s|\./|\$\(|`|/(?:var/)?tmp/|/dev/shm/)",
     re.MULTILINE,
