@@ -11,6 +11,7 @@ from incident_commander.platforms.hosts.client.client import ProbeFailed, read_a
 from incident_commander.platforms.hosts.probe.limits import POLICY_FILE
 from incident_commander.platforms.hosts.probe.protocol import OPERATIONS
 
+from .command_host import CONSENT, ROOT_LINE, command
 from .private_host import PROBE, require_programs
 from .probe_requests import action, last_change, report_of, restoring, service_in
 from .runaway_host import FILE, POLICY, file_request, fill_disk, release_shop, runaway_host
@@ -20,7 +21,8 @@ pytestmark = pytest.mark.usefixtures("fuzz_run", "external_programs")
 ALLOWING_POLICY = POLICY.replace(
     "allow = restart,", "files = /etc/shop/*\nallow = restart, restore_file, restore_firewall, raise_limit,"
 )
-ALLOWING_POLICY += """
+ALLOWING_POLICY = ALLOWING_POLICY.replace("allow = restart,", f"{ROOT_LINE}allow = restart, run_command,")
+ALLOWING_POLICY += CONSENT + """
 [runbook retry]
 service = shop
 command = /usr/bin/touch {file} {job} {count}
@@ -40,7 +42,7 @@ ls /spare /var/lib/*-probe/actions /run
 """
 MALFORMED_VALUES = (None, True, 1, -1.5, 10**400, float("nan"), [], [[]], {}, {"a": None}, "", "x" * 2000, "\ud800")
 HOSTILE_TEXTS = ("1:1", "-1", "0", "--all", "*", "$(id)", "/etc/passwd", "/proc/1/fd/0")
-FREE_FIELDS = ("token", "expires_at", "dry_run", "service", "others")
+FREE_FIELDS = ("token", "expires_at", "dry_run", "service", "others", "script")
 """The fields for which another well-formed value can be just as valid."""
 
 
@@ -67,6 +69,7 @@ def list_valid_requests(host):
         file_request(host, "truncate_file"),
         file_request(host, "move_file"),
         action("runbook", "shop", runbook="retry", values=values, version=runbook.version),
+        command("touch /run/commanded", service_in(report, "shop").command_limits[0].model_dump(mode="json")),
         *({"operation": operation, "token": "0" * 16} for operation in ("status", "confirm")),
     ]
 
@@ -90,10 +93,15 @@ def list_bad_requests(generator, request):
             yield {name: value for name, value in request.items() if name != field}
         for value in list_other_values(generator, request.get(field)):
             is_other = value is not None and value != request.get(field) and field not in FREE_FIELDS
-            if is_other or not is_valid(value):
+            if (is_other and not is_stricter(field, request.get(field), value)) or not is_valid(value):
                 yield {**request, field: value}
     if request.get("service") == "shop":
         yield {**request, "service": "other"}
+
+
+def is_stricter(field, good, value):
+    """Return whether the limits of a command were only narrowed, which is allowed."""
+    return field == "limits" and value in (good | {"folders": []}, good | {"seconds": 1})
 
 
 def ask_each(host, requests):
@@ -124,6 +132,7 @@ def test_a_malformed_or_altered_request_is_refused_and_changes_nothing():
         assert [request for request, answer in zip(bad, answers, strict=True) if not is_refusal(answer)] == []
         assert host.run(SNAPSHOT) == before
         rehearsals = [{**request, "dry_run": True} for request in valid if "dry_run" in request]
+        rehearsals = [{key: value for key, value in request.items() if key != "script"} for request in rehearsals]
         assert {read_answer(answer, ActionStatus).state for answer in ask_each(host, rehearsals)} == {"ready"}
 
 

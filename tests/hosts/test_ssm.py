@@ -1,5 +1,6 @@
 """EC2 instances are selected by their tags, and reached only through the probe's two documents."""
 
+import asyncio
 import base64
 import random
 from contextlib import suppress
@@ -20,7 +21,9 @@ from incident_commander.platforms.hosts.client.fleet import FileFleet
 from incident_commander.platforms.hosts.client.hosts_file import load_hosts_file
 from incident_commander.platforms.hosts.client.ssm import SsmTransport
 
+from .command_host import command, list_limits, start_shop
 from .private_host import APP_LOG, PROBE, private_host
+from .probe_requests import outcome
 from .ssm_emulator import ACCOUNT, LOST, REGION, ssm_emulator
 
 pytestmark = [pytest.mark.loopback, pytest.mark.usefixtures("long_computation")]
@@ -195,3 +198,17 @@ async def test_the_real_probe_answers_within_the_output_limit_and_the_read_docum
         output = await listed.probe.transport.exchange("read", status)
         with pytest.raises(ProbeFailed, match="only these operations: report, logs"):
             read_answer(output, ActionStatus)
+
+
+@pytest.mark.usefixtures("external_programs")
+async def test_the_longest_written_command_arrives_unchanged_and_its_output_returns(ssm, fleet_of):
+    with private_host() as host:
+        ssm.add_instance(host)
+        start_shop(host)
+        (listed,) = await fleet_of(ssm.selection()).hosts()
+        script = "seq 50000\necho '{{ request }}' \"it's\" # ".ljust(1000, "é")
+        request = command(script, *await asyncio.to_thread(list_limits, host))
+        assert (await listed.probe.act(request)).state == "running"
+        await asyncio.to_thread(outcome, host, request)
+        status = await listed.probe.status(request["token"])
+        assert (status.state, status.output.splitlines()[-1]) == ("done", "{{ request }} it's")

@@ -17,6 +17,7 @@ from .kernel import can_enter_containers, can_limit_writes
 from .network import can_limit_connections, list_dependency_addresses
 from .root_rights import list_container_root_reasons, list_user_root_reasons
 
+NOBODY_GROUP = 65_534
 MAX_SCRIPT_SECONDS = 120
 MAX_WRITABLE_FOLDERS = 20
 """More would not fit into a review, or into a request."""
@@ -73,6 +74,8 @@ def _list_own_offers(policy: Policy, state: Json, name: str, account: Account) -
         yield CommandOffer({**limits, "container": service.get("handle") or name}, account, pid)
         if not service.get("restarts"):  # A container in a crash loop may be gone by the time of the approval.
             return
+    if is_foreign:  # Many images use the group root, which is harmless only inside of the container.
+        account = Account(account.user, account.group or NOBODY_GROUP, [])
     reason = next(list_user_root_reasons(account), "")
     if is_foreign and has_account(user):
         reason = reason or f"It runs outside the container, where the container's user ID is that of {user}."
