@@ -89,7 +89,7 @@ class IncidentWriting:
 
     async def _may_write(self) -> bool:
         async with self.database.read() as unit:
-            return not self.case.incident.traits.simulated and not await unit.has_earlier_worker()
+            return not self.case.incident.traits.simulated and not await unit.has_earlier_worker("0.6")
 
     async def _offers_copies(self) -> bool:
         """Return whether commands are offered for a person to copy."""

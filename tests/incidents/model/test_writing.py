@@ -143,9 +143,9 @@ async def test_without_each_consent_only_a_command_to_copy_is_offered(site, sett
     assert not done.conclusion.may_quote_diffs
 
 
-async def test_nothing_is_written_beside_a_worker_of_an_earlier_version(site, monkeypatch):
+async def test_nothing_is_written_beside_a_worker_of_version_0_6(site, monkeypatch):
     site.state = "stopped"
-    monkeypatch.setattr(Unit, "has_earlier_worker", AsyncMock(return_value=True))
+    monkeypatch.setattr(Unit, "has_earlier_worker", AsyncMock(side_effect=lambda newest="0.5": newest == "0.6"))
     await site.investigate(writing(CONCLUDE, edits=EDITS))
     assert (site.kinds_offered, site.reviewed) == (set(), None)
     assert "write a fix" not in site.chat.sent[-1].text
