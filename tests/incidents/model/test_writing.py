@@ -8,6 +8,7 @@ import pytest
 
 from incident_commander.core.fixes.plan import ApprovalAnswer
 from incident_commander.core.fixes.written import WrittenFixReview
+from incident_commander.core.hosts.services import PatchableFile
 from incident_commander.core.llm.investigation import FIX_WRITTEN
 from incident_commander.core.llm.proposals import find_proposal
 from incident_commander.core.llm.requests import Guarded
@@ -59,7 +60,9 @@ class Site:
 
     def prepare(self, script, **limits):
         self.chat, database = ScriptedChat(script, context=200_000), self.world.database
-        case = case_of(replace(observed(host(state=self.state, allows=self.allows)), logs=LOGS))
+        files = (PatchableFile(path=PATH, services=("appd",)),)
+        machine = host(state=self.state, allows=self.allows, patchable_files=files)
+        case = case_of(replace(observed(machine), logs=LOGS))
         self.case = replace(case, incident=case.incident.updated({"id": INCIDENT}))
         executor = HostExecutor(ScriptedFleet({"app-1": self.probe}, self.live), CATALOGUE, database, self.world.clock)
         policy = FilePolicy(name="own", rules=(Rule(id="own", actions=self.policy, decision="allow"),))
