@@ -54,7 +54,7 @@ def furnish(system: System, folder: Path, shared: Sequence[Path] = ()) -> None:
     os.setsid()  # A signal to a process group would also reach its members outside of the namespace.
     for name in _OFTEN_IMPORTED:  # Python cannot store their byte code later.
         compileall.compile_dir(PROJECT / name, quiet=2)
-    environment = [] if sys.prefix == sys.base_prefix else [Path(sys.prefix)]
+    environment = [] if sys.prefix == sys.base_prefix else [Path(sys.prefix), Path(sys.prefix).resolve()]
     enter_private_root(folder, system.disks, dict.fromkeys([PROJECT, *environment, *shared], False) | {folder: True})
     os.chdir(PROJECT)
     drop_capabilities(MACHINE_WIDE.values())
