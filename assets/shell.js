@@ -283,3 +283,23 @@ export function Age({ since }) {
   const long = hours < 24 ? `${hours} h ${minutes % 60} min` : `${Math.floor(hours / 24)} d ${hours % 24} h`;
   return h("time", { dateTime: since }, hours < 1 ? short : long);
 }
+
+const shownVersions = new Map(); // by subject, because a replacement can arrive long after its predecessor has gone
+
+// Shows its children at once only for the first version of a subject. The reader must ask for any later one.
+export function ReplacementGuard({ subject, version, children }) {
+  const [, refresh] = useState(null);
+  const notice = useRef(null);
+  if (!shownVersions.has(subject)) shownVersions.set(subject, new Set([version]));
+  const shown = shownVersions.get(subject);
+  useEffect(() => void notice.current?.scrollIntoView({ block: "center" }), [version]);
+  if (shown.has(version)) return children;
+  const show = () => (shown.add(version), refresh(version));
+  return h(
+    "div",
+    { ref: notice, role: "alert", className: "written-fix" },
+    h("p", { className: "fix-summary" }, "The fix has changed."),
+    h("p", null, "This is not the text that you saw before. Read the new one from the start."),
+    h("div", { className: "buttons" }, h("button", { type: "button", className: "secondary", onClick: show }, "Show the new fix")),
+  );
+}

@@ -94,3 +94,8 @@ def format_managed_file_warning(manager: str, path: str) -> str:
     """Warn that a configuration manager owns a file."""
     tool = "A configuration manager" if manager == "unknown" else manager.capitalize()
     return f"{tool} manages {path} and may undo a fix. Make the same change there."
+
+
+def format_root_command_warning(host: str) -> str:
+    """Return the warning about a written command that amounts to root."""
+    return f"This command amounts to root, so it can change or destroy anything on {host}."

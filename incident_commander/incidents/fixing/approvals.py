@@ -41,6 +41,7 @@ APPROVAL_LIFE = timedelta(minutes=15)
 MAX_PENDING_APPROVALS = 200
 REMEMBERED_ANSWERS = 200
 """The number of recent answers to search for earlier denials."""
+_REPLACED = "the fix that you reviewed was replaced or withdrawn, so nothing was approved; read the current fix"
 
 
 def bind_answer_to_plan(answer: ApprovalAnswer, plan: Plan, at: datetime, catalogue: Catalogue) -> ApprovalAnswer:
@@ -125,6 +126,8 @@ class Reviewer:
 
 def require_review(record: IncidentRecord, digest: Digest, reviewer: Reviewer | None) -> None:
     """Raise NotPermitted unless a person who may read all of a written fix has been shown exactly its text."""
+    if reviewer is not None and reviewer.shown_fix not in ("", digest):
+        raise NotPermitted(_REPLACED)
     if reviewer is None or reviewer.shown_fix != digest or find_reviewed_fix(record, digest) is None:
         raise NotPermitted(
             "a model wrote this fix, so it can be approved only on the incident's page, which shows its text"
@@ -205,6 +208,8 @@ class Approvals:
         record, now = await load_record(self._database, incident_id), datetime.now(UTC)
         option = next((each for each in list_open_options(record) if each.request.plan == plan), None)
         if option is None:
+            if reviewer is not None and reviewer.shown_fix and _answer_to(record, plan) is None:
+                raise NotAwaiting(_REPLACED)
             _check_repeated(record, plan, answer)
             return
         _check_answerable(record, option, by, now, may_answer_proposal=may_answer_proposal)

@@ -74,6 +74,7 @@ def create_reflex_app(
             "/landing.css",
             "/incident.css",
             "/overview.css",
+            "/written-fix.css",
             "/investigate.css",
             "/on-call.css",
             "/settings.css",

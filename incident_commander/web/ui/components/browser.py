@@ -92,6 +92,15 @@ class TapGuard(_InBrowser):
     content: rx.Var[str]
 
 
+class ReplacementGuard(_InBrowser):
+    """Shows its children, unless the page has shown another `version` of the fix for `subject`. It then asks first."""
+
+    tag = "ReplacementGuard"
+
+    subject: rx.Var[str]
+    version: rx.Var[str]
+
+
 class OpensInView(_InBrowser):
     """Scrolls as little as possible to show its parent, if that is `wanted` when it appears. It never scrolls later."""
 

@@ -7,6 +7,7 @@ from incident_commander.core.fixes.plan import Action, HostStep, Plan, TouchedSe
 from incident_commander.core.fixes.written import WrittenFix
 from incident_commander.core.hosts import CommandLimits
 from incident_commander.core.telemetry import Observations
+from incident_commander.core.texts.host_texts import format_root_command_warning
 from incident_commander.core.texts.wording import join_with_and
 from incident_commander.fixes.actions.platform_action import FixContext
 from incident_commander.fixes.actions.written_action import BlankFix
@@ -60,7 +61,7 @@ class HostRunCommand(WrittenHostAction):
         if fix.limits is None or not fix.limits.root_reason:
             return plan
         touched = add_touched_services(plan, _list_neighbours(step, context.telemetry), context.telemetry)
-        warning = f"This command amounts to root, so it can change or destroy anything on {step.host}."
+        warning = format_root_command_warning(step.host)
         return touched.updated({"warnings": (warning, *plan.warnings)})  # One warning replaces one for each service.
 
     def describe_step(self, action: Action, step: HostStep) -> str:

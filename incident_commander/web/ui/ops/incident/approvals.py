@@ -27,9 +27,14 @@ from .approvers_state import ApproversState
 from .file_diffs import DiffsState, render_changed_files, render_step_changes
 from .manual_fix import render_manual_fix
 from .people import IS_REAL
+from .written_fix import render_written_fix
 
 _GUARDS_NOTE = (
     "Some checks guard against making things worse. Their limits are recalculated just before the action runs."
+)
+_WHO_MAY_REVIEW = (
+    "To approve this fix, you need the approver role for every service that it touches. If the policy names "
+    "approvers, you must be one of them."
 )
 
 
@@ -58,11 +63,9 @@ def _approval(row: FixOption) -> rx.Component:
     """Render one option. The oldest comes first, so that it keeps its place. Of two, neither is the primary one."""
     is_only_option = rx.Var.create(LiveState.approvals).length() == 1
     answers = rx.fragment(
-        render_dialog_button("Deny", "deny", "danger"),
-        rx.cond(IS_REAL, render_dialog_button("Fix it myself", "by-hand")),
-        render_dialog_button("Approve", "approve", rx.cond(is_only_option, "primary", "secondary")),
+        _render_denials(), render_dialog_button("Approve", "approve", rx.cond(is_only_option, "primary", "secondary"))
     )
-    return rx.el.section(
+    listed_fix = rx.fragment(
         rx.el.div(
             _steps(row, is_brief=True),
             _warnings(row.first_warnings),
@@ -73,9 +76,12 @@ def _approval(row: FixOption) -> rx.Component:
         rx.el.div(
             rx.cond(_is_refused(row), render_dialog_button("See the fix", "approve"), answers), class_name="buttons"
         ),
+        _approve(row),
+    )
+    return rx.el.section(
+        rx.cond(row.written.digest != "", _render_review(row, is_only_option), listed_fix),
         WhenShown.create(on_shown=ApproversState.look),
         WhenShown.create(on_shown=DiffsState.look),
-        _approve(row),
         _deny(row, "deny", "Deny", render_reason_field("Why are you denying it?")),
         _deny(
             row,
@@ -90,6 +96,36 @@ def _approval(row: FixOption) -> rx.Component:
         aria_label=f"Your decision: {row.text}",
         data_plan=row.plan,
         data_incident=row.incident_id,
+    )
+
+
+def _render_denials() -> rx.Component:
+    by_hand = rx.cond(IS_REAL, render_dialog_button("Fix it myself", "by-hand"))
+    return rx.fragment(render_dialog_button("Deny", "deny", "danger"), by_hand)
+
+
+def _render_review(row: FixOption, is_only_option: rx.Var[bool]) -> rx.Component:
+    """Render a written fix. Its form has no text field in which Enter could submit it, and no dialog to open."""
+    review = row.written
+    is_suspect = rx.Var.create(review.borrowed).bool() | rx.Var.create(review.warnings).bool()
+    approve = rx.el.form(
+        _about(row),
+        render_hidden_field("shown", row.disagreement_key),
+        render_hidden_field("written_fix", review.digest),
+        render_submit_button("Approve", APPROVALS, rx.cond(is_only_option & ~is_suspect, "primary", "secondary")),
+        on_submit=ControlState.approve,
+    )
+    buttons = rx.el.div(_render_denials(), approve, class_name="buttons")
+    return rx.fragment(
+        rx.cond(~rx.Var.create(review.lines).bool(), _steps(row, is_brief=True)),
+        render_written_fix(
+            review,
+            _warnings(row.notices),
+            render_rows(row.denied_before, rx.el.li, heading=rx.el.h4("Denied before"), class_name="problem"),
+            rx.cond(_is_refused(row), render_muted_text(_WHO_MAY_REVIEW), buttons),
+        ),
+        _refusal(row),
+        render_changed_files(row.plan),
     )
 
 

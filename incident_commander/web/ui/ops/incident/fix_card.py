@@ -18,6 +18,7 @@ from .file_diffs import DiffsState, render_changed_files, render_diff_loader
 from .firing import render_alert_links
 from .manual_fix import render_manual_fix
 from .people import IS_OPEN, IS_REAL, render_undo_merge_button
+from .written_fix import render_written_text
 
 _TONE_ICONS = {"working": "loader-circle", "attention": "circle-alert", "good": "circle-check", "bad": "circle-x"}
 _CHECK_ICONS = {"passed": "circle-check", "failed": "circle-x", "waiting": "circle-dashed", "skipped": "circle-minus"}
@@ -71,6 +72,7 @@ def _render_progress() -> rx.Component:
     return rx.el.div(
         rx.cond(fix.steps, steps, rx.el.p(fix.summary, class_name="fix-summary")),
         rx.cond(fix.approved_by != "", _render_approver()),
+        render_written_text(fix.written),
         rx.cond(fix.reason != "", rx.el.p(fix.reason, id="obstacle")),
         render_remedy(fix.remedy),
         rx.cond((fix.state == "investigating") & LiveState.model_work.running, render_latest_steps()),

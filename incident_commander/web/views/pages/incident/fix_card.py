@@ -21,6 +21,7 @@ from incident_commander.web.views.operator import ApprovalRow, build_approval_ro
 from ..address import build_incident_href
 from .data import IncidentData
 from .remedies import Remedy, find_remedy
+from .written_fix import WrittenFixView, build_written_fix_view
 
 FixTone = Literal["working", "attention", "good", "bad", "quiet"]
 _TONES: dict[FixState, FixTone] = {
@@ -57,6 +58,8 @@ class FixOption(ApprovalRow):
         all_warnings: Everything that speaks against the fix, the most serious first.
         first_warnings: Those that the card shows. The dialog shows all of them before the fix is approved.
         more_warnings: A sentence that counts the others. It is empty if there are none.
+        written: The review of the text, if a model wrote the fix.
+        notices: The warnings that such a review does not have, because they are about the request.
     """
 
     step_rows: tuple[FixStepRow, ...]
@@ -64,6 +67,8 @@ class FixOption(ApprovalRow):
     all_warnings: tuple[str, ...]
     first_warnings: tuple[str, ...]
     more_warnings: str
+    written: WrittenFixView
+    notices: tuple[str, ...]
 
 
 class LastFixOffer(Value):
@@ -83,6 +88,7 @@ class FixCard(Value):
         successor: The address of the incident to which the alerts were moved.
         manual_fix, command: How to remove the defect that the built-in checks have found.
         model_steps: The model's steps for a person. They are not checked, and may contain commands.
+        written: The text of the fix, if a model wrote it and a person has approved it.
     """
 
     state: str = ""
@@ -106,6 +112,7 @@ class FixCard(Value):
     manual_fix: str = ""
     command: Verbatim = ""
     model_steps: ModelText = ""
+    written: WrittenFixView = WrittenFixView()
 
 
 def build_fix_card(data: IncidentData, story: Story) -> FixCard:
@@ -137,6 +144,7 @@ def build_fix_card(data: IncidentData, story: Story) -> FixCard:
         manual_fix=defect.fix if defect and defect.fix.rstrip(".") not in story.next_step.text else "",
         command=defect.command if defect else "",
         model_steps=_find_model_steps(record) if fix.state in _UNFIXED and not story.is_over else "",
+        written=build_written_fix_view(record, plan.written_fix if plan and fix.approved_by else None),
     )
 
 
@@ -153,13 +161,16 @@ def _build_option(record: IncidentRecord, row: ApprovalRow) -> FixOption:
         harms.append(f"{len(row.objections)} of the {len(VOTERS)} agents advised against this fix.")
     undo = describe_irreversibility(len(row.steps)) if row.irreversible else "It can be undone."
     more = text.format_count(len(harms) - 1, "more warning")
+    plan = record.plan(Digest(row.plan))
     return FixOption(
         **dict(row),
-        step_rows=_list_steps(record.plan(Digest(row.plan)), row.text),
+        step_rows=_list_steps(plan, row.text),
         consequence=text.join_sentences(row.effect, undo),
         all_warnings=(*essential, *harms),
         first_warnings=(*essential, *harms[:1]),
         more_warnings=f"You will see {more} before you confirm." if harms[1:] else "",
+        written=build_written_fix_view(record, plan.written_fix if plan else None),
+        notices=tuple(warning for warning in (*essential, *harms) if plan and warning not in plan.warnings),
     )
 
 
