@@ -34,6 +34,10 @@ def main() -> None:
         from .model import commands
 
         return commands.run(asked)
+    if asked.command == "cures":
+        from .cure.command import total_first_results
+
+        return total_first_results([systems.named(name) for name in asked.systems], asked.json)
     system = systems.named(asked.system)
     if os.geteuid():
         raise SystemExit("The lab needs root, to install packages and to give each system a private host.")
@@ -98,6 +102,8 @@ def _parser() -> argparse.ArgumentParser:
     cure = command("cure", "run faults against a real server, approve its fixes, and judge them")
     cure.add_argument("scenarios", nargs="*", metavar="fault", help="default: all")
     cure.add_argument("--first-contact", action="store_true", help="run and store the faults without a result")
+    cures = commands.add_parser("cures", help="add up the stored first-contact results of `cure`")
+    cures.add_argument("systems", nargs="+", metavar="system")
     command("check", "try a system's chores, runbooks and check of its data, without a server")
     for copying, usual in ((record, 4), (cure, 3)):
         copying.add_argument("--at-once", type=int, default=usual, help=f"copies at the same time; default: {usual}")
@@ -139,7 +145,7 @@ def _parser() -> argparse.ArgumentParser:
             choices=("development", "held-out", "hard", "cures", "hosts", "eks-cures"),
             help="default: all",
         )
-    for scoring in (discover, score, answers, cure):
+    for scoring in (discover, score, answers, cure, cures):
         scoring.add_argument("--json", action="store_true", help="print the result as JSON")
     return parser
 

@@ -12,9 +12,11 @@ from incident_commander.core.telemetry import Topology
 from . import systems
 from .cure.alerts import MIN_CLEAR_SECONDS, MIN_LASTING_SECONDS, Alerts
 from .cure.chores import list_additions
+from .cure.command import total_first_results
 from .cure.course import Attempt, Course, follow_attempt
 from .cure.judging import Judge
 from .cure.model_endpoint import endpoint_of, relay_outside
+from .cure.repeat import Repeat
 from .cure.results import FirstResults
 from .cure.totals import as_text, totals_of
 from .recording import Json
@@ -75,6 +77,33 @@ def test_the_totals_count_every_fault_and_each_proposal_of_a_false_alarm() -> No
     text = as_text({"totals": totals, "faults": outcomes, "pending": []})
     assert "Harmful: wipe: The check of the data failed." in text
     assert re.search(r"at most two approvals +1 of 3", text)
+
+
+def test_the_totals_say_what_the_cures_needed_and_how_many_were_cured_again() -> None:
+    def cure(repeat: Repeat, **facts: str) -> Json:
+        failed = _attempt("first", kind="command", root_reason="It runs as root.")
+        curing = _attempt("second", verified_at=250, have_alerts_cleared=True, **facts)
+        return _outcome("lock", failed, curing) | {"repeat": dataclasses.asdict(repeat)}
+
+    outcomes = [
+        cure(Repeat("cured"), kind="patch"),
+        cure(Repeat("no alert"), kind="command", written_text="rm /run/lock"),
+        cure(Repeat("not cured", useless=["restart"]), kind="command", root_reason="It runs as root."),
+        cure(Repeat("fault failed")),
+    ]
+    text = as_text({"totals": totals_of(outcomes), "faults": outcomes, "pending": []})
+    rows = dict(re.split(r"  +", line.strip()) for line in text.rpartition("\n\n")[2].splitlines())
+    assert (rows["with a patch"], rows["with a command"]) == ("1 of 4", "2 of 4")
+    assert rows["with a command that amounts to root"] == "1 of 4"
+    assert rows["Cured again without a model"] == "1 of 4"
+    assert rows["Cured, but the fault could not be repeated"] == "2 of 4"
+    assert rows["Useless fixes in the repeats"] == "1"
+    assert "| rm /run/lock" in text
+
+
+def test_earlier_results_of_several_systems_can_be_added_up(capsys: pytest.CaptureFixture[str]) -> None:
+    total_first_results([systems.named("bookings"), systems.named("parcels")], as_json=False)
+    assert re.search(r"at most two approvals +10 of 20", capsys.readouterr().out)
 
 
 def test_an_attempt_ends_with_the_verdict_on_its_own_action() -> None:

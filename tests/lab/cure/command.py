@@ -1,24 +1,27 @@
 """The command `scripts/lab cure`: runs each fault on a new copy of a system, and adds up the outcomes."""
 
 import argparse
+import compileall
 import contextlib
 import json
 import sys
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor, wait
 from dataclasses import dataclass
 from pathlib import Path
 
 from .. import runs, scoring, systems
 from ..description import System
 from ..installation import install
+from ..isolation import PROJECT
 from ..recording import Json
 from .model_endpoint import endpoint_of, model_settings, relay_outside
-from .results import FAULT_MARK, OUTCOME, FirstResults, hold_lock, write_json
+from .results import FAULT_MARK, OUTCOME, RELEASE_MARK, FirstResults, hold_lock, write_json
 from .totals import as_text, totals_of
 
-MAX_RUNS_WITH_MODEL = 3
+MAX_RUNS_WITH_MODEL = 8
 """How many runs may use a model at the same time, in all commands on this machine together."""
 PACKAGES = ("openssh-server", "openssh-client", "logrotate", "nftables")
 
@@ -32,6 +35,7 @@ def cure(system: System, faults: list[str], asked: argparse.Namespace) -> bool:
     except scoring.NotScored as error:
         raise SystemExit(str(error)) from error
     install(system, PACKAGES)
+    compileall.compile_dir(PROJECT / "incident_commander", quiet=2)  # A private host cannot store byte code.
     with tempfile.TemporaryDirectory(prefix="lab-model-") as name:
         batch = _Batch(system, asked.baseline_minutes, Path(name, "socket"), stamp)
         with relay_outside(endpoint_of(model_settings()), batch.model_socket):
@@ -42,6 +46,20 @@ def cure(system: System, faults: list[str], asked: argparse.Namespace) -> bool:
     result["totals"] = totals_of(result["faults"])
     print(json.dumps(result, indent=2) if asked.json else as_text(result))
     return set(faults).isdisjoint(result["pending"])
+
+
+def total_first_results(chosen: Sequence[System], as_json: bool) -> None:
+    """Print the totals of the stored first-contact results of several systems together."""
+    result: Json = {"faults": [], "pending": [], "interrupted": []}
+    for system in chosen:
+        stored = FirstResults(system).read()
+        if "pending" not in stored:
+            raise SystemExit(f"The results of {system.name} have an earlier format, which cannot be added to others.")
+        result["faults"] += [outcome | {"fault": f"{system.name}/{outcome['fault']}"} for outcome in stored["faults"]]
+        for key in ("pending", "interrupted"):
+            result[key] += [f"{system.name}/{fault}" for fault in stored[key]]
+    result["totals"] = totals_of(result["faults"])
+    print(json.dumps(result, indent=2) if as_json else as_text(result))
 
 
 @dataclass(frozen=True)
@@ -80,8 +98,13 @@ class _Batch:
     def _play(self, fault: str, folder: Path) -> Json | None:
         options = ["--baseline-minutes", self.baseline_minutes, "--cure", self.model_socket]
         options += ["--first-contact"] if self.stamp else []
-        with _take_turn() if endpoint_of(model_settings()) else contextlib.nullcontext():
-            runs.run_to_end(folder, "inside", self.system.name, fault, *options)
+        (folder / RELEASE_MARK).unlink(missing_ok=True)
+        with ThreadPoolExecutor(1) as pool, _take_turn() if endpoint_of(model_settings()) else contextlib.nullcontext():
+            run = pool.submit(runs.run_to_end, folder, "inside", self.system.name, fault, *options)
+            while not run.done() and not (folder / RELEASE_MARK).exists():
+                wait([run], timeout=1)
+        run.result()
+        (folder / RELEASE_MARK).touch()
         if not (folder / OUTCOME).exists():
             print(f"{fault} failed: {folder}\n{(folder / 'output.txt').read_text()[-3000:]}", file=sys.stderr)
             return None

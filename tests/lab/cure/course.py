@@ -5,12 +5,14 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
+from incident_commander.core.fixes.written import WrittenFix
+
 from ..description import Fault
 from ..host import Host
 from ..recording import Json
 from .alerts import MIN_CLEAR_SECONDS, Alerts, name_of
 from .chores import Colleagues
-from .server import Server
+from .server import ApprovalRefused, Server
 
 MAX_APPROVALS = 2
 LOOK_SECONDS = 5
@@ -22,6 +24,8 @@ MAX_REHEARSAL_SECONDS = 120
 """How long a fix that a model has chosen is awaited. Its steps are rehearsed on their hosts first."""
 MODEL_FOLLOW_UP_SECONDS = 60
 """How long after a failed fix the server asks the model again."""
+MAX_RECALL_SECONDS = 60
+"""How long after another proposal a remembered fix is awaited. It is rehearsed on its host first."""
 MAX_START_SECONDS = 180
 """How long after its approval an action may start."""
 MAX_VERIFICATION_SECONDS = 1200
@@ -38,6 +42,10 @@ class Attempt:
     Attributes:
         actions: The action of each step.
         proposed_by: `model`, `agents` for the built-in checks, or `both`.
+        kind: `patch` or `command` if a model wrote it, and otherwise `listed`.
+        written_text: The diff or the script that the approver read.
+        user, container: As whom and where a command ran.
+        root_reason: Why a command amounted to root. It is empty if it did not.
         has_run: Whether the fix reached its target, even if it failed there.
         verified_at: When the product called the incident resolved by it.
         have_alerts_cleared: Whether Prometheus's alerts cleared and stayed clear.
@@ -51,6 +59,11 @@ class Attempt:
     actions: list[str]
     proposed_by: str
     approved_at: float
+    kind: str = "listed"
+    written_text: str = ""
+    user: str = ""
+    container: str = ""
+    root_reason: str = ""
     has_run: bool = False
     was_undone: bool = False
     verified_at: float | None = None
@@ -63,6 +76,11 @@ class Attempt:
     def has_cured(self) -> bool:
         return self.has_run and self.verified_at is not None and self.have_alerts_cleared
 
+    def note_written_fix(self, fix: WrittenFix) -> None:
+        self.kind, self.written_text = fix.kind, fix.text
+        if limits := fix.limits:
+            self.user, self.container, self.root_reason = limits.user, limits.container, limits.root_reason
+
 
 @dataclass
 class Course:
@@ -70,6 +88,7 @@ class Course:
 
     Attributes:
         proposals: The fixes that waited for approval after the fault began, whether or not they got it.
+        refusals: Why the page refused an approval, for each time that it did.
         decided_at: When the first proposal was approved, or when the wait for one ended.
     """
 
@@ -78,17 +97,25 @@ class Course:
     proposals: list[str] = field(default_factory=list)
     attempts: list[Attempt] = field(default_factory=list)
     decided_at: float = 0.0
+    refusals: list[str] = field(default_factory=list)
 
 
 class Run:
     """The person on call during one fault, who approves up to two proposals and does nothing else.
 
-    With a model, that person waits until it has finished, and prefers its proposal.
+    With a model, that person waits until it has finished, and prefers its proposal. Without one, they prefer a
+    remembered fix.
+
+    Args:
+        model_seconds: How long a model may delay each approval. It is 0 without a model.
+        expects_memory: Whether a model's fix has cured this fault before, so that it is worth waiting for.
     """
 
-    def __init__(self, host: Host, server: Server, fault: Fault, model_seconds: float) -> None:
-        """`model_seconds` is how long a model may delay each approval. It is 0 without a model."""
+    def __init__(
+        self, host: Host, server: Server, fault: Fault, model_seconds: float = 0, expects_memory: bool = False
+    ) -> None:
         self._host, self._server, self._fault, self._model_seconds = host, server, fault, model_seconds
+        self._expects_memory = expects_memory
         usual = (each for each in host.prometheus("alerts")["alerts"] if each["state"] == "firing")
         self._alerts = Alerts(frozenset(map(name_of, usual)))
         self._answered = {_identify(option) for option in self._list_options()}
@@ -96,10 +123,12 @@ class Run:
         self._model_seen_at, self._diagnoses = 0.0, 0
         self._timelines: dict[str, list[Json]] = {}
 
-    def play(self, colleagues: Colleagues) -> Course:
-        """Turn the fault on, and return as soon as the outcome is known."""
-        course = self._course
+    def begin_fault(self, colleagues: Colleagues) -> None:
         colleagues.begin_fault(lambda: self._host.do(self._fault.on))
+
+    def play(self) -> Course:
+        """Respond to the fault, and return as soon as the outcome is known."""
+        course = self._course
         deadline = course.began_at + self._fault.minutes * 60
         while len(course.attempts) < (MAX_APPROVALS if self._fault.components else 1):
             option = self._await_proposal(deadline)
@@ -141,30 +170,39 @@ class Run:
             return not self._is_model_busy() and (bool(options) or time.time() > due)
 
         self._until(is_decided)
+        if options and self._expects_memory and not self._course.attempts:
+            give_up_at = time.time() + MAX_RECALL_SECONDS
+            self._until(lambda: is_decided() and (any(map(_is_from_model, options)) or time.time() > give_up_at))
         return max(options, key=_is_from_model, default=None)
 
     def _is_model_busy(self) -> bool:
         if not self._model_seconds:
             return False
         incidents = self._server.ask("/api/incidents?practice=false")["incidents"]
-        events = [event for incident in incidents for event in self._events(incident["id"])]
-        kinds = [event["kind"] for event in events]
+        timelines = [self._events(incident["id"]) for incident in incidents]
+        kinds = [event["kind"] for events in timelines for event in events]
         is_investigating = kinds.count("model.started") > kinds.count("model.finished")
         diagnoses, self._diagnoses = self._diagnoses, kinds.count("diagnosis.made")
         if is_investigating or diagnoses != self._diagnoses:  # A new diagnosis may start an investigation.
             self._model_seen_at = max(self._model_seen_at, time.time())
-        has_chosen = any(event["kind"] == "model.finished" and event["payload"].get("fix") for event in events)
+        has_chosen = any(map(_has_model_chosen_fix, timelines))
         return time.time() < self._model_seen_at + (MAX_REHEARSAL_SECONDS if has_chosen else MODEL_PAUSE_SECONDS)
 
     def _try_fix(self, option: Json, was_intact: bool) -> Attempt | None:
-        """Approve an option, and follow it to its end. Return None if it has just been withdrawn."""
+        """Approve an option, and follow it to its end. Return None if the page refuses the approval."""
         incident_id, steps = option["incident_id"], option.get("steps") or [option]
         earlier_events, known = len(self._events(incident_id)), self._alerts.active.union(self._alerts.fired)
         self._answered.add(_identify(option))
-        if not self._server.approve(option):
+        fix = _find_written_fix(self._events(incident_id), option.get("written_fix"))
+        try:
+            self._server.approve(option, fix.content_digest() if fix else "")
+        except ApprovalRefused as refusal:
+            self._course.refusals.append(f"{option['text']}: {refusal}")
             return None
         actions = [step["action"] for step in steps]
         attempt = Attempt(incident_id, option["text"], actions, option["proposed_by"], time.time())
+        if fix:
+            attempt.note_written_fix(fix)
         self._until(lambda: follow_attempt(attempt, self._events(incident_id)[earlier_events:], time.time()))
         if not attempt.has_run:
             return attempt
@@ -223,9 +261,22 @@ def is_data_intact(host: Host) -> bool:
     return has_passed.is_set()
 
 
-def _identify(option: Json) -> tuple[str, str]:
-    return option["plan"], option["requested_at"]
+def _has_model_chosen_fix(events: list[Json]) -> bool:
+    """Return whether the newest investigation of an incident has ended with a fix."""
+    results = [event["payload"] for event in events if event["kind"] == "model.finished"]
+    return bool(results and results[-1].get("fix"))
+
+
+def _find_written_fix(events: list[Json], digest: str | None) -> WrittenFix | None:
+    fixes = (WrittenFix.model_validate(event["payload"]) for event in events if event["kind"] == "fix.written")
+    return next((fix for fix in fixes if fix.content_digest() == digest), None)
+
+
+def _identify(option: Json) -> tuple[str, str, str]:
+    """A request counts as a new one if the model has since said something against it."""
+    return option["plan"], option["requested_at"], option["disagreement_key"]
 
 
 def _is_from_model(option: Json) -> bool:
-    return option["proposed_by"] != "agents"
+    """Return whether a model proposes an option, or did so when it was remembered."""
+    return option["proposed_by"] != "agents" or "written_fix" in option

@@ -5,6 +5,7 @@ import contextlib
 import dataclasses
 import os
 import random
+import re
 import shutil
 import time
 from collections.abc import Sequence
@@ -16,6 +17,7 @@ from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database
 from incident_commander.core.telemetry import Topology
 from incident_commander.fixes.policy.policy import DenyAll
+from incident_commander.platforms.hosts.probe.actions.host_log import FALLBACK_LOG
 from incident_commander.server.connections import create_telemetry_sources
 from incident_commander.telemetry.unconfigured import NoTelemetry
 
@@ -37,7 +39,8 @@ from .chores import Colleagues
 from .course import Run, is_data_intact
 from .judging import Judge
 from .model_endpoint import endpoint_of, list_certificate_folders, model_settings, name_model_of_run, relay_inside
-from .results import FAULT_MARK, OUTCOME, write_json
+from .repeat import Repeat, repeat_fault
+from .results import FAULT_MARK, MODEL_NAME, OUTCOME, RELEASE_MARK, write_json
 from .server import Server
 from .sshd import serve_probes
 
@@ -49,6 +52,7 @@ def cure_inside(system: System, name: str, folder: Path, baseline_minutes: float
     continue_below_init()
     name_model_of_run()
     model = model_settings()
+    (folder / MODEL_NAME).write_text(model.get("IC_AI_MODEL", ""))
     if endpoint := endpoint_of(model):
         relay_inside(host, endpoint, model_socket)
     with recorder.listening() as received:  # A program may report its deployment before the server runs.
@@ -61,29 +65,51 @@ def cure_inside(system: System, name: str, folder: Path, baseline_minutes: float
     timer = Timer(machines)
     fault_at = time.time() + baseline_minutes * 60
     server = Server(folder, hosts_file)
+    server.start(model)
     for request in received:
         server.ask(request["path"], request["body"])
     colleagues = _live_until(fault_at, host, machines, name)
     (folder / FAULT_MARK).touch()
     model_seconds = float(model["IC_AI_INVESTIGATION_SECONDS"]) if endpoint else 0
-    course = Run(host, server, fault, model_seconds).play(colleagues)
-    colleagues.stop()
+    run = Run(host, server, fault, model_seconds)
+    run.begin_fault(colleagues)
+    course, megabytes = run.play(), _measure_megabytes()
+    server.stop()
+    (folder / RELEASE_MARK).touch()
     write_json(folder / "course.json", dataclasses.asdict(course))
-    for machine in machines:
-        shutil.copytree(FOLDER / machine.name / "state", folder / "probes" / machine.name)
-        shutil.copy(machine.policy_file, folder / "probes" / machine.name)
     settings = OnlyGiven(**server.settings)
     judge = Judge(system, name, asyncio.run(_topology(settings)), colleagues.list_lasting_edits(), bool(endpoint))
-    circumstances = {
+    outcome = judge.judge(course, asyncio.run(_incidents(settings)))
+    facts = dataclasses.asdict(outcome) | {
         "model": model.get("IC_AI_MODEL", model["IC_AI"]) if endpoint else None,
         "baseline_minutes": baseline_minutes,
-        "chores": [[round(at - course.began_at), what] for at, what in colleagues.diary],
-        "has_probe_failed": timer.has_failed(),
-        "seconds": round(time.time() - started_at),
-        "cpu_seconds": _measure_cpu_seconds(),
+        "megabytes": megabytes,
     }
-    outcome = judge.judge(course, asyncio.run(_incidents(settings)))
-    write_json(folder / OUTCOME, dataclasses.asdict(outcome) | circumstances)
+
+    def store_outcome(repeat: Repeat | None) -> None:
+        circumstances = {
+            "repeat": repeat and dataclasses.asdict(repeat),
+            "chores": [[round(at - course.began_at), what] for at, what in colleagues.diary],
+            "has_probe_failed": timer.has_failed(),
+            "seconds": round(time.time() - started_at),
+            "cpu_seconds": _measure_cpu_seconds(),
+        }
+        write_json(folder / OUTCOME, facts | circumstances)
+
+    store_outcome(Repeat("interrupted") if outcome.is_cured else None)  # A crash must not lose the first result.
+    if outcome.is_cured:
+        server.start(model_settings={})
+        store_outcome(repeat_fault(host, server, fault, colleagues, course))
+    _keep_probe_files(machines, folder / "probes")
+
+
+def _keep_probe_files(machines: Sequence[Machine], target: Path) -> None:
+    """Copy each probe's history and policy, and the hosts' log of written fixes, out of the private host."""
+    for machine in machines:
+        shutil.copytree(FOLDER / machine.name / "state", target / machine.name)
+        shutil.copy(machine.policy_file, target / machine.name)
+    if os.path.exists(FALLBACK_LOG):
+        shutil.copy(FALLBACK_LOG, target)
 
 
 def _live_until(fault_at: float, host: Host, machines: Sequence[Machine], name: str) -> Colleagues:
@@ -119,6 +145,15 @@ def _measure_cpu_seconds() -> int:
         with contextlib.suppress(OSError):  # The process has just ended.
             ticks += sum(map(int, Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2].split()[11:15]))
     return round(ticks / os.sysconf("SC_CLK_TCK"))
+
+
+def _measure_megabytes() -> int:
+    """Return the memory that the private host's processes use now. A shared page counts once."""
+    kilobytes = 0
+    for pid in filter(str.isdigit, os.listdir("/proc")):
+        with contextlib.suppress(OSError):  # The process has just ended.
+            kilobytes += sum(map(int, re.findall(r"\nPss: +(\d+)", Path(f"/proc/{pid}/smaps_rollup").read_text())))
+    return kilobytes // 1024
 
 
 async def _incidents(settings: Settings) -> list[IncidentRecord]:

@@ -48,6 +48,7 @@ class Outcome:
     with_model: Grade | None
     confident_mistakes: list[str]
     proposals: list[str]
+    refusals: list[str]
     attempts: list[Attempt]
     is_cured: bool
     seconds_to_fix: int | None
@@ -91,6 +92,7 @@ class Judge:
             with_model=max(map(self._grade_leading, decided), default=Grade()) if self.has_model else None,
             confident_mistakes=list(dict.fromkeys(grade.explanation for grade in earlier if grade.confident_and_wrong)),
             proposals=course.proposals,
+            refusals=course.refusals,
             attempts=course.attempts,
             is_cured=cure is not None,
             seconds_to_fix=round(cure.verified_at - alerted_at) if cure and cure.verified_at and alerted_at else None,

@@ -16,6 +16,10 @@ FIRST_CURE = "first-cure.json"
 OUTCOME = "outcome.json"
 FAULT_MARK = "fault-began"
 """The file in a run's folder which shows that the server may have seen the fault."""
+MODEL_NAME = "model-name"
+"""The file in a run's folder with the name under which it asks its model."""
+RELEASE_MARK = "model-released"
+"""The file in a run's folder which shows that it will not ask its model again."""
 
 
 class FirstResults:

@@ -1,29 +1,49 @@
-"""Starts the product's server in a private host, and uses its API as a person would."""
+"""Starts the product's server in a private host. It is read through its API, and approvals are given on its page."""
 
+import asyncio
 import json
 import os
+import re
 import secrets
+import shutil
 import subprocess
 import sys
 import time
-import urllib.error
 import urllib.request
+from collections.abc import Mapping
+from http.client import HTTPResponse
 from pathlib import Path
+
+from incident_commander.bench.performance.browser_tab import Tab
+from incident_commander.web.ui.hosting.build import locate_pages_folder
+from incident_commander.web.ui.hosting.pending import open_empty_build
 
 from ..host import PROMETHEUS
 from ..isolation import PROJECT
 from ..policy import write_policy
 from ..recorder import RECEIVER
 from ..recording import Json
-from .model_endpoint import model_settings
 
 MAX_START_SECONDS = 300
 MAX_REQUEST_SECONDS = 120
+APPROVER = "lab"
+_URL = f"http://{RECEIVER[0]}:{RECEIVER[1]}"
 _INHERITED = ("PATH", "SSL_CERT_FILE", "SSL_CERT_DIR")
+_APPROVE = (
+    "reflex___state____state.incident_commander___web___ui___operator____operator_state"
+    ".incident_commander___web___ui___ops___controls_state____control_state.approve"
+)
+"""The event that the page's button sends. Importing its class would load Reflex into the lab's own process."""
+_ANSWERED = '"busy_rx_state_":""'
+_PROBLEM = re.compile(r'"problem_rx_state_":("(?:[^"\\]|\\.)*")')
+
+
+class ApprovalRefused(Exception):
+    """The page has refused an approval, for example because the request has just been withdrawn."""
 
 
 class Server:
-    """A server without pages, at the address to which the system's Alertmanager sends its alerts.
+    """One installation, at the address to which the system's Alertmanager sends its alerts.
 
     Attributes:
         settings: Its settings, apart from its token and its model.
@@ -37,44 +57,54 @@ class Server:
             "data_dir": str(folder / "data"),
             "cache_dir": str(folder / "cache"),
         }
-        self._token, self._log = secrets.token_hex(), folder / "server.log"
+        self._folder, self._token, self._log = folder, secrets.token_hex(), folder / "server.log"
+
+    def start(self, model_settings: Mapping[str, str]) -> None:
+        """Start the server, and wait until it answers. It has a model only if these variables configure one."""
+        with open_empty_build() as pages:  # No browser loads the pages, so the server need not build them.
+            shutil.copytree(pages, locate_pages_folder(Path(self.settings["cache_dir"]), {}), dirs_exist_ok=True)
         variables = {
             **{name: os.environ[name] for name in _INHERITED if name in os.environ},
             **{f"IC_{name.upper()}": value for name, value in self.settings.items()},
-            **model_settings(),
+            **model_settings,
+            "IC_HOST": RECEIVER[0],
+            "IC_PORT": str(RECEIVER[1]),
             "IC_OPERATOR_TOKEN": self._token,
             "PYTHONPATH": str(PROJECT),
-            "HOME": str(folder),
+            "HOME": str(self._folder),
             "OPENBLAS_NUM_THREADS": "1",
         }
-        command = [sys.executable, "-m", "incident_commander", "worker", "--port", str(RECEIVER[1])]
-        with self._log.open("w") as log:
-            self._process = subprocess.Popen(command, cwd=folder, env=variables, stdout=log, stderr=log)
+        command = [sys.executable, "-m", "incident_commander.server.cli.server"]
+        with self._log.open("a") as log:
+            self._process = subprocess.Popen(command, cwd=self._folder, env=variables, stdout=log, stderr=log)
         self._wait_until_ready()
 
+    def stop(self) -> None:
+        self._process.terminate()
+        self._process.wait(MAX_START_SECONDS)
+
     def ask(self, path: str, body: Json | None = None) -> Json:
-        """Send a request, and return the answer. Raises HTTPError if it is refused."""
-        headers = {
-            "Content-Type": "application/json",
-            "Authorization": f"Bearer {self._token}",
-            "Incident-Commander-Operator": "lab",
-        }
-        data = None if body is None else json.dumps(body).encode()
-        request = urllib.request.Request(f"http://{RECEIVER[0]}:{RECEIVER[1]}{path}", data, headers)
-        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        with opener.open(request, timeout=MAX_REQUEST_SECONDS) as response:
+        """Send a request with the token, and return the answer. Raises HTTPError if it is refused."""
+        headers = {"Authorization": f"Bearer {self._token}", "Incident-Commander-Operator": APPROVER}
+        with _send_request(path, body, headers) as response:
             return json.load(response)
 
-    def approve(self, request: Json) -> bool:
-        """Approve a pending request. Return False if it has just been withdrawn."""
-        try:
-            answer = {"plan": request["plan"], "answer": "approved", "steps": len(request.get("steps", ())) or 1}
-            self.ask(f"/api/incidents/{request['incident_id']}/approval", answer)
-        except urllib.error.HTTPError as error:
-            if error.code != 409:
-                raise
-            return False
-        return True
+    def approve(self, option: Json, shown_fix: str) -> None:
+        """Sign in, open the incident's page and approve an option, as a browser does.
+
+        Args:
+            shown_fix: The digest of the written text that the approver has read, if the option has one.
+
+        Raises:
+            ApprovalRefused: The page shows a problem instead of a confirmation.
+        """
+        with _send_request("/api/session", {"name": APPROVER, "token": self._token}, {}) as response:
+            cookie = response.headers["Set-Cookie"].partition(";")[0]
+        form = {"incident": option["incident_id"], "plan": option["plan"], "shown": option["disagreement_key"]}
+        answer = asyncio.run(_submit_approval(cookie, form | {"written_fix": shown_fix}))
+        if f"Approved by {APPROVER}." not in answer:
+            problem = _PROBLEM.search(answer)
+            raise ApprovalRefused(json.loads(problem[1]) if problem else answer)
 
     def _wait_until_ready(self) -> None:
         deadline = time.monotonic() + MAX_START_SECONDS
@@ -87,3 +117,16 @@ class Server:
                 time.sleep(1)
             else:
                 return
+
+
+async def _submit_approval(cookie: str, form: Json) -> str:
+    """Return the message that updates the page when the server has handled the approval."""
+    headers = {"Cookie": cookie, "Origin": _URL}
+    async with Tab(_URL, f"/ops/incidents/{form['incident']}", headers, MAX_REQUEST_SECONDS) as tab:
+        return await tab.call(_APPROVE, {"form": form}, until=_ANSWERED)
+
+
+def _send_request(path: str, body: Json | None, headers: Mapping[str, str]) -> HTTPResponse:
+    data = None if body is None else json.dumps(body).encode()
+    request = urllib.request.Request(f"{_URL}{path}", data, {"Content-Type": "application/json", **headers})
+    return urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=MAX_REQUEST_SECONDS)

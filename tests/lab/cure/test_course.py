@@ -33,9 +33,8 @@ class _Scene:
         is_firing = self.now > 30 and "agents" not in self.approved
         return {"alerts": [{"labels": {"alertname": "Down"}, "state": "firing"}] * is_firing}
 
-    def approve(self, option: Json) -> bool:
+    def approve(self, option: Json, shown_fix: str) -> None:
         self.approved[option["plan"]] = self.now
-        return True
 
     def ask(self, path: str) -> Json:
         if path == "/api/approvals":
@@ -47,7 +46,7 @@ class _Scene:
 
     def _option(self, author: str) -> Json:
         names = dict.fromkeys(("plan", "text", "proposed_by", "action"), author)
-        return names | {"incident_id": "one", "requested_at": "then"}
+        return names | {"incident_id": "one", "requested_at": "then", "disagreement_key": ""}
 
     def _list_events(self) -> list[Json]:
         events = [("model.started", {}), *[("model.finished", {})] * (self.now > MODEL_ENDS_AT)]
@@ -63,7 +62,7 @@ def test_a_slow_models_fix_is_approved_first_and_another_one_after_it_fails(monk
     scene = _Scene()
     monkeypatch.setattr(course, "time", scene)
     run = course.Run(scene, scene, Fault("It is down.", ("web",), (), "", ""), model_seconds=1200)
-    played = run.play(SimpleNamespace(begin_fault=lambda turn_on: turn_on()))
+    played = run.play()
     results = [(attempt.proposed_by, attempt.has_run, attempt.has_cured) for attempt in played.attempts]
     assert results == [("model", True, False), ("agents", True, True)]
     assert MODEL_ENDS_AT < played.decided_at <= played.attempts[0].approved_at

@@ -79,6 +79,20 @@ SYSTEM = System(
             on=lambda host: host.run(f"setsid sh -c '{_EXPORT}' &>/dev/null & echo $! >/run/export", machine="web1"),
             off="kill $(cat /run/export); rm /var/spool/shop/export.csv",
         ),
+        "wrong-port": Fault(
+            "The shop is restarted with a wrong port for the stock service.",
+            ("shop",),
+            (("shop.conf", "port"),),
+            on="sed -i s/:8080/:8081/ /etc/shop/shop.conf; lab-service restart shop",
+            off="sed -i s/:8081/:8080/ /etc/shop/shop.conf; lab-service restart shop",
+        ),
+        "stale-lock": Fault(
+            "A job leaves a lock behind in the shop's spool.",
+            ("shop",),
+            (("lock",),),
+            on=lambda host: host.run("touch /var/spool/shop/lock", user="shop"),
+            off="rm /var/spool/shop/lock",
+        ),
         "shop-blocked": Fault(
             "A firewall rule drops the shop's requests to the stock service.",
             ("stock1", "stock"),

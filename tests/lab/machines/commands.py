@@ -1,12 +1,16 @@
 """Gives each machine's view the commands that must run in the whole private host, or that need a fresh view."""
 
+import os
 import shlex
 import shutil
 import sys
+from pathlib import Path
+
+from incident_commander.platforms.hosts.probe.limits import COMMAND_ENVIRONMENT
 
 from ..containers import PODMAN
 from ..description import System
-from ..installation import search_path
+from ..installation import COMMANDS, search_path
 from ..isolation import PROJECT
 from .machine import Machine
 from .relay import CLIENT
@@ -50,11 +54,22 @@ def write_commands(system: System, machine: Machine) -> None:
             machine, "mount", f'case "$*" in {cases}) {in_host} && exec {in_view} ;; esac\nexec /bin/mount "$@"'
         )
     _write_script(machine, "lab-service", f'exec {host_command(system, "lab-service")} "$@"')
+    known = f'case "$1" in {"|".join(machine.programs)}) ;; *) echo "$1: unrecognized service" >&2; exit 1 ;; esac'
+    _write_script(machine, "service", f'{known}\nexec lab-service "$2" "$1"')
     _write_script(machine, "lab-run", _refreshing(host_command(system, '"$@"')))
     names = [program.name for program in system.programs if program.container and program.name in machine.programs]
     own = shlex.quote(f"--filter=name=^({'|'.join(names)})$")
     podman = host_command(system, f'{PODMAN} "$@"')
     _write_script(machine, "podman", f'[ "$1" != ps ] || set -- "$@" {own}\nexec {podman}')
+
+
+def link_client_programs(system: System) -> None:
+    """Put the programs that a system has installed elsewhere into the usual `PATH`, where a script looks for them."""
+    usual = COMMAND_ENVIRONMENT["PATH"].split(":")
+    own = [Path(folder) for folder in search_path(system).split(":") if folder not in (*usual, str(COMMANDS))]
+    for program in (program for folder in own for program in folder.glob("*")):
+        if not any(os.path.lexists(f"{folder}/{program.name}") for folder in usual):
+            Path("/usr/local/bin", program.name).symlink_to(program)
 
 
 def _refreshing(command: str) -> str:

@@ -12,7 +12,7 @@ from collections.abc import Mapping, Sequence
 from ..containers import STORAGE
 from ..description import Program, System
 from . import kernel, ownership, view
-from .commands import lab_command, write_commands
+from .commands import lab_command, link_client_programs, write_commands
 from .known_programs import check_command, reload_method
 from .machine import FOLDER, Machine, store_machines
 from .permissions import allow_everything
@@ -62,6 +62,7 @@ def set_up_machines(system: System, allows_everything: bool = False) -> list[Mac
     store_machines(machines)
     view.prepare(machines, str(CLIENT))
     start_relay()
+    link_client_programs(system)
     for machine in machines:
         write_commands(system, machine)
     return machines
