@@ -60,13 +60,15 @@ class RunbookFix(FixCandidate):
             closed += f" Also set {join_with_and(missing)} there, which a runbook needs to be proposed."
         for fixed in _list_fixed_values(runbook):
             free = [parameter for parameter in runbook.parameters if parameter.name not in fixed]
+            # A list can be empty for now. Such a use is refused when it is planned, with that reason.
+            choosable = [parameter for parameter in free if parameter.range or parameter.values]
             yield replace(
                 self.set_values(fixed | {parameter.name: _pick_example(parameter) for parameter in free}),
                 sign=proof.sentence if proof else "",
                 since=convert_epoch_to_utc(proof.since) if proof else None,
                 addresses=runbook.fixes,
                 concerns=self.concerns if runbook.propose or runbook.fixes else (),
-                parameters={parameter.name: _build_argument_spec(parameter) for parameter in free},
+                parameters={parameter.name: _build_argument_spec(parameter) for parameter in choosable},
                 blocked_by="" if runbook.propose else closed,
             )
 

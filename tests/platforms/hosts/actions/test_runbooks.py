@@ -125,6 +125,11 @@ def test_a_model_is_offered_each_blocking_session_whether_it_blames_the_service_
     assert "The session is 71 (user backup)." in fixes[0].description
 
 
+def test_a_runbook_whose_list_is_empty_does_not_keep_other_fixes_from_a_model():
+    possible = offered(leaking(shipped("rotate-logs"), RESIZE), "app", "resource_leak")
+    assert [fix.action.arguments["name"] for fix in runbooks_in(possible)] == ["resize"]
+
+
 def test_a_model_chooses_a_value_and_the_undo_gets_it_too():
     state = leaking(RESIZE | {"fixes": ["resource_leak"]}, SHRINK)
     (example,) = runbooks_in(offered(state, "app", "resource_leak"))
