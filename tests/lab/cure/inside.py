@@ -17,7 +17,6 @@ from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database
 from incident_commander.core.telemetry import Topology
 from incident_commander.fixes.policy.policy import DenyAll
-from incident_commander.platforms.hosts.probe.actions.host_log import FALLBACK_LOG
 from incident_commander.server.connections import create_telemetry_sources
 from incident_commander.telemetry.unconfigured import NoTelemetry
 
@@ -27,6 +26,7 @@ from ..description import Fault, System
 from ..host import Host
 from ..isolation import continue_below_init, furnish
 from ..machines.containment import require_isolation
+from ..machines.host_log import collect_host_log
 from ..machines.machine import FOLDER, Machine
 from ..machines.placement import is_exporter
 from ..machines.setup import set_up_machines
@@ -61,6 +61,7 @@ def cure_inside(system: System, name: str, folder: Path, baseline_minutes: float
         raise SystemExit("The check of the data fails although the system is healthy.")
     machines = set_up_machines(system, allows_everything=True)
     require_isolation(machines)
+    collect_host_log(folder / "host.log")
     hosts_file = serve_probes(host, machines)
     timer = Timer(machines)
     fault_at = time.time() + baseline_minutes * 60
@@ -104,12 +105,10 @@ def cure_inside(system: System, name: str, folder: Path, baseline_minutes: float
 
 
 def _keep_probe_files(machines: Sequence[Machine], target: Path) -> None:
-    """Copy each probe's history and policy, and the hosts' log of written fixes, out of the private host."""
+    """Copy each probe's history and policy out of the private host."""
     for machine in machines:
         shutil.copytree(FOLDER / machine.name / "state", target / machine.name)
         shutil.copy(machine.policy_file, target / machine.name)
-    if os.path.exists(FALLBACK_LOG):
-        shutil.copy(FALLBACK_LOG, target)
 
 
 def _live_until(fault_at: float, host: Host, machines: Sequence[Machine], name: str) -> Colleagues:
