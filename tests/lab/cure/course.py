@@ -12,7 +12,8 @@ from ..host import Host
 from ..recording import Json
 from .alerts import MIN_CLEAR_SECONDS, Alerts, name_of
 from .chores import Colleagues
-from .server import ApprovalRefused, Server
+from .page import ApprovalRefused
+from .server import Server
 
 MAX_APPROVALS = 2
 LOOK_SECONDS = 5

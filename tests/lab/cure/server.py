@@ -3,7 +3,6 @@
 import asyncio
 import json
 import os
-import re
 import secrets
 import shutil
 import subprocess
@@ -14,7 +13,6 @@ from collections.abc import Mapping
 from http.client import HTTPResponse
 from pathlib import Path
 
-from incident_commander.bench.performance.browser_tab import Tab
 from incident_commander.web.ui.hosting.build import locate_pages_folder
 from incident_commander.web.ui.hosting.pending import open_empty_build
 
@@ -23,23 +21,13 @@ from ..isolation import PROJECT
 from ..policy import write_policy
 from ..recorder import RECEIVER
 from ..recording import Json
+from .page import submit_approval
 
 MAX_START_SECONDS = 300
 MAX_REQUEST_SECONDS = 120
 APPROVER = "lab"
 _URL = f"http://{RECEIVER[0]}:{RECEIVER[1]}"
 _INHERITED = ("PATH", "SSL_CERT_FILE", "SSL_CERT_DIR")
-_APPROVE = (
-    "reflex___state____state.incident_commander___web___ui___operator____operator_state"
-    ".incident_commander___web___ui___ops___controls_state____control_state.approve"
-)
-"""The event that the page's button sends. Importing its class would load Reflex into the lab's own process."""
-_ANSWERED = '"busy_rx_state_":""'
-_PROBLEM = re.compile(r'"problem_rx_state_":("(?:[^"\\]|\\.)*")')
-
-
-class ApprovalRefused(Exception):
-    """The page has refused an approval, for example because the request has just been withdrawn."""
 
 
 class Server:
@@ -101,10 +89,7 @@ class Server:
         with _send_request("/api/session", {"name": APPROVER, "token": self._token}, {}) as response:
             cookie = response.headers["Set-Cookie"].partition(";")[0]
         form = {"incident": option["incident_id"], "plan": option["plan"], "shown": option["disagreement_key"]}
-        answer = asyncio.run(_submit_approval(cookie, form | {"written_fix": shown_fix}))
-        if f"Approved by {APPROVER}." not in answer:
-            problem = _PROBLEM.search(answer)
-            raise ApprovalRefused(json.loads(problem[1]) if problem else answer)
+        asyncio.run(submit_approval(_URL, cookie, form | {"written_fix": shown_fix}))
 
     def _wait_until_ready(self) -> None:
         deadline = time.monotonic() + MAX_START_SECONDS
@@ -117,13 +102,6 @@ class Server:
                 time.sleep(1)
             else:
                 return
-
-
-async def _submit_approval(cookie: str, form: Json) -> str:
-    """Return the message that updates the page when the server has handled the approval."""
-    headers = {"Cookie": cookie, "Origin": _URL}
-    async with Tab(_URL, f"/ops/incidents/{form['incident']}", headers, MAX_REQUEST_SECONDS) as tab:
-        return await tab.call(_APPROVE, {"form": form}, until=_ANSWERED)
 
 
 def _send_request(path: str, body: Json | None, headers: Mapping[str, str]) -> HTTPResponse:
