@@ -438,6 +438,7 @@ class Environment:
         file_sections: The sections that files define. The others are changed on the Setup page.
         find_successor: Applies any change of the configuration, and returns the environment that has replaced this one,
             or None if none has. None if the configuration cannot change.
+        offers_copies: Returns whether a command that nothing may run is offered for a person to copy.
     """
 
     clock: Clock
@@ -474,6 +475,7 @@ class Environment:
     configuration: str = ""
     file_sections: frozenset[SectionName] = frozenset(SECTIONS)
     find_successor: "Callable[[], Awaitable[Environment | None]] | None" = None
+    offers_copies: Callable[[], bool] = lambda: True
 
 
 class UnknownDemoRun(Exception):

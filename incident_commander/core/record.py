@@ -384,6 +384,11 @@ class IncidentRecord:
         order = Order.model_validate(last.payload) if last and last.kind == "order.given" else None
         return order if order and now < order.expires_at else None
 
+    def has_waiting_report(self, now: datetime) -> bool:
+        """Return whether a person has reported running a command, and its verification has not been taken up yet."""
+        order = self.waiting_order(now)
+        return order is not None and order.plan.is_by_hand
+
     @property
     def waiting_undo(self) -> Event | None:
         """The event in which a person asked to undo the newest fix, until the undo's result has been reported.

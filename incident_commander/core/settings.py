@@ -297,6 +297,10 @@ class Settings(BaseSettings):
     approval_wait_hours: float = Field(
         default=72, gt=0, le=24 * 365, description="How long an incident waits for a person to approve an action."
     )
+    offer_copies: bool = Field(
+        default=True,
+        description="Whether a model may write a command for a person to copy and run, where no fix may run.",
+    )
     policy_file: Path | None = Field(
         default=None,
         description="The policy file, which says which actions may run in real incidents. If unset, no action is "

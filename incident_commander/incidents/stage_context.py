@@ -4,7 +4,7 @@ ledger.
 
 import time
 from collections.abc import Awaitable, Callable, Collection, Iterable
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from typing import Literal
 
 from pydantic import TypeAdapter
@@ -282,10 +282,14 @@ async def _keeps_status(unit: Unit, incident: Incident, wanted: IncidentStatus, 
     """Return whether a stage's change of status is dropped.
 
     It is dropped if a person closed the incident while the stage ran. An incident is also not escalated while a model's
-    proposal can still be approved, unless the response itself has failed.
+    proposal can still be approved, unless the response itself has failed. It does not end before a command that a
+    person has just reported is verified.
     """
     if incident.traits.staffed and incident.ended_at is not None:
         return True
+    if wanted == "closed" and incident.traits.staffed:
+        newest = await unit.ledger.newest_of(incident.id, ("order.given", "order.accepted", "action.requested"), 1)
+        return IncidentRecord(incident, newest).has_waiting_report(datetime.now(UTC))
     gives_up_waiting = incident.status == "awaiting_approval" and wanted == "escalated" and code != "response_failed"
     return gives_up_waiting and find_model_option(await read_incident_record(unit, incident.id)) is not None
 

@@ -22,7 +22,9 @@ ALLOWING_POLICY = POLICY.replace(
     "allow = restart,", "files = /etc/shop/*\nallow = restart, restore_file, restore_firewall, raise_limit,"
 )
 ALLOWING_POLICY = ALLOWING_POLICY.replace("allow = restart,", f"{ROOT_LINE}allow = restart, run_command,")
-ALLOWING_POLICY += CONSENT + """
+ALLOWING_POLICY += (
+    CONSENT
+    + """
 [runbook retry]
 service = shop
 command = /usr/bin/touch {file} {job} {count}
@@ -30,6 +32,7 @@ parameters.file.choices = /run/runs
 parameters.job.list = /bin/echo /run/job
 parameters.count.range = 1 3
 """
+)
 ANSWER_EACH_LINE = f"""
 import runpy, sys
 answer = runpy.run_path("{PROBE}")["answer_request"]

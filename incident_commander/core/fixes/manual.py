@@ -134,7 +134,7 @@ class Hint(Value):
 class Order(Value):
     """A person's order to run a plan. The order takes the place of a vote by the agents.
 
-    This is the payload of `order.given` and `order.accepted`.
+    This is the payload of `order.given` and `order.accepted`. If its plan `is_by_hand`, it is only verified.
 
     Attributes:
         signature: The signature of the bytes in `signed`. It is made with the installation's key after the person has
@@ -166,6 +166,8 @@ class Order(Value):
     @property
     def announcement(self) -> str:
         """A sentence that says who has decided on the fix."""
+        if self.plan.is_by_hand:
+            return f"{self.by} reported running the command by hand."
         return f"{self.by} approved the model's fix." if self.is_approved_proposal else f"{self.by} ordered a fix."
 
     @property

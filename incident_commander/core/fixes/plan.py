@@ -31,6 +31,8 @@ MAX_STEPS = 3
 """How many actions one approval can cover. An approver must be able to judge all of them at once."""
 WRITTEN_ARGUMENT = "written_fix"
 """The argument with the digest of the `WrittenFix` that an action runs."""
+RUN_BY_ARGUMENT = "run_by"
+"""The argument that marks a command which a person has copied and run. The catalogue allows it for no action."""
 Ended = Literal["applied", "refused", "dry_run", "half_done", "unknown"]
 """The outcome of an action. Only `applied` counts as success.
 
@@ -235,6 +237,11 @@ class Action(Value):
         return Digest(str(self.arguments[WRITTEN_ARGUMENT])) if WRITTEN_ARGUMENT in self.arguments else None
 
     @property
+    def is_by_hand(self) -> bool:
+        """Whether a person has run the action's text, so that it is only verified."""
+        return RUN_BY_ARGUMENT in self.arguments
+
+    @property
     def host_names(self) -> tuple[str, ...]:
         """The hosts that the action runs on."""
         return tuple(dict.fromkeys(step.host for step in self.hosts))
@@ -413,6 +420,11 @@ class Plan(Value):
     def written_fix(self) -> Digest | None:
         """The digest of the text that the plan runs, if a model wrote it."""
         return next(filter(None, (action.written_fix for action in self.actions)), None)
+
+    @property
+    def is_by_hand(self) -> bool:
+        """Whether a person has run the plan's text, so that it is only verified."""
+        return self.action is not None and self.action.is_by_hand
 
     @property
     def listed_targets(self) -> tuple[ServiceName, ...]:

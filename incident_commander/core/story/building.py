@@ -20,7 +20,7 @@ STORY_EVENTS: tuple[EventKind, ...] = (
     "plans.proposed", "plan.edited", "quorum.reached", "quorum.failed", "proposal.refused", "authorisation.decided",
     "approval.requested", "approval.answered", "order.given", "order.accepted", "checks.registered", "check.judged",
     "action.requested", "action.received", "action.refused", "action.unknown",
-    "rollback.requested", "rollback.received", "rollback.refused", "rollback.unknown",
+    "rollback.requested", "rollback.received", "rollback.refused", "rollback.unknown", "fix.reviewed",
 )  # fmt: skip
 """The only kinds of event that a story depends on, so a list of incidents need not load any others."""
 

@@ -12,7 +12,7 @@ from ..record import IncidentRecord
 from ..texts import wording as text
 from ..texts.proposal_texts import describe_fix_options
 from .approval import Approval, find_approval, find_pending_approval
-from .fix_run import FixRun
+from .fix_run import FixRun, find_plan
 from .model import FIX_LABELS, FixState, StoryCause, StoryCheck, StoryFix
 from .obstacles import explain_missing_fix, find_blocked_fix, is_model_working, read_status_reason
 
@@ -40,7 +40,10 @@ def build_fix(record: IncidentRecord, run: FixRun | None, cause: StoryCause) -> 
     fix = _choose_fix(record, run, cause)
     current = run if run is not None and run.plan.digest == fix.plan and fix.state == run.state else None
     summary = fix.summary or _SUMMARIES[fix.state].format(fix=fix.description)
-    if fix.approved_by:
+    if fix.approved_by and (plan := find_plan(record, fix.plan)) and plan.is_by_hand:
+        summary = f"{summary} {fix.approved_by} reported running it."
+        fix = fix.updated({"approved_by": "", "approved_at": None})
+    elif fix.approved_by:
         summary = f"{summary} {fix.approved_by} approved it."
     earlier = _describe_earlier_fixes(current.before if current else record)
     return fix.updated({"label": fix.label or FIX_LABELS[fix.state], "summary": summary, "earlier": tuple(earlier)})
@@ -54,7 +57,9 @@ def _choose_fix(record: IncidentRecord, run: FixRun | None, cause: StoryCause) -
     if record.incident.ended_at is not None and record.incident.status != "escalated":
         return _build_from_run(run) if run and not run.was_dry_run else _build_ending(record)
     if approval := find_pending_approval(record):
-        return _add_approval(_name_fix("approved", approval.plan), approval)
+        return _add_approval(
+            _name_fix("recovering" if approval.plan.is_by_hand else "approved", approval.plan), approval
+        )
     if list_shown_options(record):
         return _build_request(record)
     return _explain_wait(record, run, cause)

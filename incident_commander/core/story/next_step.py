@@ -2,6 +2,7 @@
 
 from ..alert import DECLARED_SOURCE, URGENT
 from ..earlier_wording.reasons import read_next_question
+from ..fixes.copies import find_current_copy
 from ..fixes.setbacks import find_last_setback, find_unanswered_setback
 from ..record import IncidentRecord
 from ..texts.diagnosis_texts import CHECK_THE_ALERT
@@ -14,6 +15,7 @@ from .obstacles import is_model_working
 
 MAX_STEP_CHARACTERS = 1200
 """A limit for absurd input only. A next step that is cut short cannot be followed."""
+_REVIEW_THE_COPY = "A command is ready for review on the incident's page. If you agree with it, run it yourself."
 _FIND_ANOTHER_FIX = "Check the evidence, and look for another fix."
 _AFTER_UNDO = {
     "undone": "Check whether the problem is back. If it is, run the fix again or look for another one.",
@@ -65,6 +67,8 @@ def _choose_after_end(record: IncidentRecord, fix: StoryFix) -> StoryStep:
 def _advise_person(record: IncidentRecord, cause: StoryCause, fix: StoryFix) -> str:
     if record.incident.risk:
         return record.incident.risk.advice
+    if find_current_copy(record):
+        return _REVIEW_THE_COPY
     setback = find_last_setback(record.newest_fix)
     if setback and fix.state == "undone" and (advice := _AFTER_UNDO.get(str(setback.payload["setback"]))):
         return advice

@@ -23,6 +23,7 @@ from ..verification.checks import build_order_checks
 from ..verification.guards import build_action_guards
 from ..verification.recovery_checks import build_symptom_checks
 from .evidence import find_written_evidence, list_neighbours
+from .places import describe_service_places
 
 _ACTION_OF_KIND: dict[str, ActionName] = {"patch": "apply_patch", "command": "run_command"}
 _VERIFIED_LIKE: ActionName = "restart"
@@ -82,7 +83,7 @@ def plan_written_fix(fix: WrittenFix, context: FixContext, planning: PlanningCon
         addresses=context.fault,
         undo=None,
         reversible=False,
-        checks=_build_copy_checks(fix.target, context, planning),
+        checks=_build_copy_checks(fix, context, planning),
         rationale=f"A person runs a command for {fix.target}.",
     )
 
@@ -109,15 +110,19 @@ def _build_copy_blank(incident_id: IncidentId, target: ServiceName, telemetry: O
     place = f" on {only_unit[0].host}" if only_unit else ""
     return BlankFix(
         WrittenFix(incident_id=incident_id, kind="copy", target=target, units=only_unit),
-        f"A command for {target}{place} that an engineer copies and runs by hand, with their own rights and no limits.",
+        f"A command for {target} that an engineer copies and runs by hand{place}, with their own rights and no limits. "
+        + describe_service_places(target, telemetry),
     )
 
 
-def _build_copy_checks(target: ServiceName, context: FixContext, planning: PlanningContext) -> tuple[Check, ...]:
+def _build_copy_checks(fix: WrittenFix, context: FixContext, planning: PlanningContext) -> tuple[Check, ...]:
+    target = fix.target
     spec, telemetry = context.catalogue[_VERIFIED_LIKE], context.telemetry
     action = Action(name=_VERIFIED_LIKE, target=target)
     if checks := build_order_checks(action, spec, telemetry, context.relieved, planning.defects):
         return checks
     # Nothing is undone if a safety check fails, so a command can do without one.
-    of_symptom = build_symptom_checks(tuple(dict.fromkeys((target, *context.relieved))), spec, telemetry)
-    return (*of_symptom, *build_action_guards(target, telemetry)) if of_symptom else ()
+    if of_symptom := build_symptom_checks(tuple(dict.fromkeys((target, *context.relieved))), spec, telemetry):
+        return (*of_symptom, *build_action_guards(target, telemetry))
+    # Without metrics, its host can still show that a service which is down runs again.
+    return plan_written_fix(fix.updated({"kind": "command"}), context, planning).checks if fix.units else ()

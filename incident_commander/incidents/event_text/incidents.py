@@ -103,6 +103,10 @@ def describe_incident_event(event: Event) -> EventText | None:
             return EventText(f"{event.actor} {verb} a hint", Hint.model_validate(payload).text, "mark")
         case "order.given":
             return _order_given(Order.model_validate(payload), reason)
+        case "order.accepted" if Order.model_validate(payload).plan.is_by_hand:
+            return EventText(f"The report from {by} was received, and the command will be verified")
+        case "order.accepted":
+            return EventText("Checking that the fix is still valid")
         case kind if kind in _ALERT_CHANGES:
             return _alert(payload, *_ALERT_CHANGES[kind])
         case "update.published":
@@ -143,6 +147,8 @@ def _status_changed(event: Event, reason: str) -> EventText:
 
 def _order_given(order: Order, reason: str) -> EventText:
     fix = text.describe_plan(order.plan)
+    if order.plan.is_by_hand:
+        return EventText(f"{order.by} reported doing this: {fix}", f"Its digest is {order.plan.written_fix}.", "mark")
     if order.is_approved_proposal:
         return EventText(f"{order.by} approved: {fix}", reason, "good")
     return EventText(f"{order.by} chose this fix: {fix}", reason, "mark")

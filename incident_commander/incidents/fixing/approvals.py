@@ -302,7 +302,7 @@ class Approvals:
 
 
 async def acknowledge_for_approver(
-    database: Database, routing: Routing, incident: Incident, approver: Responder
+    database: Database, routing: Routing, incident: Incident, approver: Responder, reason: str = "approved the fix"
 ) -> None:
     """Acknowledge an approver's part of an incident. A program would not notice a failure, so its approval does not."""
     services, name = approver.services, approver.name
@@ -312,7 +312,7 @@ async def acknowledge_for_approver(
     share = await load_responder_share(database, routing, incident.id, approver)
     if not share.holder:
         with suppress(NotPossible):  # the incident has ended in the meantime
-            await record_acknowledgement(database, incident.id, name, name, "approved the fix", share=share)
+            await record_acknowledgement(database, incident.id, name, name, reason, share=share)
 
 
 def _check_answerable(

@@ -137,6 +137,8 @@ def _describe_actions(record: IncidentRecord) -> Iterator[str]:
         outcome = _describe_outcome(requested, later, len(earlier.checks))
         if requested.kind == "rollback.requested":
             yield f"{began} to undo a fix: {action}. {outcome}"
+        elif earlier.order and earlier.order.plan.is_by_hand:
+            yield f"At {requested.occurred_at:%m-%d %H:%M:%S}, a person reported doing this: {action}. {outcome}"
         else:
             yield f"{began} a fix that {_name_chooser(earlier.order)} chose: {action}. {outcome}"
 

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import FaultKind
-from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.fixes.plan import Plan, Receipt
 from incident_commander.core.fixes.possible_fixes import FixRefused, PossibleFix, PossibleFixes
 from incident_commander.core.fixes.written import OfferedBlank, WrittenFix, WrittenFixReview
 from incident_commander.core.llm.investigation import Conclusion, SuggestedCause
@@ -56,7 +56,7 @@ class IncidentWriting:
         # Any other blank may lack the rights that the fix needs, which only the model can tell.
         as_root = {blank.fix.target for blank in runnable if blank.fix.limits and blank.fix.limits.root_reason}
         copies = [blank for blank in listed if not blank.plan.action and blank.fix.target not in as_root]
-        return *runnable[:MAX_RUNNABLE_BLANKS], *(copies if await self._offers_copies() else ())
+        return *runnable[:MAX_RUNNABLE_BLANKS], *(copies if self._offers_copies() else ())
 
     async def prepare_review(
         self, fix: WrittenFix, fault: FaultKind | None, relieved: tuple[ServiceName, ...]
@@ -66,12 +66,14 @@ class IncidentWriting:
         Raises:
             FixRefused: The text must not be proposed. The reason does not quote it.
         """
-        if not await self._may_write() or (fix.kind == "copy" and not await self._offers_copies()):
+        if not await self._may_write() or (fix.kind == "copy" and not self._offers_copies()):
             raise FixRefused("No such fix can be offered in this incident.")
         record = await load_record(self.database, fix.incident_id)
         steps = [step for investigation in record.model_investigations for step in investigation.steps]
         examined = await self.analysts.examine(build_review, self.case, fix, self.catalogue, fault, relieved, steps)
         if fix.kind == "copy":
+            if _was_run_by_hand(fix, record):
+                raise FixRefused("This text was already tried in this incident.")
             return examined.value
         if (plan := await self._find_allowed_plan(examined.value.plan)) is None:
             raise FixRefused("This fix touches a service for which it is not allowed.")
@@ -91,9 +93,9 @@ class IncidentWriting:
         async with self.database.read() as unit:
             return not self.case.incident.traits.simulated and not await unit.has_earlier_worker("0.6")
 
-    async def _offers_copies(self) -> bool:
+    def _offers_copies(self) -> bool:
         """Return whether commands are offered for a person to copy."""
-        return self.case.incident.traits.staffed
+        return self.case.incident.traits.staffed and self.environment.offers_copies()
 
     async def _find_allowed_plan(self, plan: Plan) -> Plan | None:
         """Return a plan for the resources that its target has, unless the policy or `live` does not allow it."""
@@ -107,6 +109,13 @@ def repeats_written_fix(conclusion: Conclusion, record: IncidentRecord) -> bool:
     """Return whether the title or the summary of a conclusion, which can reach messages, quotes a written fix."""
     fixes = (WrittenFix.model_validate(event.payload) for event in record.of_kind("fix.written"))
     return any(shares_words(fix, f"{conclusion.title} {conclusion.summary}") for fix in fixes)
+
+
+def _was_run_by_hand(fix: WrittenFix, record: IncidentRecord) -> bool:
+    """Return whether a person has run a copy since the incident last recurred."""
+    since = record.reopened.sequence if record.reopened else 0
+    receipts = (event.payload for event in record.of_kind("action.received") if event.sequence > since)
+    return any(Receipt.model_validate(receipt).action.written_fix == fix.content_digest() for receipt in receipts)
 
 
 def _wrap_plan(plan: Plan) -> PossibleFixes:

@@ -12,6 +12,7 @@ from incident_commander.fixes.policy.unverified import clear_unverified
 
 from ..fixing.actions import Acted, run_plan_action
 from ..fixing.approvals import find_earlier_approval
+from ..fixing.by_hand import note_run_by_hand
 from ..fixing.new_alerts import NewAlertWatch
 from ..fixing.outdated_approvals import explain_outdated_approval
 from ..fixing.setbacks import report_fix_setback
@@ -29,6 +30,9 @@ class ActionStages(BaseStages):
         """Register the checks, then run the action once, through the gate."""
         plan, certificate = get_decided_plan(context)
         key = f"{context.incident.id}/{certificate.round}/{plan.digest[:16]}"
+        if isinstance(certificate, Order) and plan.is_by_hand:
+            await note_run_by_hand(context, certificate, key)
+            return "go_on"
         # The configuration may have changed since the decision. A fix that has started is completed.
         has_started = any(
             event.payload["idempotency_key"] == key for event in context.record.of_kind("action.requested")
@@ -84,6 +88,8 @@ class ActionStages(BaseStages):
             await report_fix_setback(context, "reverted", verdict.reason)
         elif verdict.result == "unknown":
             await keep_fix(context, "unverified", verdict.reason)
+        elif plan.is_by_hand:  # There is nothing to undo, and it says nothing about an action of ours.
+            await report_fix_setback(context, "failed", verdict.reason)
         else:
             # Before the undo, which may take long: the same action must not run again meanwhile.
             lost_trust = await self.trust.record_failure(

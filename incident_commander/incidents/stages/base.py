@@ -143,7 +143,7 @@ class BaseStages:
     async def _is_over(self, context: StageContext) -> bool:
         """End the incident if all its alerts have stopped firing. Return whether there is nothing to investigate."""
         await self.expire()
-        if context.incident.held_open or await context.firing():
+        if context.incident.held_open or context.record.has_waiting_report(context.began_at) or await context.firing():
             return False
         if reason := await explain_unseen_recovery(context):
             await report_fix_setback(context, "cleared_unseen", reason, holds_open=True)

@@ -102,6 +102,8 @@ class DecisionStages(BaseStages):
     async def authorise(self, context: StageContext) -> Next:
         """Decide whether the certified plan may run: it must be an action, still be needed and be allowed by policy."""
         plan, proof = get_decided_plan(context)
+        if plan.is_by_hand:  # It has already run, so there is nothing to allow.
+            return "go_on"
         if await self._is_over(context):
             return "stop"
         if isinstance(proof, Order):

@@ -13,6 +13,7 @@ from incident_commander.fixes.policy.gate import Unauthorised
 from incident_commander.telemetry.recorded_changes import RecordedChanges
 from incident_commander.web.setup.live import LiveConnections
 
+from ..operating.parts import COPIES
 from .foundation import Foundation
 from .loading import LoadedSections, load_sections
 
@@ -58,7 +59,11 @@ class EnvironmentInUse:
         self.loaded, self.connections.settings = replace(self.loaded, settings=chosen.settings), chosen.settings
 
     def _link(self) -> Environment:
-        return replace(self.loaded.environment, find_successor=partial(self._find_successor, self._generation))
+        return replace(
+            self.loaded.environment,
+            find_successor=partial(self._find_successor, self._generation),
+            offers_copies=lambda: self._configuration.current(COPIES) is not False,  # It is None by default.
+        )
 
     async def _find_successor(self, generation: int) -> Environment | None:
         deadline = time.monotonic() + MAX_SETTLING_SECONDS

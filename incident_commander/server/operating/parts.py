@@ -246,6 +246,15 @@ STATUS_PAGE = ConfigurationSection(
     file=SECTIONS["status"],
     restores_files=True,
 )
+COPIES = ConfigurationSection(
+    "commands to copy",
+    ("offer_copies",),
+    "No command is offered to copy.",
+    lambda settings: settings.offer_copies,
+    live=True,
+    off=_set(offer_copies=False),
+    group="actions",
+)
 MODELS = ConfigurationSection(
     "models",
     _select_setting_names(
@@ -299,6 +308,7 @@ PARTS = (
     ),
     ISSUE_TRACKER,
     STATUS_PAGE,
+    COPIES,
     _file(
         "resources file",
         "resources",

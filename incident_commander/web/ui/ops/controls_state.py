@@ -13,9 +13,10 @@ from incident_commander.core.fixes.operator import WORLDS, TrustChange
 from incident_commander.core.fixes.plan import TRUST_LEVELS, ActionName, Argument, TrustLevel
 from incident_commander.core.store import Unit
 from incident_commander.core.traits import World
-from incident_commander.incidents.fixing.approvals import Reviewer
+from incident_commander.incidents.fixing.approvals import Reviewer, acknowledge_for_approver
 from incident_commander.incidents.fixing.pending_approval import PendingApproval
 from incident_commander.incidents.people.assignment import acknowledge_own_share
+from incident_commander.incidents.people.copies import report_copy_run
 from incident_commander.oncall.decisions.teams import Responder
 from incident_commander.web.views.operations import Operations
 from incident_commander.web.views.operator import describe_trust_change, describe_trust_raise
@@ -24,6 +25,7 @@ from ..operator import CALLER, TOAST, Form, OperatorState, handle_form, run_cont
 
 APPROVALS, KILL_SWITCH = f"{TOAST}approvals", f"{TOAST}kill-switch"
 RESTORE_TRUST = f"{TOAST}restore trust"
+REPORT_COPY = f"{TOAST}report copy"
 ARGUMENT = "argument:"
 """The prefix of form fields that change an argument of the action."""
 CLASSES: tuple[ActionName, ...] = get_args(ActionName)
@@ -69,6 +71,15 @@ class ControlState(OperatorState):
                 operations.database, routing, incident, _responder(operations, by), takes_over=True
             )
         return f"Denied by {by}. The agents will not run this fix."
+
+    @handle_form(REPORT_COPY)
+    async def report_copy(self, operations: Operations, by: str, form: Form) -> str:
+        """Record that the caller has run the copied command that the page showed, and have it verified."""
+        reviewer = Reviewer(CALLER.get(), _field(form, "written_fix"))
+        incident = await report_copy_run(operations.orders, IncidentId(_field(form, "incident")), reviewer)
+        routing, responder = operations.notifications.routing, _responder(operations, by)
+        await acknowledge_for_approver(operations.database, routing, incident, responder, "ran the command")
+        return f"Recorded that {by} ran the command. The recovery is being checked."
 
     @handle_form(KILL_SWITCH)
     async def throw_kill_switch(self, operations: Operations, by: str, form: Form) -> str:

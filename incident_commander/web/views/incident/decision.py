@@ -69,6 +69,8 @@ def build_action_view(record: IncidentRecord) -> ActionView:
     if order := record.order:
         said = f"{order.by} chose it without a vote at {format_local_date_time(order.given_at)}: {order.reason}"
         view = view.updated({"certificate": order.plan.digest, "certificate_text": said, "approval": ""})
+        if order.plan.is_by_hand:
+            view = view.updated({"certificate_text": order.announcement, "policy": ""})
     if fields := _describe_progress(fix):
         return view.model_copy(update=fields)
     if chosen is not None and chosen.action is None:

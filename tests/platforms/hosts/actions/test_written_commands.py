@@ -86,7 +86,9 @@ def count_runs(shop_host):
 
 
 async def test_only_the_readers_of_the_services_logs_see_the_output_of_a_failed_command(site, tmp_path):
-    action = await write_command(site[0], tmp_path, """echo 'The "orders" queue is corrupt.' Nothing was read; exit 3""")
+    action = await write_command(
+        site[0], tmp_path, """echo 'The "orders" queue is corrupt.' Nothing was read; exit 3"""
+    )
     async with executor_in(tmp_path) as executor:
         receipt = await executor.execute(action, KEY)
     assert receipt.ended == "half_done"
@@ -119,7 +121,9 @@ async def test_a_command_runs_once_although_its_connection_is_cut_before_the_ans
     shop_host.run(f"sed -i 's,{PROBE} act,/usr/local/bin/held,' /root/.ssh/authorized_keys")
     async with executor_in(tmp_path) as executor:
         running = asyncio.create_task(executor.execute(action, KEY))
-        await asyncio.to_thread(wait_until, lambda: count_runs(shop_host) and shop_host.run("ls /run/held", check=False))
+        await asyncio.to_thread(
+            wait_until, lambda: count_runs(shop_host) and shop_host.run("ls /run/held", check=False)
+        )
         sshd.cut()
         shop_host.run("touch /run/go")
         receipt = await running

@@ -64,6 +64,9 @@ class HostRunCommand(WrittenHostAction):
         warning = format_root_command_warning(step.host)
         return touched.updated({"warnings": (warning, *plan.warnings)})  # One warning replaces one for each service.
 
+    def describe(self, action: Action) -> str:
+        return f"Run a command for {action.target} by hand" if action.is_by_hand else super().describe(action)
+
     def describe_step(self, action: Action, step: HostStep) -> str:
         return f"Run a command for {step.unit}"
 

@@ -18,6 +18,7 @@ from .file_diffs import DiffsState, render_changed_files, render_diff_loader
 from .firing import render_alert_links
 from .manual_fix import render_manual_fix
 from .people import IS_OPEN, IS_REAL, render_undo_merge_button
+from .to_copy import render_command_to_copy
 from .written_fix import render_written_text
 
 _TONE_ICONS = {"working": "loader-circle", "attention": "circle-alert", "good": "circle-check", "bad": "circle-x"}
@@ -61,6 +62,7 @@ def _render_request() -> rx.Component:
     return rx.fragment(
         render_approval_options(),
         rx.cond(has_choice, rx.el.p(LiveState.fix.next_step, class_name="fix-choice")),
+        render_command_to_copy(),
         _render_earlier_fixes(),
         _render_last_fix_offer(),
     )
@@ -79,6 +81,7 @@ def _render_progress() -> rx.Component:
         render_rows(fix.checks, _render_check, class_name="fix-checks"),
         _render_earlier_fixes(),
         _render_next_step(),
+        render_command_to_copy(),
         render_manual_fix(),
         render_changed_files(fix.plan),
         rx.cond(IS_OPEN & (fix.state == "blocked"), _render_help()),

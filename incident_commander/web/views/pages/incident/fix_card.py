@@ -1,9 +1,11 @@
 """Builds the fix card of an incident, and the options of its approval request."""
 
+from datetime import UTC, datetime
 from typing import Literal
 
 from incident_commander.core.base import Digest, Value
 from incident_commander.core.fixes.ballot import VOTERS
+from incident_commander.core.fixes.copies import accepts_copy_report, find_current_copy
 from incident_commander.core.fixes.plan import Plan
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.story import IN_PROGRESS, FixState, Story, StoryCheck, StoryFix
@@ -13,6 +15,7 @@ from incident_commander.core.texts.model_texts import FIX_DECLINED, format_opini
 from incident_commander.core.texts.proposal_texts import REVISED, describe_irreversibility
 from incident_commander.core.texts.reader_zone import format_local_time
 from incident_commander.incidents.fixing.pending_approval import PendingApproval
+from incident_commander.incidents.people.copies import COPIES_ARE_OFF
 from incident_commander.oncall.incident_text import find_defect_to_fix
 from incident_commander.web.views.incident.file_diffs import format_file_title
 from incident_commander.web.views.local_times import ModelText, Verbatim
@@ -88,7 +91,8 @@ class FixCard(Value):
         successor: The address of the incident to which the alerts were moved.
         manual_fix, command: How to remove the defect that the built-in checks have found.
         model_steps: The model's steps for a person. They are not checked, and may contain commands.
-        written: The text of the fix, if a model wrote it and a person has approved it.
+        written: The text of the fix, if a model wrote it and a person has approved or run it.
+        to_copy: The review of the command that a person can copy and run. It takes the place of `model_steps`.
     """
 
     state: str = ""
@@ -113,13 +117,14 @@ class FixCard(Value):
     command: Verbatim = ""
     model_steps: ModelText = ""
     written: WrittenFixView = WrittenFixView()
+    to_copy: WrittenFixView = WrittenFixView()
 
 
 def build_fix_card(data: IncidentData, story: Story) -> FixCard:
     """Return the fix card for an incident's story."""
     record, fix = data.record, story.fix
     plan, successor = find_plan(record, fix.plan), record.coded_status_reason.successor
-    defect = find_defect_to_fix(record, story)
+    defect, to_copy = find_defect_to_fix(record, story), _find_offered_copy(data, fix)
     # The time of an approval is real time, which would not fit the other times of a demo.
     approved_at = fix.approved_at if record.incident.clock == "wall" else None
     return FixCard(
@@ -138,19 +143,49 @@ def build_fix_card(data: IncidentData, story: Story) -> FixCard:
         approved_at=format_local_time(approved_at, "%H:%M") if approved_at else "",
         checks=_list_checks(fix),
         earlier=fix.earlier,
-        next_step=story.next_step.text,
+        next_step=_describe_next_step(record, story, to_copy),
         needs_person=story.next_step.kind in ("acknowledge", "approve", "act"),
         successor=build_incident_href(successor) if successor else "",
         manual_fix=defect.fix if defect and defect.fix.rstrip(".") not in story.next_step.text else "",
         command=defect.command if defect else "",
-        model_steps=_find_model_steps(record) if fix.state in _UNFIXED and not story.is_over else "",
-        written=build_written_fix_view(record, plan.written_fix if plan and fix.approved_by else None),
+        model_steps=_find_model_steps(record) if fix.state in _UNFIXED and not (story.is_over or to_copy) else "",
+        written=build_written_fix_view(record, _find_shown_text(data, plan, fix)),
+        to_copy=build_written_fix_view(record, to_copy),
     )
 
 
 def build_fix_options(record: IncidentRecord, asked: PendingApproval | None) -> tuple[FixOption, ...]:
     """Return the options of an incident's approval request, oldest first."""
     return tuple(_build_option(record, row) for row in build_approval_rows(asked)) if asked else ()
+
+
+def _offers_copies(data: IncidentData) -> bool:
+    return data.live is not None and data.live.offers_copies()
+
+
+def _find_offered_copy(data: IncidentData, fix: StoryFix) -> Digest | None:
+    """Return the digest of the command that a person can copy, and then report."""
+    can_report = fix.state not in IN_PROGRESS and accepts_copy_report(data.record, datetime.now(UTC))
+    return find_current_copy(data.record) if can_report and _offers_copies(data) else None
+
+
+def _find_shown_text(data: IncidentData, plan: Plan | None, fix: StoryFix) -> Digest | None:
+    """Return the digest of the fix's text, if a person has approved or run it."""
+    if plan is None:
+        return None
+    is_shown = _offers_copies(data) if plan.is_by_hand else bool(fix.approved_by)
+    return plan.written_fix if is_shown else None
+
+
+def _describe_next_step(record: IncidentRecord, story: Story, to_copy: Digest | None) -> str:
+    """Return the story's next step in the words for this page. The story cannot know that copies were turned off."""
+    if to_copy and story.is_over:
+        return 'If you ran the command below, select "I did this" to have it verified. Otherwise, nothing is needed.'
+    if story.is_over or story.next_step.kind != "act" or not find_current_copy(record):
+        return story.next_step.text
+    if to_copy:
+        return 'Review the command below. If you agree with it, run it yourself, and then select "I did this".'
+    return f"{COPIES_ARE_OFF} Check the evidence, and fix the cause by hand."
 
 
 def _build_option(record: IncidentRecord, row: ApprovalRow) -> FixOption:
