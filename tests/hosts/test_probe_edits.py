@@ -76,6 +76,53 @@ def test_an_unsafe_edit_is_refused_without_being_quoted(before, after, reason):
     assert not any(line in str(refusal.value) for line in (*before, *after))
 
 
+@pytest.mark.parametrize(
+    ("content", "edits", "reason"),
+    [
+        (b"BANNER=hi\nDB_PASSWORD=hunter2\n", [(["BANNER=hi"], ['BANNER=hi"']), ([], ['x"'])], "opens or closes"),
+        (b'# "old\nDB_PASSWORD=hunter2\n', [(['# "old'], ['A="']), ([], ['"'])], "opens or closes"),
+        (b"# a \\\nDB_PASSWORD=hunter2\n", [(["# a \\"], ["A=\\"])], "opens or closes"),
+        (b'disk: 5" wide\npassword: hunter2\n', [(['disk: 5" wide'], ['disk: "'])], "opens or closes"),
+        (b"listen 80;\nset $secret hunter2;\n", [(["listen 80;"], ["listen 80;", "server_name"])], "another statement"),
+        (b"root /a;\n\nset $secret hunter2;\n", [(["root /a;"], ["root /a # b;"])], "another statement"),
+        (FILE, [(["  - name: DB_PASSWORD"], ["  - name: PUBLIC_TOKEN"])], "name of a masked value"),
+        (FILE, [(["  - name: DB_PASSWORD"], ["  - name: DB_PASSWORD", "  - name: A_TOKEN"])], "name of a masked value"),
+        (FILE, [(["secrets:"], ["public_secrets:"])], "name of a masked value"),
+        (b"- value: tiger\n  name: PASSWORD\n", [(["  name: PASSWORD"], ["  name: TOKEN"])], "name of a masked value"),
+    ],
+)
+def test_masked_text_cannot_become_the_value_of_another_setting(content, edits, reason):
+    with pytest.raises(Refused, match=reason):
+        patch(content, *edits)
+
+
+@pytest.mark.parametrize(
+    ("line", "changed"),
+    [
+        ("ProxyPass / http://127.0.0.1:8081/", "ProxyPass / http://127.0.0.1:8080/"),
+        ("ProxyPassReverse / http://127.0.0.1:8081/", "ProxyPassReverse / http://127.0.0.1:8080/"),
+        ("  server w1 10.0.0.1:81 check cookie w1", "  server w1 10.0.0.1:80 check cookie w1"),
+        ("ssl_key = /etc/tls/2026/shop.pem", "ssl_key = /etc/tls/2027/shop.pem"),
+        ('OPTIONS="-Xmx1g \\', 'OPTIONS="-Xmx2g \\'),
+        ("host = 'a' # don't use 'b'", "host = 'c' # don't use 'b'"),
+    ],
+)
+def test_an_ordinary_line_above_a_secret_can_be_patched(line, changed):
+    assert patch(f"{line}\n".encode() + FILE, ([line], [changed])) == f"{changed}\n".encode() + FILE
+
+
+def test_a_whole_statement_can_be_added_above_a_masked_one():
+    content = b"server {\n  set $secret hunter2;\n}\n"
+    added = ["server {", "  location / { return 200 'a;b'; } # why", "  listen 80;"]
+    assert patch(content, (["server {"], added)) == content.replace(b"server {", "\n".join(added).encode())
+
+
+def test_the_address_to_which_a_masked_password_is_sent_cannot_be_changed():
+    edit = ["url = postgres://[hidden]@db:5433/app"], ["url = postgres://[hidden]@other:5432/app"]
+    with pytest.raises(Refused, match="touches masked text"):
+        patch(b"url = postgres://app:hunter2@db:5433/app\n", edit)
+
+
 def test_edits_may_not_overlap_or_mix_encodings():
     with pytest.raises(Refused, match="Edits 1 and 2 change the same place"):
         patch(b"a\nb\n", (["a", "b"], ["x"]), (["b"], ["y"]))

@@ -6,10 +6,11 @@ import pytest
 
 from incident_commander.platforms.hosts.client.client import ProbeFailed
 from incident_commander.platforms.hosts.probe.actions.host_log import FALLBACK_LOG
+from incident_commander.platforms.hosts.probe.limits import POLICY_FILE
 from incident_commander.platforms.hosts.probe.policy import WRITTEN_FIX_CONSENT
 
-from .private_host import APP, APP_CONFIGURATION, APP_LOG, APP_POLICY, private_host, require_programs, wait_until
-from .probe_requests import action, last_change, outcome, perform, report_of, restoring, service_in, start
+from .private_host import APP, APP_CONFIGURATION, APP_LOG, APP_POLICY, PROBE, private_host, require_programs, wait_until
+from .probe_requests import action, last_change, outcome, perform, report_of, restoring, service_in, start, undoing
 
 pytestmark = pytest.mark.usefixtures("external_programs")
 
@@ -149,9 +150,51 @@ def test_files_that_need_each_other_are_restored_together_with_their_secrets(hos
     assert read_files(host) == with_pool("primary").replace("8080", "8081")
 
 
+def test_a_complaint_that_quotes_a_secret_without_its_name_is_masked(host):
+    host.write("/opt/check", "#!/bin/sh\necho 'invalid parameter \"hunter2\".'; exit 1\n", 0o755)
+    assert 'invalid parameter "[hidden]".' in perform(host, patching(*RENAMING)).output
+
+
+def test_files_that_could_not_all_be_put_back_are_checked_before_the_service_gets_them(host):
+    host.write("/opt/reload", f"#!/bin/sh\necho run >>/run/reloads; echo 'other = 1' >{POOLS}; exit 1\n", 0o755)
+    host.install_probe(POLICY.replace(f"{APP} reload", "/opt/reload"))
+    status = perform(host, patching(*RENAMING))
+    assert (status.state, f"{POOLS} could not be put back" in status.detail) == ("failed", True)
+    assert (host.read("/run/checks"), host.read("/run/reloads")) == ("check\ncheck\n", "run\n")
+
+
+def test_only_a_patch_restarts_an_unknown_program_that_root_has_given_a_reload(host):
+    host.install_probe(
+        POLICY.replace("reload_is_enough = yes\n", "").replace("restore_file", "restore_file, raise_limit")
+    )
+    host.write("/etc/app/limits.conf", "max_connections = 50\n")
+    for fields in ({}, {"others": {}}):  # The first is the request of a server of version 0.6.
+        host.run(f"{PROBE} sample; echo 'colour = red' >>{POOLS}")
+        status = perform(host, restoring(last_change(report_of(host), POOLS), **fields))
+        assert status.detail.endswith("app was reloaded.")
+    app = service_in(report_of(host), "app")
+    assert (app.restart_patterns, app.limits[0].needs_restart) == ({"restore_file": (), "apply_patch": ("*",)}, False)
+    assert perform(host, patching(*RENAMING)).detail.endswith("app was restarted.")
+
+
+def test_nginx_is_restarted_for_a_patch_of_its_ports_or_its_options(host):
+    host.write("/opt/nginx", "#!/bin/sh\nread line </run/idle\n", 0o755)
+    host.run("mkfifo /run/idle; setsid /opt/nginx >/dev/null 2>&1 & echo $! >/run/nginx.pid")
+    site, options = "/etc/nginx/site.conf", "/etc/default/nginx"
+    host.write(site, "listen 127.0.0.1:80;\nroot /a;\n")
+    host.write(options, "")
+    install_for_program(host, "nginx", f"{site} {options}", "/run/nginx.pid", "true", "true")
+    for edit, loading in (
+        ((site, ["listen 127.0.0.1:80;", "root /a;"], ["listen 127.0.0.1:80;", "root /b;"]), "reloaded"),
+        ((site, ["listen 127.0.0.1:80;"], ["listen 80;"]), "restarted"),
+        ((options, [], ["OPTIONS=-q"]), "restarted"),
+    ):
+        assert perform(host, patching(edit, service="nginx")).detail.endswith(f"nginx was {loading}.")
+
+
 def install_for_program(host, name, files, pidfile, reload, restart):
     commands = f"reload = sh -c '{reload}'\nrestart = sh -c '{restart}'"
-    allow = "allow = restore_file, apply_patch"
+    allow = "allow = restart, restore_file, apply_patch"
     host.install_probe(f"{CONSENT}[service {name}]\npidfile = {pidfile}\nfiles = {files}\n{allow}\n{commands}\n")
 
 
@@ -170,14 +213,14 @@ def test_dnsmasq_is_restarted_because_its_reload_skips_the_configuration():
         host.run(run)
         assert host.run("getent hosts db.test").split()[0] == "192.0.2.9"
 
-        status = perform(host, restoring(last_change(report_of(host), path), service="dns"))
+        status = perform(host, restoring(last_change(report_of(host), path), service="dns", others={}))
 
         assert status.detail == f"{path} was restored, and dns was restarted."
         assert host.run("getent hosts db.test").split()[0] == "192.0.2.1"
 
 
 @pytest.mark.full
-def test_postgresql_is_restarted_for_its_settings_and_only_reloaded_for_its_access_rules():
+def test_postgresql_is_restarted_only_for_a_setting_that_it_reads_at_its_start():
     programs = max(glob("/usr/lib/postgresql/*/bin"), default="")
     require_programs(f"{programs}/postgres")
     as_app = f"setpriv --reuid=app --regid=app --clear-groups {programs}"
@@ -198,3 +241,18 @@ def test_postgresql_is_restarted_for_its_settings_and_only_reloaded_for_its_acce
 
         added = perform(host, patching((rules, [], ["host all all 192.0.2.0/24 reject"]), service="db"))
         assert added.detail.endswith("db was reloaded.")
+
+        def change_and_restore(script, **fields):
+            host.run(f"{PROBE} sample; sed -i '{script}' {settings}")
+            change = last_change(report_of(host), settings)
+            return change, perform(host, restoring(change, service="db", **fields)).detail.split()[-1]
+
+        assert change_and_restore("1i work_mem = 64kB", others={})[1] == "reloaded."
+        assert change_and_restore("s/30/11/")[1] == "reloaded."  # A server of version 0.6 has promised that.
+        change, loading = change_and_restore("s/30/12/", others={})
+        assert loading == "restarted."
+        assert perform(host, undoing(change) | {"service": "db"}).detail.endswith("db was restarted.")
+        assert host.run(f"{ask} 'SHOW max_connections'") == "12\n"
+
+        host.run(f"sed -i 's/allow = restart, /allow = /' {POLICY_FILE}")
+        assert change_and_restore("s/12/13/", others={})[1] == "reloaded."

@@ -42,6 +42,13 @@ def test_nothing_is_allowed_until_root_agrees():
         assert host.run("ls -A /etc/incident-commander") == "probe.ini\n"
 
 
+def test_an_unattended_suggestion_adds_no_inspection_where_root_has_opted_out():
+    with private_host() as host:
+        host.install_probe("[host]\n")
+        host.run(f"{PROBE} suggest --yes")
+        assert host.read(POLICY_FILE) == "[host]\n"
+
+
 @pytest.mark.full
 def test_an_existing_policy_is_only_added_to_and_never_without_asking():
     own = "# Ours\n[service shop]\nallow = restart"

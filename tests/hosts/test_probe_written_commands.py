@@ -80,6 +80,7 @@ setsid sleep 77 &"""
     wait_until(lambda: host.run(f"ls {DATA}").split() == ["reloaded", "runs", "started"])
     assert (host.read(f"{DATA}/runs"), list_sleepers(host), host.run("ls /dev/shm")) == ("run\n", [], "")
     assert f'service=shop token={request["token"]} WRITTEN="setsid sleep 77 &"' in host.read(FALLBACK_LOG)
+    assert host.read(FALLBACK_LOG).endswith('WRITTEN="The command has run."\n')
     assert FALLBACK_LOG not in [log.name for log in report_of(host).logs]
 
     host.run("kill $(cat /run/shop.pid) $(pgrep -u app)")
@@ -175,6 +176,57 @@ def test_a_user_with_the_power_of_root_needs_the_line_for_root(host, grant, reas
     assert_refused(host, command("true", limits | {"root_reason": reason}), "amounts to root")
 
 
+AS_APP = "setpriv --reuid=app --regid=app --clear-groups"
+POOL = "import os, signal; os.fork() or (os.setgroups([]), os.setgid(500), os.setuid(500)); signal.pause()"
+
+
+def replace_shop(host, program):
+    """Start the service anew, and wait until a process runs as the user app."""
+    host.run("kill $(cat /run/shop.pid) $(pgrep -u app)", check=False)
+    wait_until(lambda: not host.run("pgrep -u app -r S,R,D", check=False))
+    host.run(f"setsid {program} >/dev/null 2>&1 & echo $! >/run/shop.pid")
+    wait_until(lambda: host.run("pgrep -u app -r S", check=False))
+
+
+def test_only_a_worker_of_a_root_service_gives_a_command_its_user(host):
+    host.install_probe(CONSENT + SHOP)
+    replace_shop(host, f"python3 -ISc '{POOL}'")
+    assert [limits["user"] for limits in list_limits(host)] == ["app"]
+    host.run("kill $(pgrep -u app)")
+    assert [limits["user"] for limits in list_limits(host)] == ["app"]
+
+    for program in ("sleep 600", "sh -c 'sleep 600; :'"):
+        replace_shop(host, f'sh -c "{AS_APP} {program}; :"')
+        assert list_limits(host) == []
+
+
+@needs_landlock
+@pytest.mark.parametrize("version", [1, 2])
+def test_an_earlier_version_of_landlock_limits_writes_also_to_a_sticky_log_folder(host, version):
+    start_shop(host)
+    host.run(f"sed -i 's/call_libc(.*LANDLOCK_ASK_VERSION)/{version}/' {PROBE}")
+    host.run("install -d -g app -m 1775 /var/log/shop; install -o app /dev/null /opt/file")
+    (limits,) = list_limits(host)
+    assert limits["folders"] == [DATA, "/var/log/shop"]
+    status = perform(host, command("touch /var/log/shop/a; echo wrote; : >/opt/file", limits))
+    assert (status.state, status.output.split()[0], "Permission denied" in status.output) == ("failed", "wrote", True)
+
+
+def test_the_output_of_a_command_hides_the_command_lines_in_logs(host):
+    start_shop(host)
+    host.write("/opt/log", "sudo: ada : COMMAND=/bin/tool confidential\nCRON[1]: (root) CMD (tool confidential)\n")
+    status = perform(host, command("cat /opt/log", *list_limits(host)))
+    assert status.output == "sudo: ada : COMMAND=[hidden]\nCRON[1]: (root) CMD ([hidden]"
+
+
+def test_a_command_without_its_temporary_folder_is_reported_as_not_run(host):
+    start_shop(host)
+    host.run("mount -t tmpfs -o ro tmpfs /dev/shm")
+    status = perform(host, command(f"touch {DATA}/ran", *list_limits(host)))
+    assert (status.state, "ran" in host.run(f"ls {DATA}").split()) == ("reverted", False)
+    assert "The command did not run" in host.read(FALLBACK_LOG)
+
+
 def test_no_suggestion_and_no_installed_file_allows_a_written_fix(host):
     host.install_probe((Path(install.__file__).parent / "probe.ini").read_text())
     host.write("/etc/init.d/nginx", "#!/bin/sh\n", 0o755)
@@ -217,15 +269,16 @@ def test_a_command_reaches_only_the_host_and_known_dependencies_and_is_in_the_jo
 def test_a_command_runs_inside_a_container_and_in_its_volume_while_it_is_down():
     with systemd_host(needs_cgroup_v2=True) as host:
         prepare_podman(host, "cgroupfs")
-        names = ("cart", "agent", "monitor")
+        names = ("cart", "agent", "monitor", "plain")
         host.install_probe(CONSENT + "".join(f"[service {name}]\nallow = run_command\n" for name in names))
         host.run("install -d -o 777 /srv/cart")
-        containers = ("--user 777 -v /srv/cart:/data", "-v /:/host:ro", "--pid=host")
+        containers = ("--user 777 -v /srv/cart:/data", "-v /:/host:ro", "--pid=host", "-v /srv/cart:/data")
         for name, options in zip(names, containers, strict=True):
             host.run(f"podman run {RUN_OPTIONS} --pids-limit=0 --network=none --name {name} {options} shop:1 sleep 600")
         warnings = " ".join(report_of(host).policy_warnings)
         assert "The container mounts /." in warnings
         assert "The container shares the pid namespace of the host." in warnings
+        assert (list_limits(host, "plain"), "The container runs as root." in warnings) == ([], True)
         (limits,) = list_limits(host, "cart")
         assert (limits["user"], limits["container"], limits["root_reason"]) == ("uid777", "cart", "")
 

@@ -91,8 +91,9 @@ class HostService(Reported):
         described_runbooks: Those of its `runbooks` that have a description or parameters.
         blocking_sessions: They are listed only if the runbook that ends them is enabled.
         has_check: Whether the host knows a command that checks its configuration.
-        reloaded_files: The patterns of the files for whose changes it is reloaded, and not restarted. None if it is not
-            listed, or if the probe is older than version 0.7, which restores only one unchanged file at a time.
+        restart_patterns: For each allowed action that changes files, the patterns of the files and settings for which
+            it is restarted, and not reloaded. None if it is not listed, or if the probe is older than version 0.7,
+            which restores only one unchanged file at a time.
         has_restart_command: For a container, whether the host restarts it with a command of its policy file.
         command_limits: Each way in which the host would run a written command for it.
         manager: What runs it other than the system's systemd, such as `docker`, `podman`, `supervisord` or `pm2`.
@@ -119,7 +120,7 @@ class HostService(Reported):
     allows: tuple[HostActionName, ...] = Field(default=(), max_length=MAX_ITEMS)
     also_allows: tuple[Name, ...] = Field(default=(), max_length=MAX_ITEMS, exclude_if=lambda names: not names)
     has_check: bool = False
-    reloaded_files: tuple[Name, ...] | None = Field(
+    restart_patterns: dict[Name, tuple[Name, ...]] | None = Field(
         default=None, max_length=MAX_ITEMS, exclude_if=lambda patterns: patterns is None
     )
     patchable_files: tuple[PatchableFile, ...] = Field(

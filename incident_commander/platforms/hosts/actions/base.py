@@ -36,10 +36,12 @@ class HostFix(FixCandidate):
     Attributes:
         units: The instances of the service that the action would run on.
         steps: What runs on each host, if that takes more than the names of the `units`.
+        diffs: For a patch, the path and the diff of each edit. They never become part of the plan.
     """
 
     units: tuple[HostUnit, ...] = ()
     steps: tuple[HostStep, ...] = ()
+    diffs: tuple[tuple[str, str], ...] = ()
     can_be_ordered: bool = True
 
     def is_named_by(self, order: Action) -> bool:

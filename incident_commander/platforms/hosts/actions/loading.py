@@ -1,7 +1,6 @@
 """Tells an approver how a service will load its changed files. The host probe decides that, and reports its rule."""
 
 from collections.abc import Iterator, Sequence
-from fnmatch import fnmatchcase
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import Observations
@@ -9,13 +8,22 @@ from incident_commander.core.texts.wording import join_with_and
 from incident_commander.core.utilities.grouping import group_pairs
 from incident_commander.fixes.actions.statefulness import is_data_store
 
+from ..probe.editing.loading import is_restart_needed
 from .units import HostUnit
 
 
-def describe_loading(files: Sequence[tuple[HostUnit, str]], telemetry: Observations) -> Iterator[str]:
-    """Say where a change of some files reloads their service, and where it restarts it. An old probe does not tell."""
-    known = group_pairs((unit, path) for unit, path in files if unit.reported.reloaded_files is not None)
-    ways = group_pairs(((unit.service, _predict_loading(unit, paths)), unit.host.name) for unit, paths in known.items())
+def describe_loading(action: str, diffs: Sequence[tuple[HostUnit, str, str]], telemetry: Observations) -> Iterator[str]:
+    """Say where an action reloads a service, and where it restarts it. An old probe does not tell.
+
+    Args:
+        diffs: For each change, the instance of the service, the path of the file and the diff.
+    """
+    known = group_pairs(
+        (unit, (path, diff)) for unit, path, diff in diffs if unit.reported.restart_patterns is not None
+    )
+    ways = group_pairs(
+        ((unit.service, _predict_loading(action, unit, own)), unit.host.name) for unit, own in known.items()
+    )
     for (service, way), hosts in ways.items():
         yield f"To load the change, {service} will be {way} on {join_with_and(hosts)}."
         if way == "restarted":
@@ -31,8 +39,9 @@ def describe_restart_harm(service: ServiceName, hosts: Sequence[str], telemetry:
     return f"{service} will be down on {join_with_and(hosts)} while it restarts there."
 
 
-def _predict_loading(unit: HostUnit, paths: Sequence[str]) -> str:
+def _predict_loading(action: str, unit: HostUnit, diffs: Sequence[tuple[str, str]]) -> str:
     if unit.reported.state in ("stopped", "failed"):
         return "started"
-    patterns = unit.reported.reloaded_files or ()
-    return "reloaded" if all(any(fnmatchcase(path, pattern) for pattern in patterns) for path in paths) else "restarted"
+    patterns = (unit.reported.restart_patterns or {}).get(action, ("*",))
+    changes = ((path, [line for line in diff.splitlines() if line.startswith(("+", "-"))]) for path, diff in diffs)
+    return "restarted" if any(is_restart_needed(patterns, path, lines) for path, lines in changes) else "reloaded"

@@ -14,12 +14,12 @@ from .written import WrittenHostAction
 class WrittenRollout(HostRollout):
     """The operation of a written fix. It reads the text from the ledger, and sends only one with the plan's digest."""
 
+    repeatable = False  # A host whose disk is full keeps its record of a token only until it restarts.
+
     def __init__(self, action: Action, fleet: Fleet, kind: WrittenHostAction, database: Database) -> None:
         super().__init__(action, fleet, kind.build_request)
         self._kind = kind
         self._database = database
-        # A host whose disk is full keeps its record of a token only until it restarts.
-        self.repeatable = kind.entry.reversible
 
     async def _build_fields(self, step: HostStep, *, dry_run: bool) -> JsonObject:
         async with self._database.read() as unit:

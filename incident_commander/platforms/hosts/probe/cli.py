@@ -9,8 +9,13 @@
     incident-commander-probe act       Answer a request for an action, such as a restart.
 
 A request is one line of JSON in base64, on standard input or as the last argument. An answer is one line of gzipped
-JSON in base64. The host's policy file decides what may be read and done. A request only selects from what that file
-and the probe have listed, and nothing in it is ever run or opened. Times are Unix seconds.
+JSON in base64. Times are Unix seconds.
+
+The host's policy file decides what may be read and done. A request only selects from what that file and the probe have
+listed, with two exceptions: `apply_patch` writes the request's lines into a service's listed files, and `run_command`
+runs the request's script. Both are off until root allows them for a service and accepts their risk in the policy file.
+The probe cannot verify that a person has reviewed such a text, so whoever controls the server gains those rights. A
+patch can be as powerful as running code as root, because the check and the reload run as root.
 """
 
 from __future__ import annotations

@@ -27,10 +27,13 @@ DESCRIBING_WORDS = frozenset((
     "serializer", "deserializer",
 ))  # fmt: skip
 """A setting whose name ends in one of these words describes a secret, and is not one itself."""
-NGINX_DIRECTIVE = re.compile(
+WEB_SERVER_DIRECTIVE = re.compile(
     r"(?:proxy|fastcgi|uwsgi|scgi|grpc|memcached)_(?:pass(?:_\w+)?|cache_key)\s+|auth_(?:basic|request)\s+"
+    r"|ProxyPass(?:Match|Reverse\w*|Inherit|InterpolateEnv)?\s+"
 )
 """Directives that only sound secret. With `=` or `:` after it, such a name belongs to another program."""
+HAPROXY_SERVER = re.compile(r"\s*server\s+\S+\s+\S+:\d+\s")
+"""In such a line, `cookie` is followed by the server's label, which every visitor gets."""
 SETTING = re.compile(r"(?<![\w.-])([\w.-]+)(?:\[\d*\])?\\*['\"\]]{0,2}(\s*(?:=>|</\w+>|[+?:]?=|[:,>(])\s*|\s+|$)")
 VALUE_LINE = re.compile(r"(?i)[\s{-]*[\"<]?(value|default|string)[\"\s]*[:=>]\s*")
 """The start of a line with the value of a setting that another line names."""
@@ -43,7 +46,7 @@ VALUE_BEFORE_NAME = re.compile(
 NAME_WORD = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+")
 SWITCH = re.compile(r"(?i)['\"]?(?:|[01]|on|off|yes|no|true|false|none|null|\{)['\"]?[;,]?")
 NUMBER = re.compile(r"['\"]?\d{1,7}[a-zA-Z]{0,2}['\"]?[;,]?")
-PATH = re.compile(r"['\"]?(?:/[a-z][a-z0-9_.-]*){2,}['\"]?[;,]?")
+PATH = re.compile(r"['\"]?/[a-z][a-z0-9_.-]*(?:/[a-z0-9][a-z0-9_.-]*)+['\"]?[;,]?")
 JSON_NUMBERS_AFTER_STRING = re.compile(r'"(?:\\.|[^"\\])*"((?:, ?"\w+": ?(?:\d{1,7}|true|false))*[ },]*)')
 PAIRS = re.compile(r"\s*[\w.-]+ = (?:\w+=[^\s'\"\\]+ +)+\w+=[^\s'\"\\]+")
 """A line such as PgBouncer's `app = host=db password=x pool_size=5`, in which a space certainly ends a value."""
@@ -146,7 +149,8 @@ def _secret_setting(line: str) -> SecretSetting | None:
     """Return the first secret setting in a line."""
     for setting in SETTING.finditer(line):
         name, separator = setting.groups()
-        if separator and _secrecy(name) and not NGINX_DIRECTIVE.fullmatch(setting[0]):
+        is_label = setting[0] == "cookie " and HAPROXY_SERVER.match(line)
+        if separator and _secrecy(name) and not is_label and not WEB_SERVER_DIRECTIVE.fullmatch(setting[0]):
             value = line[setting.end() :].strip()
             return SecretSetting(name, value, setting.end(), _is_harmless(name, value))
     return None

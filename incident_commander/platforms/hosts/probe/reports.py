@@ -22,7 +22,7 @@ from .collectors.firewall import MAX_REPORTED_RULES, build_firewall_report
 from .collectors.logs import list_logs
 from .collectors.services import LASTING_KINDS, is_notable
 from .diffs import join_diff_lines
-from .editing.loading import list_reloaded_files
+from .editing.loading import list_restart_patterns
 from .errors import build_permit
 from .history import keep_latest_events
 from .limits import (
@@ -174,7 +174,9 @@ def _describe_editing(policy: Policy, state: Json, name: str, max_files: int) ->
     if name not in policy.services:
         return {}
     patchable = list_patchable_files(policy, state, name, max_files)
-    return {"reloaded_files": list_reloaded_files(policy, state, name), "patchable_files": patchable}
+    actions = [action for action in ("restore_file", "apply_patch") if action in policy.services[name].allow]
+    patterns = {action: list_restart_patterns(policy, state, name, action) for action in actions}
+    return {"restart_patterns": patterns, "patchable_files": patchable}
 
 
 def _reported_file_change(policy: Policy, state: Json, event: Json, actions: Sequence[Json], max_lines: int) -> Json:

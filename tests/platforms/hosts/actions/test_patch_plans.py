@@ -22,9 +22,11 @@ DEFINITION = EDIT.updated({"subject": POOLS, "diff": "@@ -1 +0 @@\n-standby = 5"
 UNRELATED = EDIT.updated({"subject": RULES, "diff": "@@ -1 +1 @@\n-colour = red\n+colour = blue"})
 
 
-def patchable_host(name="app-1", paths=(PATH, POOLS), reloaded=(PATH,), state="running"):
+def patchable_host(name="app-1", paths=(PATH, POOLS), restarted=(POOLS, "listen"), state="running"):
     files = tuple(PatchableFile(path=path, services=("appd", "cron") if path == POOLS else ("appd",)) for path in paths)
-    return host(name, state, also_allows=("apply_patch",), patchable_files=files, reloaded_files=reloaded)
+    return host(
+        name, state, also_allows=("apply_patch",), patchable_files=files, restart_patterns={"apply_patch": restarted}
+    )
 
 
 def plan_patch(seen, *paths, line="secretive = 1"):
@@ -62,6 +64,15 @@ def test_the_plan_of_a_patch_says_how_it_is_loaded_and_whom_it_touches(paths, st
     assert "secretive" not in plan.model_dump_json()
 
 
+def test_a_plan_announces_a_restart_only_if_a_changed_line_needs_one():
+    restart = "To load the change, app will be restarted on app-1."
+    assert restart in plan_patch(observed(patchable_host()), PATH, line="listen 80;").warnings
+    assert restart not in plan_patch(observed(patchable_host()), PATH, line="root /a; # listen").warnings
+    for setting, is_restarted in (("pool", True), ("port", False)):
+        seen = observed(host(state="running", changes=(USE,), restart_patterns={"restore_file": (setting,)}))
+        assert (restart in plan_restore(seen).warnings) == is_restarted
+
+
 def test_a_patch_of_an_unlisted_file_or_one_that_no_request_can_carry_is_refused():
     with pytest.raises(FixRefused, match=r"^Edit 2 is for a file that is not among"):
         plan_patch(observed(patchable_host()), PATH, RULES)
@@ -71,7 +82,7 @@ def test_a_patch_of_an_unlisted_file_or_one_that_no_request_can_carry_is_refused
 
 def test_files_that_need_each_other_are_restored_in_one_request_unless_the_probe_is_old():
     changes = (USE, DEFINITION, UNRELATED)
-    seen = observed(host(state="running", changes=changes, reloaded_files=()))
+    seen = observed(host(state="running", changes=changes, restart_patterns={"restore_file": ("*",)}))
     plan = plan_restore(seen)
     assert describe_action(plan.action) == f"Restore {PATH} and {POOLS} on app-1"
     assert "To load the change, app will be restarted on app-1." in plan.warnings
@@ -84,11 +95,11 @@ def test_files_that_need_each_other_are_restored_in_one_request_unless_the_probe
 
 
 @pytest.mark.parametrize(
-    ("diff", "reloaded", "is_outdated"),
-    [(UNRELATED.diff, (), False), (UNRELATED.diff, None, True), ("@@ -1 +1 @@\n-pool = 1\n+pool = 2", (), True)],
+    ("diff", "patterns", "is_outdated"),
+    [(UNRELATED.diff, {}, False), (UNRELATED.diff, None, True), ("@@ -1 +1 @@\n-pool = 1\n+pool = 2", {}, True)],
 )
-def test_a_proposed_restore_outlasts_a_change_of_other_lines(diff, reloaded, is_outdated):
-    action = plan_restore(observed(host(changes=(USE,), reloaded_files=reloaded))).action
+def test_a_proposed_restore_outlasts_a_change_of_other_lines(diff, patterns, is_outdated):
+    action = plan_restore(observed(host(changes=(USE,), restart_patterns=patterns))).action
     again = USE.updated({"at": USE.at + timedelta(minutes=2), "previous_version": "v2", "version": "v3", "diff": diff})
-    seen = observed(host(changes=(USE, again), reloaded_files=reloaded))
+    seen = observed(host(changes=(USE, again), restart_patterns=patterns))
     assert bool(HostRestoreFile().explain_outdated(action, seen)) == is_outdated

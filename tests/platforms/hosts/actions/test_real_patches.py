@@ -83,6 +83,19 @@ async def test_a_patch_is_applied_once_although_its_connection_is_cut_and_a_late
         assert (await executor.find_outside_change(KEY)).is_revert
 
 
+async def test_a_patch_is_not_sent_again_to_a_host_that_has_lost_its_record(site, tmp_path):
+    host, sshd = site
+    action = (await plan_patch(host, tmp_path, [(POOLS, [], ["spare = 1"])])).action
+    host.run("touch /run/hold")
+    await kill_server_during(action, tmp_path, sshd, lambda: has_checked(host))
+    host.run("rm /run/hold")
+    wait_until(lambda: not host.run("pgrep -f 'incident-commander-probe ac[t]'", check=False))
+    host.run("rm /var/lib/*probe/actions/*")
+    async with executor_in(tmp_path) as executor:
+        receipt = await executor.received(KEY) or await executor.execute(action, KEY)
+    assert (receipt.ended, host.read(POOLS).count("spare")) == ("unknown", 1)
+
+
 async def test_only_the_output_of_a_receipt_quotes_a_patch_that_failed_the_check(site, tmp_path):
     host, _ = site
     action = (await plan_patch(host, tmp_path, [(APP_CONFIGURATION, [], ["nonsense"])])).action

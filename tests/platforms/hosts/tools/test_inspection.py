@@ -118,7 +118,9 @@ def test_a_services_folders_are_listed_one_level_at_a_time(tools):
         ("list_host_folder", "/etc", "is not in a folder of app"),
         ("list_host_folder", "/etc/app/secrets", "may hold keys"),
         ("list_host_folder", "/var/lib/app/out", "symbolic link"),
-        ("list_host_folder", "/var/lib/app/../../../etc/other", "symbolic link"),
+        ("list_host_folder", "/var/lib/app/../../../etc/other", "is not in a folder of app"),
+        ("list_host_folder", "/var/lib/app/../../../etc/missing", "is not in a folder of app"),
+        ("list_host_folder", "/var/lib/app/out/missing", "is not in a folder of app"),
     ],
 )
 def test_nothing_outside_of_the_consent_is_read(tools, name, path, reason):

@@ -85,7 +85,10 @@ class HostApplyPatch(WrittenHostAction):
             WRITTEN_ARGUMENT: fix.content_digest(),
             **({_PATHS_ARGUMENT: paths} if paths else {}),
         }
-        return self.plan_fix(HostFix(service=fix.target, arguments=arguments, units=units, steps=fix.units), context)
+        diffs = tuple((edit.path, "\n".join(edit.diff_lines)) for edit in fix.edits)
+        return self.plan_fix(
+            HostFix(service=fix.target, arguments=arguments, units=units, steps=fix.units, diffs=diffs), context
+        )
 
     def list_sharers(self, action: Action, step: HostStep, unit: HostUnit) -> list[TouchedService]:
         files = (file for file in unit.reported.patchable_files if file.path in list_patched_paths(action))
@@ -97,7 +100,7 @@ class HostApplyPatch(WrittenHostAction):
 
     def list_harms(self, action: Action, fix: HostFix, telemetry: Observations) -> Iterator[str]:
         paths = list_patched_paths(action)
-        yield from describe_loading([(unit, path) for unit in fix.units for path in paths], telemetry)
+        yield from describe_loading(self.name, [(unit, *diff) for unit in fix.units for diff in fix.diffs], telemetry)
         if unchecked := [unit.host.name for unit in fix.units if not unit.reported.has_check]:
             yield f"No command on {join_with_and(unchecked)} checks the syntax of the files before they are loaded."
         changes = [change for unit in fix.units for change in unit.file_changes if not change.is_by_probe]

@@ -114,7 +114,9 @@ class HostRestoreFile(HostAction[FileFix], RestoreFileKind):
         for host, other in _list_partners(fix.edit, telemetry):
             if (host, other.subject) not in restored:
                 yield format_partial_rollout_warning(other.subject, host)
-        yield from describe_loading([(edit.unit, edit.change.subject) for edit in edits], telemetry)
+        yield from describe_loading(
+            self.name, [(edit.unit, edit.change.subject, edit.diff) for edit in edits], telemetry
+        )
         for edit in edits:
             path, host = edit.change.subject, edit.unit.host.name
             if later := [change for change in edit.undone[1:] if not change.is_by_probe]:
@@ -176,7 +178,7 @@ def _list_joint_edits(edit: HostFileEdit) -> list[HostFileEdit]:
     """Return a change, followed by those of the service's other files that its host undoes in the same step."""
     from ...defects.rollouts import are_changes_interdependent
 
-    others = [] if edit.unit.reported.reloaded_files is None else list(list_undoable_edits([edit.unit]))
+    others = [] if edit.unit.reported.restart_patterns is None else list(list_undoable_edits([edit.unit]))
     joint = [edit]
     for known in joint:  # The list grows while it is read.
         for other in others:
@@ -190,7 +192,7 @@ def _is_outdated(file: FileVersions, unit: HostUnit) -> bool:
     """Return whether a file has changed again in a way for which its host would refuse the restore."""
     changes = [change for change in unit.report.file_changes if change.subject == file.path and change.version]
     later = list(takewhile(lambda change: change.version != file.current, reversed(changes)))
-    if unit.reported.reloaded_files is None or len(later) == len(changes):
+    if unit.reported.restart_patterns is None or len(later) == len(changes):
         return bool(later)
     restored = {line for change in changes if change.version in file.undone for line in change.changed_lines}
     return any(not change.diff or change.before != change.now or change.changed_lines & restored for change in later)

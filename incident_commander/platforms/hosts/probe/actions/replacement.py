@@ -4,18 +4,20 @@ from __future__ import annotations
 
 import contextlib
 import os
+from collections import Counter
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 from ..action_records import load_action, save_action
-from ..editing.loading import list_reloaded_files
+from ..diffs import split_lines
+from ..editing.loading import is_restart_needed, list_restart_patterns
+from ..editing.patching import hide_masked_words
 from ..editing.writing import FileSwap, put_files_back, swap_file
 from ..errors import CommandFailed, Refused
 from ..history import get_spare_path, hold_state_lock
 from ..limits import Json
 from ..policy import Policy
-from ..system import matches_pattern
-from ..versions import is_stored
+from ..versions import is_stored, read_stored_content
 from .running import (
     can_reload,
     check_configuration,
@@ -43,7 +45,7 @@ def plan_replacement(
 
     Args:
         subject, result: A noun phrase for what is written, and a clause that says that it was.
-        needs_restart: By default, a service is restarted unless its reload is known to apply all of these files.
+        needs_restart: By default, the changed files and settings decide whether the service is restarted.
     """
     name, paths = request["service"], [swap.path for swap in swaps]
     if len(set(paths)) < len(paths):
@@ -54,7 +56,8 @@ def plan_replacement(
         if "content" in after and not is_stored(policy, before):
             raise Refused(f"The probe has no copy of {path} as it is now, so it could not undo the change.")
     if needs_restart is None:
-        needs_restart = not all(matches_pattern(path, list_reloaded_files(policy, state, name)) for path in paths)
+        patterns = list_restart_patterns(policy, state, name, request["operation"])
+        needs_restart = any(is_restart_needed(patterns, swap.path, _list_changed_lines(policy, swap)) for swap in swaps)
     return _Replacement(policy, request, swaps, subject, result, needs_restart).run
 
 
@@ -113,9 +116,11 @@ class _Replacement(NamedTuple):
 
     def _load_again(self, state: str, detail: str) -> tuple[str, str]:
         try:
+            if state == "failed":  # Some file could not be put back, so no check has seen these files together.
+                check_configuration(self.policy, self.request["service"])
             self._load()
         except CommandFailed as error:
-            detail += f" {self.request['service']} does not run with the files as they were either."
+            detail += f" {self.request['service']} does not run with the files as they are now either."
             return "failed" if self.request["is_undo"] else state, detail + self._explain(error)
         return state, detail
 
@@ -125,8 +130,14 @@ class _Replacement(NamedTuple):
             return f" {error}"
         with contextlib.suppress(OSError):  # The outcome matters more than its reason.
             record = load_action(self.policy, self.request["token"]) or {}
-            self._add_to_record(output=f"{record.get('output', '')}{error}\n")
+            contents = [read_stored_content(self.policy, swap.before) or b"" for swap in self.swaps]
+            self._add_to_record(output=f"{record.get('output', '')}{hide_masked_words(str(error), contents)}\n")
         return ""
+
+
+def _list_changed_lines(policy: Policy, swap: FileSwap) -> list[str]:
+    old, new = (Counter(split_lines(read_stored_content(policy, side) or b"")) for side in (swap.before, swap.after))
+    return [*(old - new), *(new - old)]
 
 
 def _omit_content(version: Json) -> Json:

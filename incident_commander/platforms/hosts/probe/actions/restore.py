@@ -52,9 +52,11 @@ def _are_more_files(value: object) -> bool:
 def plan_restore(policy: Policy, state: Json, request: Json) -> Callable[[], tuple[str, str]]:
     """Return the work of undoing, in each file, what has changed between its versions `version` and `current`."""
     service, files = require_allowed_service(policy, request), _list_requested_files(request)
-    done = (record["request"] for record in list_recent_actions(policy) if record["state"] == "done")
-    replaced = {(file.get("path"), file.get("current")) for earlier in done for file in _list_requested_files(earlier)}
+    done = [record["request"] for record in list_recent_actions(policy) if record["state"] == "done"]
+    replaced = {(file.get("path"), file.get("current")): old for old in done for file in _list_requested_files(old)}
     request = {**request, "is_undo": all((file["path"], file["version"]) in replaced for file in files)}
+    # A server of version 0.6 sends no `others`, and has promised the approver a reload. An undo follows its restore.
+    is_announced = "others" in request or "others" in replaced.get((request["path"], request["version"]), ())
     swaps = []
     for file in files:
         path, versions = file["path"], list_versions(state, file["path"])
@@ -64,8 +66,11 @@ def plan_restore(policy: Policy, state: Json, request: Json) -> Callable[[], tup
         _require_restorable(policy, request, swap)
         swaps.append(adapt_to_present(policy, swap))
     paths = " and ".join(swap.path for swap in swaps)
+    restarts = None if is_announced else not service.reload
     result = f"{paths} {'was' if len(swaps) == 1 else 'were'} restored"
-    return plan_replacement(policy, state, request, swaps, subject=f"earlier version of {paths}", result=result)
+    return plan_replacement(
+        policy, state, request, swaps, subject=f"earlier version of {paths}", result=result, needs_restart=restarts
+    )
 
 
 def _list_requested_files(request: Json) -> list[Json]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import sys
 import time
@@ -20,8 +21,9 @@ from ..action_records import (
 from ..errors import CommandFailed, Refused
 from ..history import hold_state_lock
 from ..limits import HOUR, MAX_ACTIONS_PER_HOUR, Json
-from ..policy import Policy
+from ..policy import WRITTEN_ACTIONS, Policy
 from ..sampling import take_sample
+from .host_log import log_written_fix
 from .registry import PLANNERS
 from .running import list_members
 
@@ -79,6 +81,9 @@ def _finish_action(policy: Policy, record: Json, work: Callable[[], tuple[str, s
         state, detail = work()
     except (OSError, CommandFailed, Refused) as error:
         state, detail = "failed", str(error)
+    if record["request"]["operation"] in WRITTEN_ACTIONS:
+        with contextlib.suppress(OSError):  # The server must get the outcome in any case.
+            log_written_fix(record["request"], [detail])
     if state != "running":  # Otherwise, the server's confirmation or a timer ends the action.
         with hold_state_lock(policy):
             end_action(policy, load_action(policy, record["request"]["token"]) or record, state, detail)

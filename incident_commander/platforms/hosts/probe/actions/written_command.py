@@ -11,6 +11,7 @@ from ..diffs import split_lines
 from ..errors import CommandFailed, Refused
 from ..history import hold_state_lock
 from ..limits import MAX_DIFF_LINE_CHARACTERS, Json
+from ..log_reading import redact_log_lines
 from ..policy import Policy
 from ..protocol import are_names
 from ..redaction import redact_lines
@@ -87,7 +88,7 @@ def _are_within(approved: Json, offered: Json) -> bool:
 
 def _mask_output(printed: bytes, script: str) -> str:
     """Return the end of the output, without secrets and without the lines of the script that the shell has echoed."""
-    output = "\n".join(line[:MAX_DIFF_LINE_CHARACTERS] for line in redact_lines(split_lines(printed)))
+    output = "\n".join(line[:MAX_DIFF_LINE_CHARACTERS] for line in redact_log_lines(redact_lines(split_lines(printed))))
     for number, line in enumerate(map(str.strip, script.splitlines()), start=1):
         if len(line) >= MIN_ECHOED_CHARACTERS:
             output = output.replace(line, f"[line {number} of the command]")

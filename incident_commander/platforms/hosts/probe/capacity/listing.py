@@ -6,13 +6,13 @@ from collections.abc import Iterator
 from itertools import islice
 
 from ..actions.restore import find_restore_obstacle
-from ..editing.loading import list_reloaded_files
+from ..editing.loading import list_restart_patterns
 from ..history import load_record, save_record
 from ..limits import Json
 from ..policy import Policy
 from ..system import matches_pattern
 from ..versions import is_text, read_stored_content
-from .names import NAMES_READ_AT_START, UNUSED_FILES
+from .names import NAMES_READ_AT_START, READ_ONLY_AT_START, UNUSED_FILES
 from .settings import CapacitySetting, find_capacity_settings, split_setting_name
 
 MAX_RAISE_FACTOR = 4
@@ -63,8 +63,10 @@ def compute_highest_value(policy: Policy, state: Json, name: str, path: str, set
 
 
 def needs_restart_for_limit(policy: Policy, state: Json, name: str, path: str, setting: CapacitySetting) -> bool:
-    is_reloaded = matches_pattern(path, list_reloaded_files(policy, state, name, is_for_limit=True))
-    return not is_reloaded or split_setting_name(setting.name).endswith(NAMES_READ_AT_START)
+    if matches_pattern(path, list_restart_patterns(policy, state, name, "raise_limit")):
+        return True
+    has_fixed_limits = not set(state["services"][name].get("programs", ())).isdisjoint(READ_ONLY_AT_START)
+    return has_fixed_limits or split_setting_name(setting.name).endswith(NAMES_READ_AT_START)
 
 
 def record_raised_value(policy: Policy, path: str, setting: CapacitySetting, value: int) -> None:

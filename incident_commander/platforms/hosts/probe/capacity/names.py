@@ -46,4 +46,6 @@ NEVER_CAPACITY_WORDS = (
 CLIENT_SIDE_WORDS = ("db", "database", "datasource", "pool", "redis", "upstream", "backend")
 """With such a word, a limit on connections is about those that the service opens."""
 UNUSED_FILES = ("*.bak*", "*.orig", "*.old", "*.default", "*.sample", "*.example", "*.dist", "*.rpm*", "*.ucf-*")
+READ_ONLY_AT_START = ("postgres", "postmaster", "mysqld", "mariadbd", "redis-server", "valkey-server", "memcached")
+"""The programs that do not apply a new limit when they are reloaded."""
 NAMES_READ_AT_START = ("server_limit", "thread_limit", "max_filedescriptors", "xmx")

@@ -13,6 +13,9 @@ from ..system import matches_pattern, read_kernel_text
 
 MAX_EXAMINED_PROCESSES = 20
 """How many of a service's oldest processes are read. Its first worker is among them."""
+LAUNCHERS = ("su", "runuser", "sudo", "tini*", "dumb-init", "docker-init", "podman-init", "catatonit")
+"""The programs that only start one other program, and wait for it."""
+SCRIPT_SHELLS = ("sh", "bash", "dash", "ash")
 
 
 def collect_accounts(sample: Sample) -> None:
@@ -22,16 +25,23 @@ def collect_accounts(sample: Sample) -> None:
         service = services[name]
         members = [member for member in service.get("members", ()) if "managed" not in services.get(member, ())]
         processes = [process for own in (name, *members) for process in sample.processes.get(own, ())]
-        # The children of sshd, cron or supervisord run as other people and services.
-        starts_others = processes and matches_pattern(processes[0].program, ACCESS_PROGRAMS + SYSTEM_PROGRAMS)
-        if accounts := list(_read_accounts(processes[: 1 if starts_others else MAX_EXAMINED_PROCESSES])):
-            service["account"] = {**_choose_account(service, accounts), "container_id": service.get("container_id")}
+        if processes and (accounts := list(_read_accounts(_select_own_program(processes[:MAX_EXAMINED_PROCESSES])))):
+            service["account"] = {**_choose_account(service, accounts), "identity": service.get("identity")}
+
+
+def _select_own_program(processes: Sequence[Process]) -> list[Process]:
+    """Return the main process and its workers. What it runs as another user, such as `pg_dump`, is no worker."""
+    main = next((process for process in processes if not matches_pattern(process.program, LAUNCHERS)), processes[0])
+    # The children of sshd, cron, supervisord or a shell run as other people and services, even with the same name.
+    if matches_pattern(main.program, ACCESS_PROGRAMS + SYSTEM_PROGRAMS + SCRIPT_SHELLS):
+        return [main]
+    return [main, *(process for process in processes if (process.parent, process.program) == (main.pid, main.program))]
 
 
 def _choose_account(service: Json, accounts: list[Json]) -> Json:
-    """Prefer a worker, and the user that was chosen before. A pool can be without workers for a while."""
+    """Prefer a worker, and the user that was chosen since the start. A pool can be without workers for a while."""
     known, starters = service.get("account", {}), (0, service.get("managed", {}).get("owner"))
-    earlier = [known] if known and known["container_id"] == service.get("container_id") else []
+    earlier = [known] if known and known.get("identity") == service.get("identity") else []
     return min(accounts + earlier, key=lambda own: (own["user"] in starters, own["user"] != known.get("user")))
 
 

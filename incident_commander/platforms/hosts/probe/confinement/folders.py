@@ -55,7 +55,8 @@ def _list_unprotected_parts(policy: Policy, folder: str, protected: Sequence[str
     """Yield a folder, or else those of its subfolders that hold nothing protected. Landlock has no exceptions."""
     if not is_name(folder) or not os.path.isdir(folder) or os.path.realpath(folder) != folder:
         return
-    is_shared = folder in SHARED_FOLDERS or os.stat(folder).st_mode & stat.S_ISVTX or is_inside(f"{folder}/", ["/dev"])
+    is_like_tmp = stat.filemode(os.stat(folder).st_mode).endswith("wt")
+    is_shared = folder in SHARED_FOLDERS or is_like_tmp or is_inside(f"{folder}/", ["/dev"])
     if is_shared or is_closed_folder(policy, folder) or is_protected(policy, f"{folder}/", []):
         return
     is_home = any(os.path.lexists(f"{folder}/{entry}") for entry in LOGIN_FILES)

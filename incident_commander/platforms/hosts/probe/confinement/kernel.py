@@ -18,11 +18,11 @@ CAPABILITY_VERSION = 0x20080522
 CAP_SYS_ADMIN = 21
 LANDLOCK_CREATE_RULESET, LANDLOCK_ADD_RULE, LANDLOCK_RESTRICT_SELF = 444, 445, 446
 LANDLOCK_ASK_VERSION = LANDLOCK_PATH_RULE = 1
-MIN_LANDLOCK_VERSION = 3
-"""Earlier versions, before Linux 6.2, cannot keep a process from truncating a file."""
 LANDLOCK_WRITE_FILE = 0x4002
 LANDLOCK_WRITE_FOLDER = 0x7FF2
 """The rights to write, truncate, create, remove and move. See landlock(7)."""
+LANDLOCK_EARLIER_RIGHTS = {1: 0x1FFF, 2: 0x3FFF}
+"""The rights that earlier versions know. Before Linux 6.2, they cannot keep a process from calling truncate(2)."""
 CONTAINER_NAMESPACES = ("ipc", "uts", "net", "pid", "mnt")
 
 
@@ -36,21 +36,26 @@ def call_libc(name: str, *arguments: int | bytes | None) -> int:
 
 def can_limit_writes() -> bool:
     try:
-        return call_libc("syscall", LANDLOCK_CREATE_RULESET, None, 0, LANDLOCK_ASK_VERSION) >= MIN_LANDLOCK_VERSION
+        return _read_landlock_version() > 0
     except OSError:  # The kernel has no Landlock, or it is turned off.
         return False
 
 
 def limit_writes(folders: Sequence[str]) -> None:
     """Let this process and its descendants write only below some folders."""
-    rights = struct.pack("=Q", LANDLOCK_WRITE_FOLDER)
+    known = LANDLOCK_EARLIER_RIGHTS.get(_read_landlock_version(), LANDLOCK_WRITE_FOLDER)
+    rights = struct.pack("=Q", LANDLOCK_WRITE_FOLDER & known)
     ruleset = call_libc("syscall", LANDLOCK_CREATE_RULESET, rights, len(rights), 0)
     for path, allowed in {**dict.fromkeys(folders, LANDLOCK_WRITE_FOLDER), os.devnull: LANDLOCK_WRITE_FILE}.items():
         with pin_path(path) as name:
-            rule = struct.pack("=Qi", allowed, int(os.path.basename(name)))
+            rule = struct.pack("=Qi", allowed & known, int(os.path.basename(name)))
             call_libc("syscall", LANDLOCK_ADD_RULE, ruleset, LANDLOCK_PATH_RULE, rule, 0)
     call_libc("prctl", PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0)
     call_libc("syscall", LANDLOCK_RESTRICT_SELF, ruleset, 0)
+
+
+def _read_landlock_version() -> int:
+    return call_libc("syscall", LANDLOCK_CREATE_RULESET, None, 0, LANDLOCK_ASK_VERSION)
 
 
 def can_enter_containers() -> bool:

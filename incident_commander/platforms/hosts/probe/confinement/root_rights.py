@@ -28,7 +28,7 @@ RUNTIME_SOCKETS = (
 SYSTEM_PATHS = (
     *RUNTIME_SOCKETS, "/etc/passwd", "/root", "/boot", "/dev", "/proc", "/sys", "/usr/bin", "/usr/local/bin", "/home",
     "/run/systemd/private", "/run/dbus/system_bus_socket", "/var/spool/cron", "/var/lib/docker/containers",
-    "/var/lib/containers/storage",
+    "/var/lib/containers/storage", "/usr/sbin", "/usr/local/sbin", "/usr/lib", "/usr/lib/modules",
 )  # fmt: skip
 """A container that mounts one of these, or a folder around it, can take over the host."""
 HOST_CAPABILITIES = {"DAC_READ_SEARCH": 2, "SYS_MODULE": 16, "SYS_RAWIO": 17, "SYS_ADMIN": 21, "BPF": 39}
@@ -63,14 +63,15 @@ def list_container_root_reasons(policy: Policy, service: Json, account: Account)
     for name, number in HOST_CAPABILITIES.items():
         if capabilities >> number & 1:
             yield f"The container is privileged, because it has the capability {name}."
-    # In the host's network, only root can use the sockets through which a runtime is controlled.
-    for kind in ("pid", "mnt", "ipc") if account.user else ("pid", "mnt", "ipc", "net"):
+    for kind in ("pid", "mnt", "ipc"):
         if os.path.samefile(f"/proc/{pid}/ns/{kind}", f"/proc/self/ns/{kind}"):
             yield f"The container shares the {kind} namespace of the host."
     yield from (f"The container mounts {source}." for source in sources if _is_system_path(policy, source))
     yield from (f"The container has the device /dev/{name}." for name in _list_disks(f"/proc/{pid}/root/dev"))
     if service.get("manager") == "containerd" or len(mounts) == MAX_MOUNTS:
         yield "The probe cannot see all mounts of the container."
+    if account.user == 0:  # It can change what root runs from a mounted folder, and has no seccomp filter.
+        yield "The container runs as root."
 
 
 def _is_system_path(policy: Policy, source: str) -> bool:

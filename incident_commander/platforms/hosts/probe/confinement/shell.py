@@ -6,6 +6,7 @@ import contextlib
 import os
 import re
 import select
+import shutil
 import signal
 import tempfile
 import time
@@ -42,12 +43,17 @@ def run_script(offer: CommandOffer, request: Json) -> tuple[int | None, bytes]:
         if not offer.container_pid:
             environment.update(HOME=get_home_folder(offer.account.user if offer.account else 0))
             environment.update(USER=offer.limits["user"])
-        if offer.account and not offer.container_pid:
-            parent = os.path.realpath(MEMORY_FOLDER) if os.path.isdir(MEMORY_FOLDER) else None
-            environment["TMPDIR"] = stack.enter_context(tempfile.TemporaryDirectory(dir=parent))
-            os.chown(environment["TMPDIR"], offer.account.user, offer.account.group)
-        if offer.limits["addresses"] is not None:
-            cgroup = stack.enter_context(limit_connections(offer.limits["addresses"]))
+        try:
+            if offer.account and not offer.container_pid:
+                parent = os.path.realpath(MEMORY_FOLDER) if os.path.isdir(MEMORY_FOLDER) else None
+                environment["TMPDIR"] = tempfile.mkdtemp(dir=parent)
+                # A folder that stays behind must not turn a command's success into a failure.
+                stack.callback(shutil.rmtree, environment["TMPDIR"], ignore_errors=True)
+                os.chown(environment["TMPDIR"], offer.account.user, offer.account.group)
+            if offer.limits["addresses"] is not None:
+                cgroup = stack.enter_context(limit_connections(offer.limits["addresses"]))
+        except OSError as error:
+            raise Refused(str(error)) from None
         call_libc("prctl", PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
         (output, output_end), (complaints, complaints_end) = os.pipe(), os.pipe()
         os.fchmod(output_end, 0o622)  # Otherwise, the user could not open /dev/stderr.

@@ -29,8 +29,11 @@ def inspect_folder(sample: Sample, request: Json) -> list[str]:
         known = list_service_paths(policy, sample.state, name)
         loose_files = [file for file in known if os.path.isfile(file) and not is_inside(file, folders)]
         return [describe_path(own, own) for own in (*folders, *loose_files)]
-    if not is_inside(f"{path}/", folders):
-        raise Refused(f"{path} is not in a folder of {name}. Leave out the path to list its folders.")
+    if not is_inside(f"{path}/", folders) or os.path.realpath(path) != path:  # No answer tells what exists elsewhere.
+        raise Refused(
+            f"{path} is not in a folder of {name}, or is reached through a symbolic link. "
+            "Leave out the path to list its folders."
+        )
     if is_closed_folder(policy, path):
         raise Refused(f"{path} is never listed, because it may hold keys or passwords.")
     with pin_path(path) as pinned:

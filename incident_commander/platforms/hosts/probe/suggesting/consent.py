@@ -36,6 +36,9 @@ def suggest_policy(policy: Policy, *, is_agreed: bool) -> None:
         is_agreed: Whether root has agreed in advance. That counts only for a policy file that allows nothing yet.
     """
     sections = suggest_sections(policy, take_sample(policy))
+    is_automatic = is_agreed and not _allows_anything(policy)
+    if is_automatic and (policy.has_host_section or policy.services):  # Root has opted out with empty sections.
+        sections.pop("inspect", None)
     if not sections:
         with contextlib.suppress(FileNotFoundError):
             os.unlink(_get_suggestion_path(policy))
@@ -44,7 +47,7 @@ def suggest_policy(policy: Policy, *, is_agreed: bool) -> None:
     write_atomically(_get_suggestion_path(policy), _format_sections(sections).encode())
     print(_describe_sections(sections))
     print(f"The exact settings are in {_get_suggestion_path(policy)}.")
-    if (is_agreed and not _allows_anything(policy)) or _ask_root("Allow all of this on this host? [y/N] "):
+    if is_automatic or _ask_root("Allow all of this on this host? [y/N] "):
         apply_suggestion(policy)
         return
     option = "" if policy.path == os.path.realpath(POLICY_FILE) else f" --policy {policy.path}"

@@ -12,7 +12,6 @@ from collections.abc import Iterator, Sequence
 from itertools import islice
 
 from ..collectors.units import parse_units
-from ..editing.loading import RELOADS_LIMITS, list_files_reloaded_by
 from ..limits import MAX_FILES_PER_FOLDER, Json
 from ..policy import Policy
 from ..runaways.guards import ACCESS_PROGRAMS, DATA_STORE_NAMES, DATA_STORE_PROGRAMS, SYSTEM_PROGRAMS
@@ -30,6 +29,8 @@ SYSTEM_UNITS = (
     "avahi*", "cloud-*", "amazon-*", "google-*", "*-agent", "wa*agent", "rc-local", "cockpit*", "xrdp*", "*vnc*",
 )  # fmt: skip
 """The units through which a host is reached, protected or audited, or that run other services."""
+RELOADED_UNITS = ("nginx", "haproxy", "php*-fpm*", "caddy", "postgres*", "apache2", "httpd", "pgbouncer", "squid")
+"""The units whose reload is known to apply most settings. Any other gets no `reload`, so that it is restarted."""
 SYSTEM_PROGRAM_FOLDERS = ("/usr/sbin", "/usr/bin", "/sbin", "/bin")
 ADMINS_UNIT_FOLDERS = ("/etc/systemd/system", "/usr/local/lib/systemd/system")
 VENDORS_UNIT_FOLDERS = ("/usr/lib/systemd/system", "/lib/systemd/system")
@@ -59,8 +60,7 @@ def _suggest_for_units(services: Json) -> Iterator[tuple[str, dict[str, str]]]:
         if service.get("kind") != "unit" or not _is_roots_unit(unit):
             continue
         if program := find_known_program(name) or _describe_application(name, unit, service):
-            is_reload_used = list_files_reloaded_by(name) or name in RELOADS_LIMITS
-            can_reload = systemctl and unit.get("CanReload") == "yes" and is_reload_used
+            can_reload = systemctl and unit.get("CanReload") == "yes" and matches_pattern(name, RELOADED_UNITS)
             yield name, _build_service_keys(program, reload=f"{systemctl} reload {name}" if can_reload else "")
 
 

@@ -20,6 +20,12 @@ _BORROWED_FROM: dict[BorrowedSource, str] = {
     "alert": "also appears in an alert, which can repeat text from anybody who can reach the service.",
     "runbook": "also appears in a runbook page, which anybody who can edit that page may have written.",
 }
+_ANY_ADDRESS = "Not limited. It can connect to any address."
+_BEYOND_LIMITS = (
+    "These limits prevent accidents, and are not a sandbox.",
+    "It can still change the permissions of its user's other files and, before Linux 6.2, empty them.",
+    "A database or another service that it can reach does whatever it asks, if its user has the right.",
+)
 _NO_LIMITS = "No limits apply when you run it. It has all your rights, and Incident Commander cannot stop or undo it."
 _STALE = "This text was written for an earlier incident. Its IDs and paths may be stale, so check each of them."
 
@@ -166,17 +172,24 @@ def _list_effects(fix: WrittenFix, review: WrittenFixReview) -> Iterator[ReviewF
 def _list_limits(limits: CommandLimits) -> Iterator[ReviewFact]:
     inside = " inside the container" if limits.container else ""
     yield ReviewFact(name="Runs as", sentences=(f"The user {limits.user}{inside}.",), is_risk=bool(limits.root_reason))
+    killed = f"It is killed after {text.format_duration(limits.seconds)}."
+    if limits.root_reason:  # The host may still apply limits, but such a command can get around them.
+        yield ReviewFact(name="Files", sentences=("Not limited. It can change any file on the host.",), is_risk=True)
+        yield ReviewFact(name="Network", sentences=(_ANY_ADDRESS,), is_risk=True)
+        yield ReviewFact(name="Time limit", sentences=(killed, "Processes that it starts can keep running."))
+        return
     if limits.folders is None:
         files = f"Not limited. It can write wherever {limits.user} can{inside}."
     else:
         files = f"It can write only in {text.join_with_and([*limits.folders, 'a temporary folder'])}."
     yield ReviewFact(name="Files", sentences=(files,), is_risk=limits.folders is None)
     if limits.addresses is None:
-        network = "Not limited. It can connect to any address."
+        network = _ANY_ADDRESS
     else:
         network = f"It can connect only to {text.join_with_and(['its own host', *limits.addresses])}."
     yield ReviewFact(name="Network", sentences=(network,), is_risk=limits.addresses is None)
-    yield ReviewFact(name="Time limit", sentences=(f"It is killed after {text.format_duration(limits.seconds)}.",))
+    yield ReviewFact(name="Time limit", sentences=(killed,))
+    yield ReviewFact(name="Not limited", sentences=_BEYOND_LIMITS)
 
 
 def _list_evidence(review: WrittenFixReview) -> Iterator[ReviewFact]:
