@@ -29,6 +29,8 @@ approve the plan. At `auto`, the policy decides whether the plan runs.
 """
 MAX_STEPS = 3
 """How many actions one approval can cover. An approver must be able to judge all of them at once."""
+NO_INVESTIGATION = 0
+"""The number of a proposal that is remembered from an earlier occurrence of its fault. Investigations begin at 1."""
 WRITTEN_ARGUMENT = "written_fix"
 """The argument with the digest of the `WrittenFix` that an action runs."""
 RUN_BY_ARGUMENT = "run_by"
@@ -524,7 +526,7 @@ class Proposal(Value):
     """A fix that a language model proposes, as it is shown to an approver. It has none of the model's words.
 
     Attributes:
-        number: The number of the model's investigation.
+        number: The number of the model's investigation, or `NO_INVESTIGATION`.
         approvers, irreversible: As in the `Authorisation` that applied when approval was requested.
     """
 
@@ -533,6 +535,16 @@ class Proposal(Value):
     opinions: tuple[AgentOpinion, ...] = ()
     approvers: tuple[str, ...] = ()
     irreversible: bool = False
+
+    @property
+    def is_remembered(self) -> bool:
+        """Whether it is proposed because it has worked before, and not by a model that has investigated."""
+        return self.number == NO_INVESTIGATION
+
+    @property
+    def origin(self) -> str:
+        """A sentence that says why the fix is proposed."""
+        return "This fix worked for the same problem before." if self.is_remembered else "The model proposed this fix."
 
 
 class ApprovalRequest(Value):

@@ -7,6 +7,8 @@ plan cannot reveal the text, and an approval of the plan is an approval of exact
 from difflib import unified_diff
 from typing import Literal
 
+from pydantic import Field
+
 from ..base import Digest, IncidentId, ServiceName, Value
 from ..event import EventKind
 from ..hosts import CommandLimits
@@ -45,6 +47,8 @@ class WrittenFix(Value):
         kind: `copy` is a command that nothing here may run, so that a person can only copy it.
         units: Where it runs. A command has one unit, and so has a copy if its host is known.
         limits: The user and the limits of a command, as its host reported them. They are None for the other kinds.
+        occurrence: The sequence number of the event that last reopened the incident, or 0. A text runs at most once, so
+            this makes it another fix when the fault comes back.
     """
 
     incident_id: IncidentId
@@ -54,6 +58,7 @@ class WrittenFix(Value):
     limits: CommandLimits | None = None
     edits: tuple[TextEdit, ...] = ()
     script: str = ""
+    occurrence: int = Field(default=0, exclude_if=lambda sequence: not sequence)
 
     @property
     def text(self) -> str:
@@ -98,12 +103,12 @@ class WrittenFixReview(Value):
     Attributes:
         fix: The digest of the `WrittenFix`.
         plan: Its checks and, unless it is a copy, its action.
-        number: The model's investigation that wrote it. None if it is remembered from an earlier incident.
+        number: The model's investigation that wrote it. None if it is remembered, because it has worked before.
         evidence: The measured facts that qualify it.
         rests_on_logs: Whether only log lines point to its target.
         warnings: What code has found in the text, such as that it runs something that it downloads.
         advice: What a second request to the model says the text does and can destroy. Empty if it gave no answer.
-        history: A sentence about each earlier incident in which it ran.
+        history: A sentence about each earlier time that it ran or was denied.
     """
 
     fix: Digest

@@ -40,9 +40,13 @@ async def read_written_fix(unit: Unit, digest: Digest) -> WrittenFix | None:
 
 
 def find_reviewed_fix(record: IncidentRecord, digest: Digest) -> tuple[WrittenFix, WrittenFixReview] | None:
-    """Return a fix of an incident with its newest review, unless either is missing or hidden from the reader."""
+    """Return a fix of an incident with its newest review, unless either is missing or hidden from the reader.
+
+    If a model writes a remembered text again, the review with its history and its earlier warnings stays.
+    """
     written = next((event for event in record.of_kind("fix.written") if event.key == _build_key(digest)), None)
     reviews = [event for event in record.of_kind("fix.reviewed") if event.payload["fix"] == digest]
+    reviews.sort(key=lambda event: event.payload["number"] is None)
     fix = _verify_text(written, digest)
     return (fix, WrittenFixReview.model_validate(reviews[-1].payload)) if fix and reviews else None
 

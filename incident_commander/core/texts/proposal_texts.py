@@ -11,10 +11,11 @@ from . import wording as text
 from .unseen_changes import find_unseen_warnings
 
 ProposedBy = Literal["agents", "model", "both"]
-_SOURCES: dict[ProposedBy, str] = {
+_SOURCES: dict[ProposedBy | Literal["memory"], str] = {
     "agents": "Proposed by the agents",
     "model": "Proposed by the model",
     "both": "Proposed by both the agents and the model",
+    "memory": "Remembered because it worked before",
 }
 MAX_WARNINGS_LENGTH = 400
 """The characters of a fix's warnings that a notification has. The most serious come first, and the page has all."""
@@ -30,18 +31,24 @@ NO_LONGER_REVERSIBLE = "The request said that the fix can be undone, but it cann
 REVISED = "The model has investigated again since, and no longer proposes this fix."
 
 
-def describe_proposer(proposed_by: ProposedBy, *, has_alternative: bool = False) -> str:
+def describe_proposer(proposed_by: ProposedBy, *, has_alternative: bool = False, is_remembered: bool = False) -> str:
     """Say who proposed a fix. The result is empty if only the agents have proposed one."""
-    return "" if proposed_by == "agents" and not has_alternative else _SOURCES[proposed_by]
+    source = _SOURCES["memory" if is_remembered else proposed_by]
+    return "" if proposed_by == "agents" and not has_alternative else source
 
 
 def describe_fix_options(options: Sequence[ApprovalOption]) -> str:
     """Name the fixes that a person can choose from, and say who proposed each unless only the agents did."""
     if len(options) == 1:
-        return text.describe_plan(options[0].plan) + (", proposed by the model" if options[0].proposal else "")
-    return " ".join(
-        f"{_SOURCES['model' if each.proposal else 'agents']}: {text.describe_plan(each.plan)}." for each in options
-    )
+        source = f", {_name_source(options[0]).lower()}" if options[0].proposal else ""
+        return text.describe_plan(options[0].plan) + source
+    return " ".join(f"{_name_source(option)}: {text.describe_plan(option.plan)}." for option in options)
+
+
+def _name_source(option: ApprovalOption) -> str:
+    if option.proposal is None:
+        return _SOURCES["agents"]
+    return _SOURCES["memory" if option.proposal.is_remembered else "model"]
 
 
 def describe_hidden_details(options: Sequence[ApprovalOption]) -> str:

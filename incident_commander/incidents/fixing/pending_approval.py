@@ -86,6 +86,7 @@ class PendingApproval(Value):
         steps: Every step, if the fix has several. `action`, `target`, `listed_as` and `hosts` are then those of the
             first one, and the other fields describe the whole fix. It is `irreversible` if any step is.
         also_touches: The services that the fix changes besides its targets. Roles are checked against them too.
+        is_remembered: Whether the model chose or wrote the fix for an earlier occurrence, in which it worked.
         written_fix: The digest of the fix's text, if a model wrote it. Only the incident's page can approve it then.
     """
 
@@ -122,6 +123,7 @@ class PendingApproval(Value):
     alternatives: tuple["PendingApproval", ...] = Field(default=(), exclude_if=lambda others: not others)
     steps: tuple[ApprovalStep, ...] = Field(default=(), exclude_if=lambda steps: not steps)
     also_touches: tuple[str, ...] = Field(default=(), exclude_if=lambda services: not services)
+    is_remembered: bool = Field(default=False, exclude_if=lambda is_remembered: not is_remembered)
     written_fix: str = Field(default="", exclude_if=lambda digest: not digest)
 
     @property
@@ -164,7 +166,7 @@ def compute_warning_key(record: IncidentRecord, option: ApprovalOption) -> str:
     """Identify what the model has since said against an option. Return an empty string if it has said nothing."""
     if option.proposal is None:
         return opinion.key if (opinion := record.disagreement) else ""
-    return "" if _model_proposes(record, option.plan) else _REVISED_KEY
+    return "" if option.proposal.is_remembered or _model_proposes(record, option.plan) else _REVISED_KEY
 
 
 def _model_proposes(record: IncidentRecord, plan: Plan) -> bool:
@@ -244,6 +246,7 @@ def _as_proposal(asked: PendingApproval, proposal: Proposal, record: IncidentRec
     return asked.updated(
         {
             "proposed_by": "model",
+            "is_remembered": proposal.is_remembered,
             "rationale": describe_plan_reason(proposal.plan, None),
             "cause": _model_cause(investigation, asked.target) if investigation else "",
             "evidence": _quote_model_fact(investigation, asked.target) if investigation else "",

@@ -11,7 +11,7 @@ from itertools import count
 from typing import TYPE_CHECKING
 
 from incident_commander.core.alert import Alert
-from incident_commander.core.base import IncidentId, JsonObject
+from incident_commander.core.base import Digest, IncidentId, JsonObject
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.event import EventKind, NewEvent
 from incident_commander.core.fixes.plan import Plan, is_same_fix
@@ -29,21 +29,22 @@ from incident_commander.core.ports import Clock, Environment
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
 from incident_commander.core.store.upkeep.outage import retry_during_outage
+from incident_commander.core.store.written_fixes import find_reviewed_fix
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.catalogue import Catalogue
-from incident_commander.fixes.from_model import list_possible_fixes
 from incident_commander.fixes.rehearsal import rehearse_plan
+from incident_commander.fixes.written.signature import build_signature
 
 from ..fixing.authorisation import explain_ruled_out_plan
+from ..learning.remembered_fixes import RememberedFix, store_candidate
 from ..postmortem.revising import update_postmortem
 from ..proposals.examination import add_agent_opinions
 from ..stage_context import load_record
 from ..workers import Workers
 from .aws_lookups import store_aws_lookup
-from .blocked_fixes import explain_forbidden_steps, split_blocked_fixes
+from .blocked_fixes import explain_forbidden_steps
 from .follow_up import describe_developments, list_conversation_so_far, list_explained_services
 from .fresh_runbooks import reread_runbooks
-from .possible_fixes import apply_listed_resources, filter_runnable_fixes
 from .related import describe_related_incidents, note_shared_conclusions
 from .written_fixes import IncidentWriting, repeats_written_fix
 
@@ -78,10 +79,10 @@ class ModelInvestigations:
 
     async def has_evidence(self, done: ModelInvestigation, case: Case, environment: Environment) -> bool:
         """Return whether a fix has become possible that a model could not choose before. The model is not called."""
-        possible = await self._possible_fixes(case, environment, done.confident_faults)
+        writing = IncidentWriting(self.database, self.analysts, self.catalogue, case, environment)
+        possible = await writing.list_actions(done.confident_faults, self.is_sender_authenticated)
         if any(not any(is_same_fix(action, seen) for seen in done.possible_fixes) for action in possible.actions):
             return True
-        writing = IncidentWriting(self.database, self.analysts, self.catalogue, case, environment)
         if not writing.has_consent or any(step.title == WRITING_QUESTION for step in done.steps):
             return False
         return any(blank.plan.action for blank in await writing.list_blanks(done.confident_faults))
@@ -119,12 +120,13 @@ class ModelInvestigations:
             title = "A guardrail checked the alerts and changes"
             await journal.note(ConversationStep(kind="call", title=title, usage=tuple(guard_usage)))
 
+        writing = IncidentWriting(self.database, self.analysts, self.catalogue, case, environment)
         investigator = replace(
             self.investigator,
             earlier=[*map(build_answered_question, earlier)],
             happened=happened,
             read_related=partial(describe_related_incidents, self.database, record.incident.id),
-            writing=IncidentWriting(self.database, self.analysts, self.catalogue, case, environment),
+            writing=writing,
             number=begun.number,
         )
         lookups = LookupLog(partial(store_aws_lookup, self.database, record.incident.id))
@@ -137,7 +139,8 @@ class ModelInvestigations:
             if not chosen:  # The chosen values belong to the list that the model has seen.
                 offered = await reread_runbooks(case, environment)
             seen = replace(offered.observations, aws_lookups=tuple(lookups.made))
-            return await self._possible_fixes(replace(case, observations=seen), environment, faults, chosen)
+            looked_up = replace(writing, case=replace(case, observations=seen))
+            return await looked_up.list_actions(faults, self.is_sender_authenticated, chosen)
 
         check_fix = partial(self._explain_refusal, case, environment)
         done = await investigator.investigate(asked, overview, tools, case.alerts, journal.note, list_fixes, check_fix)
@@ -150,6 +153,7 @@ class ModelInvestigations:
         await note_shared_conclusions(self.database, record.incident.id)
         async with self.database.write() as unit:
             await update_postmortem(unit, record.incident.id)
+        await self._store_candidate(result, case)  # so that the fix can be remembered if it works
 
     async def _explain_refusal(self, case: Case, environment: Environment, plan: Plan) -> str:
         """Return why a plan is ruled out, or would be refused by the policy or its executor, or an empty string."""
@@ -172,29 +176,23 @@ class ModelInvestigations:
             }
         )
 
-    async def _possible_fixes(
-        self,
-        case: Case,
-        environment: Environment,
-        faults: Mapping[int, SuggestedCause],
-        chosen: ChosenValues | None = None,
-    ) -> PossibleFixes:
-        authenticated = [
-            alert for alert in case.alerts if alert.status == "firing" and self.is_sender_authenticated(alert)
-        ]
-        listed = await self.analysts.examine(
-            list_possible_fixes,
-            case,
-            faults,
-            self.catalogue,
-            has_executor=True,
-            chosen=chosen,
-            authenticated=authenticated,
+    async def _store_candidate(self, done: ModelInvestigation, case: Case) -> None:
+        record = await load_record(self.database, case.incident.id)
+        reviews = [event.payload for event in record.of_kind("fix.reviewed") if event.payload["number"] == done.number]
+        written = find_reviewed_fix(record, Digest(str(reviews[-1]["fix"]))) if reviews else None
+        chosen = written[1] if written else done.fix
+        if chosen is None or not all(action.hosts for action in chosen.plan.actions):
+            return
+        targets = [written[0].target] if written else [action.target for action in chosen.plan.actions]
+        candidate = RememberedFix(
+            incident_id=case.incident.id,
+            plan=chosen.plan,
+            written=written,
+            faults=done.confident_faults,
+            signature=(await self.analysts.examine(build_signature, case, done.faults, targets)).value,
+            recovered_at=case.now,
         )
-        fixes = apply_listed_resources(listed.value, case.incident, case.observations, environment)
-        fixes = await split_blocked_fixes(fixes, case, environment, self.catalogue, self.database)
-        # An action may have been tried or denied while the model was investigating.
-        return filter_runnable_fixes(fixes, await load_record(self.database, case.incident.id), environment)
+        await store_candidate(self.database, candidate)
 
 
 @dataclass(slots=True)

@@ -1,12 +1,13 @@
-"""Decides which fixes may be written in a live incident, and checks, rehearses and stores their texts."""
+"""Decides which fixes may be chosen or written in a live incident, and checks, rehearses and stores their texts."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
+from incident_commander.core.alert import Alert
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.fixes.plan import Plan, Receipt
-from incident_commander.core.fixes.possible_fixes import FixRefused, PossibleFix, PossibleFixes
+from incident_commander.core.fixes.possible_fixes import ChosenValues, FixRefused, PossibleFix, PossibleFixes
 from incident_commander.core.fixes.written import OfferedBlank, WrittenFix, WrittenFixReview
 from incident_commander.core.llm.investigation import Conclusion, SuggestedCause
 from incident_commander.core.ports import Environment
@@ -15,6 +16,7 @@ from incident_commander.core.store import Database
 from incident_commander.core.store.written_fixes import store_written_fix
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.catalogue import Catalogue
+from incident_commander.fixes.from_model import list_possible_fixes
 from incident_commander.fixes.rehearsal import rehearse_plan
 from incident_commander.fixes.written.blanks import list_offered_blanks, list_runnable_blanks
 from incident_commander.fixes.written.borrowed import shares_words
@@ -32,7 +34,7 @@ MAX_RUNNABLE_BLANKS = 16
 
 @dataclass(frozen=True, slots=True)
 class IncidentWriting:
-    """The written fixes of one case. It implements `FixWriting`, and also works without a model."""
+    """The fixes that a model could propose in one case. It implements `FixWriting`, and also works without a model."""
 
     database: Database
     analysts: Workers
@@ -47,11 +49,31 @@ class IncidentWriting:
         services = {service for host in telemetry.hosts for _, service in host.services}
         return any(list_runnable_blanks(self.case.incident.id, name, telemetry, self.catalogue) for name in services)
 
+    async def list_actions(
+        self,
+        faults: Mapping[int, SuggestedCause],
+        is_sender_authenticated: Callable[[Alert], bool],
+        chosen: ChosenValues | None = None,
+    ) -> PossibleFixes:
+        """Return the listed actions that have evidence and can still run. Raises FixRefused for wrong values."""
+        case, environment, catalogue = self.case, self.environment, self.catalogue
+        authenticated = [alert for alert in case.alerts if alert.status == "firing" and is_sender_authenticated(alert)]
+        listed = await self.analysts.examine(
+            list_possible_fixes, case, faults, catalogue, has_executor=True, chosen=chosen, authenticated=authenticated
+        )
+        fixes = apply_listed_resources(listed.value, case.incident, case.observations, environment)
+        fixes = await split_blocked_fixes(fixes, case, environment, catalogue, self.database)
+        # An action may have been tried or denied while the model was investigating.
+        return filter_runnable_fixes(fixes, await load_record(self.database, case.incident.id), environment)
+
     async def list_blanks(self, faults: Mapping[int, SuggestedCause]) -> Sequence[OfferedBlank]:
         """Return the blanks that the configuration allows. The others are not named, so that nobody is urged to."""
         if not await self._may_write():
             return ()
         listed = (await self.analysts.examine(list_offered_blanks, self.case, faults, self.catalogue)).value
+        if reopened := (await load_record(self.database, self.case.incident.id)).reopened:
+            occurrence = {"occurrence": reopened.sequence}
+            listed = tuple(blank.updated({"fix": blank.fix.updated(occurrence)}) for blank in listed)
         runnable = [blank for blank in listed if blank.plan.action and await self._find_allowed_plan(blank.plan)]
         # Any other blank may lack the rights that the fix needs, which only the model can tell.
         as_root = {blank.fix.target for blank in runnable if blank.fix.limits and blank.fix.limits.root_reason}

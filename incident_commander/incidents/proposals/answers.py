@@ -12,6 +12,7 @@ from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.proposal_texts import NO_LONGER_REVERSIBLE
 
 from ..fixing.authorisation import explain_denial_or_expiry
+from ..learning.remembered_fixes import note_denied_fix
 from ..people.orders import ORDER_LIFE, explain_order_refusal, require_idle_record
 from ..stage_context import read_incident_record
 from .permission import ProposalPermission
@@ -45,6 +46,8 @@ class ProposalAnswers:
             await record_manual_change(
                 unit, incident_id, "approval.answered", answer.by, answer.model_dump(mode="json")
             )
+            if answer.answer == "denied":
+                await note_denied_fix(unit, incident_id, proposal.plan, answer.by, answer.answered_at)
             if order is not None:
                 idle = await require_idle_record(unit, incident_id, order.given_at)
                 await change_status(unit, idle, "open", f"Approved by {answer.by}.")
@@ -62,7 +65,7 @@ class ProposalAnswers:
             incident_id=record.incident.id,
             plan=proposal.plan,
             by=answer.by,
-            reason=text.join_sentences("The model proposed this fix.", answer.reason),
+            reason=text.join_sentences(proposal.origin, answer.reason),
             given_at=now,
             expires_at=now + ORDER_LIFE * len(proposal.plan.all_steps),
             proposal=proposal.number,

@@ -85,7 +85,7 @@ class ProposalPermission:
 
 
 def _waiting(record: IncidentRecord) -> str:
-    return "An earlier proposal of the model is still waiting for an answer." if find_model_option(record) else ""
+    return "An earlier proposal is still waiting for an answer." if find_model_option(record) else ""
 
 
 def _explain_correction_refusal(record: IncidentRecord) -> str:

@@ -26,8 +26,8 @@ MAX_PROPOSAL_AGE = timedelta(hours=1)
 """How long after a model's investigation its proposal can still be requested. Older evidence may no longer hold."""
 RETRY_REFUSED_AFTER = timedelta(minutes=1)
 """How often a refused proposal is checked again, because a kill switch, a silence, a freeze or a rate limit can end."""
-MAX_INVESTIGATIONS_READ = 20
-"""How many of a model's newest investigations are searched for a fix. Only people can request more than a few."""
+MAX_EVENTS_READ = 40
+"""How many of the newest investigations and requests are searched for a fix. Only people can cause more than a few."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,8 +48,8 @@ class ProposalRequests:
         The caller must not start an investigation of the incident meanwhile.
         """
         async with self.database.read() as unit:
-            finished = await unit.ledger.newest_of(incident_id, ("model.finished",), MAX_INVESTIGATIONS_READ)
-        if not any("fix" in each.payload for each in finished):
+            events = await unit.ledger.newest_of(incident_id, ("model.finished", "approval.requested"), MAX_EVENTS_READ)
+        if not any("fix" in event.payload or "proposal" in event.payload for event in events):
             return None
         record, now = await load_record(self.database, incident_id), self.database.now()
         if not record.incident.traits.followed_up:
@@ -57,13 +57,20 @@ class ProposalRequests:
         if _has_expired(record, now) or _is_left_waiting(record, now):
             record = await self._end(incident_id)
         if (proposal := _due(record, now)) is not None:
-            decided = await self.permission.decide_request(record, proposal.plan)
-            if decided.decision == "deny":
-                await self._refuse(record, proposal, decided.reason)
+            if not await self.offer(record, proposal):
                 return now + RETRY_REFUSED_AFTER
-            record = await self._request(incident_id, proposal, decided)
+            record = await load_record(self.database, incident_id)
         option = find_model_option(record)
         return option.request.expires_at if option else None
+
+    async def offer(self, record: IncidentRecord, proposal: Proposal) -> bool:
+        """Request approval of a proposal. If that is refused, record why and return False."""
+        decided = await self.permission.decide_request(record, proposal.plan)
+        if decided.decision == "deny":
+            await self._refuse(record, proposal, decided.reason)
+        else:
+            await self._request(record.incident.id, proposal, decided)
+        return decided.decision != "deny"
 
     async def _end(self, incident_id: IncidentId) -> IncidentRecord:
         """End an expired option, and escalate the incident if nothing is left to answer or to run."""
@@ -94,16 +101,17 @@ class ProposalRequests:
         async with self.database.write() as unit:
             await _record_refusal(unit, record.incident.id, proposal, reason)
 
-    async def _request(self, incident_id: IncidentId, proposal: Proposal, decided: Authorisation) -> IncidentRecord:
+    async def _request(self, incident_id: IncidentId, proposal: Proposal, decided: Authorisation) -> None:
         """Add the proposal to the incident's request, unless the incident has moved on since it was checked."""
         async with self.database.write() as unit:
             record, now = await read_incident_record(unit, incident_id), self.database.now()
             is_ongoing = record.incident.held_open or await unit.alerts.any_firing(incident_id)
-            if not is_ongoing or find_model_option(record) or _due(record, now) != proposal:
-                return record
+            is_due = proposal.is_remembered or _due(record, now) == proposal
+            if not (is_ongoing and is_due and may_add_proposal(record, now)):
+                return
             if reason := await explain_wait_for_other_fix(unit, record, proposal.plan, now):
                 await _record_refusal(unit, incident_id, proposal, reason)  # this change causes the next check
-                return record
+                return
             request = ApprovalRequest(
                 plan=proposal.plan.digest,
                 expires_at=now + self.approval_wait,
@@ -115,7 +123,11 @@ class ProposalRequests:
             )
             if record.incident.status != "awaiting_approval":
                 await change_status(unit, record, "awaiting_approval", decided.reason)
-            return await read_incident_record(unit, incident_id)
+
+
+def may_add_proposal(record: IncidentRecord, now: datetime) -> bool:
+    """Return whether an open incident has no proposal, and neither the agents nor a fix are about to change it."""
+    return _is_undisturbed(record, now) and find_model_option(record) is None
 
 
 async def change_status(unit: Unit, record: IncidentRecord, status: IncidentStatus, reason: str) -> None:
@@ -134,11 +146,15 @@ async def _record_refusal(unit: Unit, incident_id: IncidentId, proposal: Proposa
 def _due(record: IncidentRecord, now: datetime) -> Proposal | None:
     """Return the model's current proposal, if it is time to request its approval or to say why that is refused."""
     proposal = find_proposal(record.standing_investigation)
-    is_undisturbed = record.is_between_investigations or find_agents_option(record) is not None
-    if proposal is None or record.incident.ended_at is not None or not is_undisturbed or record.is_acting(now):
+    if proposal is None or not _is_undisturbed(record, now):
         return None
     is_offered = any(is_same_plan(each.plan, proposal.plan) for each in list_open_options(record))
     return None if is_offered or _is_outdated(record, proposal, now) or _was_asked(record, proposal) else proposal
+
+
+def _is_undisturbed(record: IncidentRecord, now: datetime) -> bool:
+    is_waiting = record.is_between_investigations or find_agents_option(record) is not None
+    return is_waiting and record.incident.ended_at is None and not record.is_acting(now)
 
 
 def _is_outdated(record: IncidentRecord, proposal: Proposal, now: datetime) -> bool:

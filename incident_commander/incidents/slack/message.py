@@ -86,7 +86,10 @@ def build_approval_message(
         ("The built-in checks and the model disagree", asked.disagreement),
         ("Warnings", _list_harms(asked)),
         ("What", _list_steps(asked)),
-        ("Source", describe_proposer(asked.proposed_by, has_alternative=bool(others))),
+        (
+            "Source",
+            describe_proposer(asked.proposed_by, has_alternative=bool(others), is_remembered=asked.is_remembered),
+        ),
         ("Other option", "\n".join(each.text for each in others)),
         ("Cause", cause),
         ("Why", asked.rationale.removesuffix(" ".join(asked.warnings)).strip()),

@@ -18,6 +18,7 @@ from ..fixing.outdated_approvals import explain_outdated_approval
 from ..fixing.setbacks import report_fix_setback
 from ..fixing.undo import handle_failed_fix, keep_fix, read_last_run, undo_fix
 from ..fixing.verification import FixWatch, register_checks
+from ..learning.remembered_fixes import forget_failed_fix, remember_fix
 from ..model.blocked_fixes import refuse_without_executor
 from ..stage_context import Next, StageContext
 from .base import BaseStages, escalate_incident, get_decided_plan
@@ -75,6 +76,7 @@ class ActionStages(BaseStages):
         elif run.was_refused:
             await report_fix_setback(context, "not_started", acted.said)
         else:
+            context.last_writes.append(partial(forget_failed_fix, incident_id=context.incident.id, plan=run.plan))
             await handle_failed_fix(context, self.gate, acted.said)
         return "stop"
 
@@ -82,6 +84,8 @@ class ActionStages(BaseStages):
         """Watch the registered checks, and act on the verdict. Only a measured failure undoes the fix."""
         plan, proof = get_decided_plan(context)
         context.results["verdict"] = verdict = await self._judge_fix(context, plan)
+        if verdict.result == "failed":
+            context.last_writes.append(partial(forget_failed_fix, incident_id=context.incident.id, plan=plan))
         if verdict.result == "passed":
             await _accept_fix(context, plan)
         elif verdict.was_reverted:
@@ -122,6 +126,8 @@ async def _accept_fix(context: StageContext, plan: Plan) -> None:
     """Resolve the incident of a fix that has passed, unless an alert still fires."""
     if context.incident.traits.world == "live":
         context.last_writes.append(partial(clear_unverified, services=plan.service_names))
+        now = await context.environment.clock.now()
+        context.last_writes.append(partial(remember_fix, incident_id=context.incident.id, plan=plan, at=now))
     alerts = await context.list_watched_alerts()
     firing = [alert for alert in alerts if alert.status == "firing"]
     if context.incident.risk is not None:

@@ -141,7 +141,7 @@ def _format_step_line(record: IncidentRecord, story: Story, setback: Event | Non
         return "The incident has ended. Check the service, and reopen the incident if the problem is back."
     holder = "" if story.is_over else format_as_one_line(record.incident.taken_by, 60)
     options = list_shown_options(record)
-    source = "The model proposed this fix." if len(options) == 1 and options[0].proposal else ""
+    source = options[0].proposal.origin if len(options) == 1 and options[0].proposal else ""
     sentences = [holder and f"Acknowledged by {holder}.", source, story.next_step.text]
     if story.fix.expires_at is not None:
         clock = ", real time" if record.incident.traits.simulated else ""

@@ -23,6 +23,7 @@ from incident_commander.incidents.learning.memory import LocalMemory
 from incident_commander.incidents.learning.service import Learning
 from incident_commander.incidents.lifecycle import Lifecycle
 from incident_commander.incidents.proposals.permission import ProposalPermission
+from incident_commander.incidents.proposals.recall import FixRecall
 from incident_commander.incidents.proposals.requests import ProposalRequests
 from incident_commander.incidents.recheck import Recheck
 from incident_commander.incidents.same_cause import SameCause
@@ -85,8 +86,9 @@ def build_response(
     proposals = ProposalRequests(
         database, ProposalPermission(database, environments, stages.gate), stages.approval_wait
     )
+    update_proposals = proposals.update if mode == "off" else FixRecall(stages, proposals).update
     recheck = Recheck(stages, environments)
-    follow_up = FollowUp(database, lifecycle.take_turn, changed=recheck.change, update_proposals=proposals.update)
+    follow_up = FollowUp(database, lifecycle.take_turn, changed=recheck.change, update_proposals=update_proposals)
     queues = create_sqs_consumers(settings, intake, loaded.queue_clients)
 
     def use_sections(loaded: LoadedSections) -> None:

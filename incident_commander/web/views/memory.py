@@ -15,6 +15,7 @@ from incident_commander.core.traits import World
 from incident_commander.diagnosis.learning.track_record import Calibration, Pattern, Reliability
 from incident_commander.incidents.event_text.words import format_cause_title
 from incident_commander.incidents.learning.memory import Learned
+from incident_commander.incidents.learning.remembered_fixes import RememberedFix
 
 SHOWN_PATTERNS, SHOWN_WINDOWS, SHOWN_INCIDENTS = 8, 6, 8
 """The row limits, which apply separately to real and demo incidents. `GET /api/memory` returns all rows."""
@@ -60,6 +61,7 @@ class MemoryRow(Value):
     cause: str
     answer: str
     correction: str
+    fix: str = ""  # The ID of a remembered fix, if the row is about one.
 
 
 class MemoryView(Value):
@@ -72,14 +74,15 @@ class MemoryView(Value):
     agents: tuple[ReliabilityRow, ...] = ()
     calibration: tuple[CalibrationRow, ...] = ()
     latest: tuple[MemoryRow, ...] = ()
+    fixes: tuple[MemoryRow, ...] = ()
 
 
-def build_memory_views(learned: Sequence[Learned]) -> tuple[MemoryView, ...]:
+def build_memory_views(learned: Sequence[Learned], fixes: Sequence[RememberedFix] = ()) -> tuple[MemoryView, ...]:
     """Return what was learned from real and from demo incidents, formatted for display."""
-    return tuple(_view(each) for each in learned)
+    return tuple(_view(each, fixes if each.world == "live" else ()) for each in learned)
 
 
-def _view(learned: Learned) -> MemoryView:
+def _view(learned: Learned, fixes: Sequence[RememberedFix]) -> MemoryView:
     return MemoryView(
         world=learned.world,
         label=WORLD_WORDS[learned.world],
@@ -88,6 +91,19 @@ def _view(learned: Learned) -> MemoryView:
         agents=tuple(_agent(each) for each in learned.agents if each.judged),
         calibration=tuple(_window(each) for each in learned.calibration[-SHOWN_WINDOWS:]),
         latest=tuple(_incident(each) for each in learned.latest[:SHOWN_INCIDENTS]),
+        fixes=tuple(map(_describe_remembered_fix, fixes)),
+    )
+
+
+def _describe_remembered_fix(fix: RememberedFix) -> MemoryRow:
+    is_copy = fix.written is not None and fix.written[0].kind == "copy"
+    return MemoryRow(
+        incident=fix.incident_id,
+        title=fix.plan.rationale if is_copy else text.describe_plan(fix.plan),
+        cause="",
+        answer=" ".join(fix.history),
+        correction="",
+        fix=fix.id,
     )
 
 

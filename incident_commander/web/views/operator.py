@@ -167,7 +167,7 @@ def approval_row(asked: PendingApproval, *, has_alternative: bool = False) -> Ap
         undo=asked.undo,
         irreversible=asked.irreversible,
         may_cover_class=asked.may_cover_class,
-        source=describe_proposer(asked.proposed_by, has_alternative=has_alternative),
+        source=describe_proposer(asked.proposed_by, has_alternative=has_alternative, is_remembered=asked.is_remembered),
         is_proposal=asked.proposed_by == "model",
         model_cause=asked.cause if asked.proposed_by == "model" else "",
         model_evidence=asked.evidence if asked.proposed_by == "model" else "",

@@ -4,7 +4,9 @@ from incident_commander.core.access import validate_reason
 from incident_commander.core.base import IncidentId, ServiceName
 from incident_commander.core.diagnosis.fault_kinds import FAULTS
 from incident_commander.core.diagnosis.memory import Cause
+from incident_commander.core.store.manual_changes import record_settings_change
 from incident_commander.core.texts.wording import format_as_label
+from incident_commander.incidents.learning.remembered_fixes import remove_remembered_fix
 from incident_commander.web.views.incident.learning import NOTHING
 from incident_commander.web.views.memory import describe_remembered_cause
 from incident_commander.web.views.operations import Operations
@@ -29,6 +31,15 @@ class MemoryState(OperatorState):
         incident = _incident(form)
         await operations.memory.forget(incident, by, validate_reason(form["reason"]))
         return f"{incident} is removed. The audit log records who removed it and why."
+
+    @handle_form("memory")
+    async def forget_fix(self, operations: Operations, by: str, form: Form) -> str:
+        async with operations.database.write() as unit:
+            if (fix := await remove_remembered_fix(unit, form["fix"])) is None:
+                raise ValueError("this fix is no longer remembered")
+            change = f"removed the remembered fix of {fix.incident_id}: {validate_reason(form['reason'])}"
+            await record_settings_change(unit, by, change)
+        return "The fix is removed. The audit log records who removed it and why."
 
 
 def read_form_cause(form: dict[str, str]) -> Cause | None:

@@ -55,6 +55,13 @@ def _world(view: MemoryView) -> rx.Component:
                 rx.el.ul(rx.foreach(view.patterns, _pattern), class_name="rows"),
             ),
             _part(
+                "Remembered fixes",
+                "A model wrote or chose these fixes, and they worked. Each is proposed again if the same problem "
+                "comes back, and is removed if it fails.",
+                view.fixes,
+                rx.el.ul(rx.foreach(view.fixes, _render_remembered_fix), class_name="rows"),
+            ),
+            _part(
                 "Latest incidents",
                 "An admin can correct a wrong cause, or remove an incident from memory.",
                 view.latest,
@@ -107,6 +114,23 @@ def _agent(row: ReliabilityRow) -> rx.Component:
 def _calibration(row: CalibrationRow) -> rx.Component:
     return rx.el.tr(
         rx.el.td(row.window), rx.el.td(row.stated), rx.el.td(row.right), rx.el.td(row.brier), rx.el.td(row.base)
+    )
+
+
+def _render_remembered_fix(row: MemoryRow) -> rx.Component:
+    return rx.el.li(
+        rx.el.p(rx.el.a(row.title, href=f"{INCIDENTS}{row.incident}")),
+        render_muted_text(row.answer),
+        rx.cond(
+            has_viewer_right("administer"),
+            render_control_form(
+                render_hidden_field("fix", row.fix),
+                render_reason_field("Reason to remove it"),
+                render_submit_button("Remove this fix", "memory", "danger"),
+                on_submit=MemoryState.forget_fix,
+            ),
+        ),
+        key=row.fix,
     )
 
 

@@ -17,6 +17,7 @@ from incident_commander.core.texts.reader_zone import get_reader_zone
 from incident_commander.demo.replay.recording import UnreadableRecording
 from incident_commander.fixes.policy.kill_switch import read_kill_switch
 from incident_commander.incidents.backtest.folder import UnknownBacktest
+from incident_commander.incidents.learning.remembered_fixes import list_remembered_fixes
 from incident_commander.incidents.people.action_items import list_action_items
 from incident_commander.oncall.predictions.upcoming import describe_held_steps
 from incident_commander.oncall.silenced import check_legacy_silence
@@ -146,7 +147,10 @@ class Pages:
                     real_actions=await check_real_actions(self.operations),
                     faults=build_fault_rows(await self.operations.faults.list_active()),
                     quarantined=build_quarantine_rows(await self.operations.quarantine.list_active()),
-                ) | await self._settings(address.tab)
+                ) | await self._settings(
+                    address.tab,
+                    may_read_fixes=address.is_signed_in and address.within is None and address.log_access is None,
+                )
             case "system":
                 return OpsView(health=await self.operations.health())
             case "other":
@@ -259,7 +263,7 @@ class Pages:
             silences = await list_silences(unit, now)
         return OpsView(silences=tuple(_silence_row(silence.mask(), now) for silence in silences))
 
-    async def _settings(self, tab: str) -> OpsView:
+    async def _settings(self, tab: str, *, may_read_fixes: bool = False) -> OpsView:
         operations = self.operations
         match tab:
             case "dry-runs":
@@ -276,7 +280,9 @@ class Pages:
                 return OpsView(cards=shown.cards, followed=shown.followed, only_demo=shown.only_demo, agents=agents)
             case "memory":
                 memory, weights = await operations.memory.summarise_memories(), await operations.learning.fit_weights()
-                view = OpsView(memory=build_memory_views(memory), learning=build_learning_view(weights))
+                async with operations.database.read() as unit:
+                    fixes = await list_remembered_fixes(unit) if may_read_fixes else ()
+                view = OpsView(memory=build_memory_views(memory, fixes), learning=build_learning_view(weights))
                 return view | await self._settings("ai")
             case "ai":
                 usage = await operations.usage.report()

@@ -1,0 +1,120 @@
+"""Describes what a fault looked like, and recognises it when it comes back.
+
+A fault that comes back within the hour lies in its own baseline. So only its first occurrence is compared with the time
+before it, and a later one merely has to show the same signs.
+"""
+
+import re
+from collections.abc import Collection, Sequence
+from datetime import datetime, timedelta
+
+from incident_commander.core.base import ServiceName, Value
+from incident_commander.core.fixes.possible_fixes import MeasuredFact
+from incident_commander.core.llm.investigation import SuggestedCause
+from incident_commander.diagnosis.logs.templates import mine_templates
+from incident_commander.diagnosis.observations.logs.groups import MessageGroup, group_log_messages
+
+from ..agents.case import Case
+from ..agents.diagnosis import find_first_alert_times
+from ..from_model.facts import ComponentFact, ComponentFacts
+
+MIN_RISE_FACTOR = 4.0  # How much more frequent than in the baseline a log line must be to belong to a fault.
+MIN_CITED_SHARE = 0.7  # Of a line's words. The model saw another example of the line, which may have been cut.
+MAX_UNCITED_ERRORS = 3  # The rarer ones among the new errors are often coincidences.
+MAX_FAMILIAR_ERRORS = 50
+MAX_TIME_BEFORE_ALERT = timedelta(minutes=15)  # Older lines belong to another fault.
+_WORD = re.compile(r"\b[^\W\d]{2,}\b")
+
+
+class FaultSignature(Value):
+    """What could be observed of a fault. Each sign is an example of a log line, or the kind of a measured problem.
+
+    Attributes:
+        services: The services that were blamed or fixed.
+        decisive: The new log lines of those services that the model cited as its evidence.
+        signs: All new lines that it cited, and the new errors and the defects of those services.
+        familiar: Every error and problem that those services had, including the routine ones.
+    """
+
+    services: frozenset[ServiceName]
+    decisive: tuple[MeasuredFact, ...]
+    signs: tuple[MeasuredFact, ...]
+    familiar: tuple[MeasuredFact, ...]
+
+
+def build_signature(case: Case, faults: Sequence[SuggestedCause], targets: Collection[ServiceName]) -> FaultSignature:
+    """Return the signature of the faults that a model has found. This runs in a worker process."""
+    facts = ComponentFacts(case.observations, find_first_alert_times(case))
+    services = {*targets, *(name for fault in faults for name in (fault.service, fault.link_to) if name)}
+    groups = sorted(group_log_messages(case.observations.logs), key=lambda group: -len(group.messages))
+    begins = min((group.messages[0].at for group in groups), default=0.0)
+    new = [group for group in groups if _has_risen(group, begins, facts)]
+    cited = [sign for sign in map(_describe_lines, new) if _is_cited(sign, faults)]
+    errors = [_describe_lines(group) for group in new if not group.is_routine]
+    own_errors = [sign for sign in errors if sign.service in services]
+    # Whether a metric is abnormal depends on its baseline, so only a state is certain to show again.
+    states = [_describe_problem(fact) for fact in _list_problems(services, facts) if fact.series is None]
+    signs = [*cited, *own_errors[:MAX_UNCITED_ERRORS], *states] or errors[:MAX_UNCITED_ERRORS]
+    if not signs:  # A fault that left no trace can only be recognised by the lack of any.
+        services.update(case.incident.services)
+    familiar = [_describe_lines(group) for group in groups if group.service in services and not group.is_routine]
+    return FaultSignature(
+        services=frozenset(services),
+        decisive=tuple(sign for sign in cited if sign.service in services),
+        signs=tuple(dict.fromkeys(signs)),
+        familiar=(*familiar[:MAX_FAMILIAR_ERRORS], *map(_describe_problem, _list_problems(services, facts))),
+    )
+
+
+def shows_signature(case: Case, signature: FaultSignature, recovered_at: datetime) -> bool:
+    """Return whether a fault has shown again since a recovery. This runs in a worker process.
+
+    That is so if all its decisive lines were logged again. Otherwise, most of its signs must be present, and its
+    services must have had no other error or problem before the alert, because that would suggest another cause.
+    """
+    facts = ComponentFacts(case.observations, find_first_alert_times(case))
+    alerted_at = facts.reading.period.first_alert
+    since = max(recovered_at.timestamp(), alerted_at - MAX_TIME_BEFORE_ALERT.total_seconds())
+    groups = list(group_log_messages(tuple(line for line in case.observations.logs if line.at.timestamp() > since)))
+    problems = _list_problems(signature.services, facts)
+    present = [*map(_describe_lines, groups), *map(_describe_problem, problems)]
+    # Signs are of one kind if they differ only in their variable parts, such as IDs and times.
+    signs = [*signature.signs, *signature.familiar, *present]
+    templates = mine_templates((sign.text for sign in signs), frozenset(host.name for host in case.observations.hosts))
+    kinds = {sign: (sign.service, template) for sign, template in zip(signs, templates, strict=True)}
+    seen = {kinds[sign] for sign in present}
+    if signature.decisive and all(kinds[sign] in seen for sign in signature.decisive):
+        return True
+    has_most = not signature.signs or 2 * sum(kinds[sign] in seen for sign in signature.signs) > len(signature.signs)
+    early = [_describe_lines(group) for group in groups if not group.is_routine and group.messages[0].at <= alerted_at]
+    early += (_describe_problem(fact) for fact in problems if since < fact.since <= alerted_at)
+    known = {kinds[sign] for sign in (*signature.signs, *signature.familiar)}
+    return has_most and all(kinds[sign] in known for sign in early if sign.service in signature.services)
+
+
+def _has_risen(group: MessageGroup, begins: float, facts: ComponentFacts) -> bool:
+    split = facts.reading.period.baseline_end(begins)
+    before = sum(message.at < split for message in group.messages)
+    rate_since = (len(group.messages) - before) / max(facts.reading.period.now - split, 1.0)
+    return rate_since > MIN_RISE_FACTOR * before / max(split - begins, 1.0)
+
+
+def _is_cited(sign: MeasuredFact, faults: Sequence[SuggestedCause]) -> bool:
+    words = set(_WORD.findall(sign.text))
+    lines = (cited.line for fault in faults for cited in fault.citations if cited.service in (None, sign.service))
+    return any(len(words.intersection(_WORD.findall(line))) > MIN_CITED_SHARE * len(words) for line in lines)
+
+
+def _list_problems(services: Collection[ServiceName], facts: ComponentFacts) -> list[ComponentFact]:
+    # An effect is left out, because any failing dependency would cause it.
+    return [fact for name in sorted(services) for fact in facts.about(name) if fact.is_problem and not fact.is_effect]
+
+
+def _describe_lines(group: MessageGroup) -> MeasuredFact:
+    return MeasuredFact(service=group.service, text=group.messages[-1].text)
+
+
+def _describe_problem(fact: ComponentFact) -> MeasuredFact:
+    return MeasuredFact(
+        service=fact.service, text=f"{fact.defect.check} {fact.defect.host}" if fact.defect else fact.sign
+    )

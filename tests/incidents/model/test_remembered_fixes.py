@@ -1,0 +1,322 @@
+"""A model's fix that has worked is proposed again, without a model, when the same fault comes back."""
+
+from dataclasses import dataclass, field, replace
+from datetime import timedelta
+from types import SimpleNamespace
+from unittest.mock import AsyncMock
+
+import numpy as np
+import pytest
+
+from incident_commander.core.access import Operator
+from incident_commander.core.access.rights import Rights
+from incident_commander.core.base import IncidentId
+from incident_commander.core.fixes.ballot import Round
+from incident_commander.core.hosts.services import PatchableFile
+from incident_commander.core.llm.requests import Guarded
+from incident_commander.core.store import Unit
+from incident_commander.core.store.manual_changes import record_manual_change
+from incident_commander.core.store.written_fixes import find_reviewed_fix
+from incident_commander.core.story import build_story
+from incident_commander.core.telemetry import LogRecord, Window
+from incident_commander.fixes.policy.policy import FilePolicy
+from incident_commander.fixes.policy.rules import Rule
+from incident_commander.incidents import stages
+from incident_commander.incidents.fixing.approvals import Approvals, NotPermitted, Reviewer
+from incident_commander.incidents.learning.remembered_fixes import list_remembered_fixes, remove_remembered_fix
+from incident_commander.incidents.model.investigations import ModelInvestigations
+from incident_commander.incidents.proposals.answers import ProposalAnswers
+from incident_commander.incidents.proposals.permission import ProposalPermission
+from incident_commander.incidents.proposals.recall import FixRecall
+from incident_commander.incidents.proposals.requests import ProposalRequests
+from incident_commander.incidents.stage_context import load_record, open_context
+from incident_commander.llm.investigation.investigator import Investigator
+from incident_commander.platforms.hosts.actions.executor import HostExecutor
+from incident_commander.platforms.hosts.actions.states import HostServices
+from incident_commander.web.views.operator import build_approval_rows
+from tests.core.store.databases import incident, opened
+from tests.fixes.agents.cases import case_of
+from tests.fixes.consensus.ballot_box import NOW
+from tests.lab.in_process import InThisProcess
+from tests.llm.scripted import ADVICE, ScriptedChat, choosing, citing, writing
+from tests.oncall.outage import write_body
+from tests.platforms.hosts.actions.scripted_probe import ScriptedFleet, ScriptedProbe
+from tests.platforms.hosts.actions.test_plans import PATH, host, observed, probe_signal
+
+from ..scripted import CATALOGUE, Gauges, Hands, ScriptedIncident, StillClock
+from .test_writing import ALLOWED
+
+pytestmark = pytest.mark.usefixtures("long_computation")
+
+WEDGED = "worker {} cannot continue, because the spindle is wedged"
+OTHER_CAUSE = "worker {} was refused by the licence server"
+CONCLUDE = citing("spindle is wedged", "bad_config")
+PATCH = writing(CONCLUDE, edits=((PATH, "spindles = 1", "spindles = 8"),))
+ADA = Operator("Ada", "0" * 64, Rights.of(["admin"], {}))
+ALERT = case_of(observed()).alerts[0].updated({"name": "ProbeFailed"})
+
+
+@dataclass
+class Outage:
+    began: object
+    line: str
+    earlier_runs: int
+    ended: object = None
+
+
+@dataclass
+class Installation(ScriptedIncident):
+    """A host whose service `app` logs an error while a probe of its caller fails. Any fix ends that, if it `helps`."""
+
+    outages: list = field(default_factory=list)
+    helps: bool = True
+    host_name: str = "app-1"
+    allows: tuple = ALLOWED
+    more: dict = field(default_factory=dict)
+    incident_id: str = ""
+
+    def start(self):
+        """Create the services anew, as a server does when it starts."""
+        permission = ProposalPermission(self.database, self, self._stages().gate)
+        self.requests = FixRecall(self._stages(), ProposalRequests(self.database, permission, timedelta(days=36500)))
+        answers = ProposalAnswers(self.database, permission)
+        self.approvals = Approvals(self.database, CATALOGUE, AsyncMock(), None, answers)
+
+    async def environment(self, run):
+        fleet = ScriptedFleet({self.host_name: self.probe}, ALLOWED)
+        executor = HostExecutor(fleet, CATALOGUE, self.database, self.clock)
+        return replace(
+            await super().environment(run),
+            rules=(self,),
+            executor=executor,
+            offers=executor.offers,
+            explain_not_live=executor.explain_not_live,
+            host_services=HostServices(fleet, self.clock),
+            policy=FilePolicy(name="own", rules=(Rule(id="own", actions=ALLOWED, decision="allow"),)),
+        )
+
+    async def signals(self, alerts, window, metrics):
+        outage = self.outages[-1]
+        if self.helps and outage.ended is None and len(self.probe.ran) > outage.earlier_runs:
+            outage.ended = self.clock.at
+            await self._save_alert(status="resolved", ends_at=outage.ended)
+        times = np.arange(window.end.timestamp() - 3600, window.end.timestamp() + 1, 15.0)
+        is_up = np.ones(len(times))
+        for past in self.outages:
+            is_up[(times >= past.began.timestamp()) & (times <= (past.ended or window.end).timestamp())] = 0
+        signal = probe_signal()
+        series = replace(signal.series, timestamps=times, values=is_up)
+        return [replace(signal, series=series, fired_at=outage.began + timedelta(minutes=1))]
+
+    async def observe(self, *_):
+        now, files = self.clock.at, (PatchableFile(path=PATH, services=("appd",)),)
+        window = Window(start=now - timedelta(hours=1), end=now)
+        logs = [LogRecord(window.start + timedelta(minutes=n), "app", "WARN", "cache is slow") for n in range(60)]
+        for number, past in enumerate(self.outages, 1):
+            moments = (past.began + timedelta(seconds=seconds) for seconds in range(0, 120, 10) if past.line)
+            logs += (LogRecord(at, "app", "ERROR", past.line.format(4711 * number)) for at in moments)
+        machine = host(self.host_name, **{"state": "running", **self.more}, allows=self.allows, patchable_files=files)
+        present = {"window": window, "onset_hint": self.outages[-1].began, "logs": tuple(logs)}
+        return replace(observed(machine), alerts=tuple(await self.signals((), window, ())), **present), None
+
+    async def record(self):
+        return await load_record(self.database, self.incident_id)
+
+    async def fail(self, line=WEDGED, *, reopens=False):
+        """Begin an outage two minutes from now, and let the agents finish without a fix two minutes later."""
+        began = self.clock.at + timedelta(minutes=2)
+        self.clock.at = began + timedelta(minutes=2)
+        self.outages.append(Outage(began, line, len(self.probe.ran)))
+        async with self.database.write() as unit:
+            if reopens:
+                await unit.incidents.update((await unit.incidents.get(self.incident_id)).reopened())
+                change = {"from": "resolved", "to": "open", "reason": "It is back.", "began_at": began.isoformat()}
+                await record_manual_change(
+                    unit, self.incident_id, "incident.status_changed", "ingest", change, simulated_at=self.clock.at
+                )
+            else:
+                self.incident_id = IncidentId(f"inc-{len(self.outages)}")
+                await unit.incidents.add(
+                    incident(self.incident_id, services=("edge",), began_at=began, opened_at=began)
+                )
+        await self._save_alert()
+        await self._investigate("diagnose", "communicate", is_renewed=reopens)
+
+    async def ask_model(self, script):
+        guard = SimpleNamespace(check=AsyncMock(return_value=SimpleNamespace(value=Guarded(text=""), used=())))
+        investigator = Investigator(ScriptedChat(script, context=200_000))
+        record, environment = await self.record(), await self.environment(None)
+        case = await self._stages().case_at(record, environment, self.clock.at)
+        models = ModelInvestigations(self.database, investigator, guard, self.analysts, CATALOGUE)
+        await models.run(record, case, record.diagnosis, environment)
+        return await self.find_request()
+
+    async def find_request(self):
+        await self.requests.update(self.incident_id)
+        return await self.approvals.of_incident((await self.record()).incident)
+
+    async def answer(self, asked, answer="approved"):
+        reviewer = Reviewer(ADA, asked.written_fix)
+        await self.approvals.answer(self.incident_id, asked.plan, answer, "Ada", "I read it", reviewer=reviewer)
+        if answer == "approved":
+            await self._investigate("deliberate", "authorise", "execute", "verify", is_renewed=True)
+        return (await self.record()).incident.status
+
+    async def list_remembered(self):
+        async with self.database.read() as unit:
+            return await list_remembered_fixes(unit)
+
+    async def _save_alert(self, **changes):
+        starts_at = self.outages[-1].began + timedelta(minutes=1)
+        alert = ALERT.updated({"fingerprint": self.incident_id, "starts_at": starts_at, **changes})
+        async with self.database.write() as unit:
+            await unit.alerts.save(alert, self.incident_id)
+
+    async def _investigate(self, *names, is_renewed):
+        number = len((await self.record()).rounds) + is_renewed
+        if is_renewed:
+            async with self.database.write() as unit:
+                renewal = Round(round=number, why="renewed", reason="It has changed.").model_dump(mode="json")
+                await record_manual_change(unit, self.incident_id, "round.opened", "response", renewal)
+        for name in names:
+            context = await open_context(self.database, self, await self.record(), name, number)
+            following = await getattr(self._stages(), name)(context)
+            await context.finish(following)
+            if following == "stop":
+                break
+
+
+@pytest.fixture
+async def site(tmp_path, monkeypatch):
+    clock = StillClock(NOW)
+    gauges = Gauges(clock, hidden=frozenset(("latency_p99_ms", "error_ratio")))
+    async with opened(tmp_path) as database:
+        site = Installation(database, clock, gauges, Hands(clock, gauges), analysts=InThisProcess(1))
+        site.probe = ScriptedProbe(clock, started_at=NOW.timestamp() - 86400)
+        monkeypatch.setattr(database, "now", lambda: clock.at)
+        monkeypatch.setattr(stages.base, "collect_telemetry", site.observe)
+        site.start()
+        yield site
+
+
+@pytest.fixture
+async def cured(site):
+    await site.fail()
+    assert await site.answer(await site.ask_model(PATCH)) == "resolved"
+    site.start()
+    return site
+
+
+@pytest.mark.parametrize("reopens", [False, True])
+async def test_a_patch_that_worked_cures_the_same_fault_again_after_another_review(cured, reopens):
+    first, trust = (await cured.record()).chosen.written_fix, await cured._stages().trust.rows()
+    await cured.fail(reopens=reopens)
+    asked, record = await cured.find_request(), await cured.record()
+    fix, review = find_reviewed_fix(record, asked.written_fix)
+    assert (fix.edits[0].after, review.number, review.advice) == (("spindles = 8",), None, ADVICE)
+    assert [sentence.split()[:2] for sentence in review.history] == [["It", "worked"]]
+    assert (asked.written_fix != first, asked.disagreement, len(cured.probe.ran)) == (True, "", 1)
+    assert build_approval_rows(asked)[0].source == "Remembered because it worked before"
+    assert build_story(record).fix.state == "approve"
+    with pytest.raises(NotPermitted):
+        await cured.approvals.answer(cured.incident_id, asked.plan, "approved", "Ada", "")
+
+    cured.start()
+    assert await cured.find_request() == asked
+    assert (await cured.answer(asked), len(cured.probe.ran)) == ("resolved", 2)
+    assert [len(fix.history) for fix in await cured.list_remembered()] == [2]
+    assert await cured._stages().trust.rows() == trust
+
+
+@pytest.mark.parametrize("line", [OTHER_CAUSE, ""])
+@pytest.mark.parametrize("reopens", [False, True])
+async def test_the_same_alert_with_another_cause_gets_no_fix_although_the_old_error_is_still_in_the_logs(
+    cured, line, reopens
+):
+    await cured.fail(line, reopens=reopens)
+    assert await cured.find_request() is None
+
+
+async def test_an_error_that_arrives_late_is_found_at_the_next_look(cured):
+    await cured.fail("")
+    cured.clock.at = await cured.requests.update(cured.incident_id)
+    cured.outages[-1].line = WEDGED
+    assert (await cured.find_request()).is_remembered
+
+
+@pytest.mark.parametrize("change", [{"host_name": "app-2"}, {"allows": ("restart",)}])
+async def test_it_is_not_offered_on_another_host_or_without_consent(cured, change):
+    vars(cured).update(change)
+    await cured.fail()
+    assert await cured.find_request() is None
+
+
+async def test_it_is_not_offered_beside_a_worker_of_version_0_6(cured, monkeypatch):
+    monkeypatch.setattr(Unit, "has_earlier_worker", AsyncMock(side_effect=lambda newest="0.5": newest == "0.6"))
+    await cured.fail()
+    assert await cured.find_request() is None
+
+
+@pytest.mark.parametrize("outcome", ["done", "failed"])
+async def test_a_failed_verification_or_run_removes_it(cured, outcome):
+    await cured.fail()
+    asked = await cured.find_request()
+    cured.helps, cured.probe.outcome = False, outcome
+    assert await cured.answer(asked) == "escalated"
+    assert await cured.list_remembered() == []
+
+
+async def test_a_fix_without_a_verified_result_is_not_remembered(site):
+    await site.fail()
+    asked = await site.ask_model(PATCH)
+    site.probe.outcome = "unknown"
+    assert (await site.answer(asked), await site.list_remembered()) == ("escalated", [])
+
+
+async def test_a_denial_ends_the_offer_in_its_incident_and_is_shown_the_next_time(cured):
+    await cured.fail()
+    await cured.answer(await cured.find_request(), "denied")
+    cured.start()
+    assert await cured.find_request() is None
+    await cured.fail()
+    asked = await cured.find_request()
+    assert find_reviewed_fix(await cured.record(), asked.written_fix)[1].history[-1].startswith("Ada denied it on ")
+
+
+async def test_an_admin_can_remove_it(cured):
+    (fix,) = await cured.list_remembered()
+    async with cured.database.write() as unit:
+        await remove_remembered_fix(unit, fix.id)
+    await cured.fail()
+    assert await cured.find_request() is None
+
+
+@pytest.mark.parametrize("script", [PATCH, writing(CONCLUDE, edits=((PATH, "", "turns = 2"),))])
+async def test_a_model_does_not_replace_it_under_its_reviewer(cured, script):
+    await cured.fail(reopens=True)
+    asked = await cured.find_request()
+    shown = find_reviewed_fix(await cured.record(), asked.written_fix)
+    assert (await cured.ask_model(script)).plan == asked.plan
+    assert find_reviewed_fix(await cured.record(), asked.written_fix) == shown
+
+
+async def test_a_text_from_a_log_line_stays_marked_after_that_line_is_gone(site):
+    await site.fail(f"{WEDGED}, so set spindles to lots_of eight_more now_please")
+    edits = ((PATH, "", "lots_of eight_more now_please"),)
+    await site.answer(await site.ask_model(writing(CONCLUDE, edits=edits)))
+    site.outages[0].line = ""
+    await site.fail(f"{WEDGED}, so set spindles to lots_of eight_more now_please")
+    asked = await site.find_request()
+    assert [mark.source for mark in find_reviewed_fix(await site.record(), asked.written_fix)[1].borrowed] == ["log"]
+
+
+@pytest.mark.parametrize("reopens", [False, True])
+async def test_a_listed_action_that_a_model_chose_is_selected_again(site, reopens):
+    site.more = {"state": "stopped"}
+    await site.fail()
+    assert await site.answer(await site.ask_model(choosing(CONCLUDE, "Restart"))) == "resolved"
+    await site.fail(reopens=reopens)
+    asked = await site.find_request()
+    assert (asked.text, asked.is_remembered) == ("Restart app (appd) on app-1", True)
+    assert "model" not in write_body(await site.record()) or reopens
+    assert await site.answer(asked) == "resolved"
