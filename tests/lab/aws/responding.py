@@ -16,7 +16,7 @@ from incident_commander.core.base import get_utc_now
 from incident_commander.core.llm.investigation import SuggestedCause
 from incident_commander.incidents.follow_up import FollowUp
 from incident_commander.incidents.model.follow_up import is_wanted
-from incident_commander.incidents.model.investigations import ModelInvestigations
+from incident_commander.incidents.model.written_fixes import IncidentWriting
 from incident_commander.incidents.recheck import Recheck
 from incident_commander.incidents.stage_context import load_record
 from incident_commander.platforms.aws.telemetry.place import LIMITS
@@ -87,7 +87,7 @@ class _Server:
         self._run_model_queue = partial(self._models.run_queue, response.stages, environments)
         self._account, self._database, self._intake = account, base.database, response.intake
         self._environments, self._stages = environments, response.stages
-        self._without_model = ModelInvestigations(base.database, None, None, base.analysts, base.catalogue)
+        self._fix_services = base.database, base.analysts, base.catalogue
         self._connections = environments.connections
         self._lifecycle = Directly(base.database, environments, response.stages)
         self._recheck = Recheck(response.stages, environments)
@@ -130,7 +130,8 @@ class _Server:
         environment, offers = await self._environments.environment(None), []
         for record in await self._records():
             case = await self._stages.case_at(record, environment, get_utc_now())
-            offers += (await self._without_model._possible_fixes(case, environment, {0: cause})).fixes
+            writing = IncidentWriting(*self._fix_services, case, environment)
+            offers += (await writing.list_actions({0: cause}, lambda _: False)).fixes
         return offers
 
     async def _records(self):
