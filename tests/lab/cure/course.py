@@ -43,6 +43,7 @@ class Attempt:
     Attributes:
         actions: The action of each step.
         proposed_by: `model`, `agents` for the built-in checks, or `both`.
+        is_remembered: Whether it was proposed because it had worked before.
         kind: `patch` or `command` if a model wrote it, and otherwise `listed`.
         written_text: The diff or the script that the approver read.
         user, container: As whom and where a command ran.
@@ -60,6 +61,7 @@ class Attempt:
     actions: list[str]
     proposed_by: str
     approved_at: float
+    is_remembered: bool = False
     kind: str = "listed"
     written_text: str = ""
     user: str = ""
@@ -173,8 +175,8 @@ class Run:
         self._until(is_decided)
         if options and self._expects_memory and not self._course.attempts:
             give_up_at = time.time() + MAX_RECALL_SECONDS
-            self._until(lambda: is_decided() and (any(map(_is_from_model, options)) or time.time() > give_up_at))
-        return max(options, key=_is_from_model, default=None)
+            self._until(lambda: is_decided() and (any(map(_is_remembered, options)) or time.time() > give_up_at))
+        return max(options, key=lambda option: (_is_from_model(option), _is_remembered(option)), default=None)
 
     def _is_model_busy(self) -> bool:
         if not self._model_seconds:
@@ -202,6 +204,7 @@ class Run:
             return None
         actions = [step["action"] for step in steps]
         attempt = Attempt(incident_id, option["text"], actions, option["proposed_by"], time.time())
+        attempt.is_remembered = _is_remembered(option)
         if fix:
             attempt.note_written_fix(fix)
         self._until(lambda: follow_attempt(attempt, self._events(incident_id)[earlier_events:], time.time()))
@@ -279,5 +282,8 @@ def _identify(option: Json) -> tuple[str, str, str]:
 
 
 def _is_from_model(option: Json) -> bool:
-    """Return whether a model proposes an option, or did so when it was remembered."""
-    return option["proposed_by"] != "agents" or "written_fix" in option
+    return option["proposed_by"] != "agents" and not _is_remembered(option)
+
+
+def _is_remembered(option: Json) -> bool:
+    return option.get("is_remembered", False)

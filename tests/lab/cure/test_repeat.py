@@ -44,7 +44,7 @@ class _Scene:
 
     def ask(self, path: str) -> Json:
         if path == "/api/approvals":
-            remembered = self._option("run_command") | {"written_fix": FIX.content_digest()}
+            remembered = self._option("run_command") | {"written_fix": FIX.content_digest(), "is_remembered": True}
             request = self._option("restart") | {"alternatives": [remembered] * self._is_broken_after(RECALL_AT)}
             return {"approvals": [request] * self._is_broken_after(RESTART_AT)}
         events = [("fix.written", FIX.model_dump(mode="json"))]

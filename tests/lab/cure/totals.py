@@ -106,7 +106,8 @@ def _describe_fixes(played: Json) -> Iterator[str]:
 
 def _describe_attempt(attempt: Json) -> str:
     facts = _answer_questions(attempt, has_run="ran", verified_at="verified", have_alerts_cleared="alerts stayed clear")
-    return f"Approved (from: {attempt['proposed_by']}, {facts}): {attempt['text']}. {attempt['status']}"
+    source = "memory" if attempt.get("is_remembered") else attempt["proposed_by"]
+    return f"Approved (from: {source}, {facts}): {attempt['text']}. {attempt['status']}"
 
 
 def _answer_questions(values: Json, **questions: str) -> str:
