@@ -1,5 +1,6 @@
 """The server works with the host probes of earlier releases, which it takes from this repository's history."""
 
+import asyncio
 import subprocess
 import sys
 from datetime import UTC, datetime, timedelta
@@ -10,10 +11,12 @@ from incident_commander.platforms.hosts.client.client import ListedHost
 from incident_commander.platforms.hosts.doctor import check_fleet
 
 from ..hosts.private_host import APP_CONFIGURATION, APP_LOG, APP_POLICY, PROBE, private_host
+from ..hosts.probe_requests import perform, restoring
 from .test_previous_release import COMMIT_OF_0_5, PREVIOUS_COMMIT, unpack_release
 
 pytestmark = pytest.mark.usefixtures("external_programs")
 
+RELEASED_POLICY = APP_POLICY.replace("reload_is_enough = yes\n", "")
 PRINT_PROBE = "from incident_commander.platforms.hosts.install import read_probe_source; print(read_probe_source())"
 
 
@@ -37,7 +40,7 @@ def released_probe(commit, tmp_path):
 async def test_the_released_probe_reports_and_the_new_one_keeps_its_history(commit, released_probe):
     since = datetime.now(UTC) - timedelta(hours=1)
     with private_host() as host:
-        host.install_probe(APP_POLICY.replace("reload_is_enough = yes\n", ""))
+        host.install_probe(RELEASED_POLICY)
         host.write(PROBE, released_probe, 0o755)
         host.install_app()
         host.sample()
@@ -50,9 +53,11 @@ async def test_the_released_probe_reports_and_the_new_one_keeps_its_history(comm
         advice = "from version 0.5, so install the current one. It also reports containers"
         assert (advice in row.detail) == (commit == COMMIT_OF_0_5)
 
-        host.install_probe(APP_POLICY)
+        host.install_probe(RELEASED_POLICY)
         new = await host.client().report(since)
         assert (new.first_sampled_at, new.problems, new.service_events) == (old.first_sampled_at, (), ())
         assert [change.previous_version for change in new.file_changes] == [old.file_changes[0].previous_version]
         _, row = await check_fleet(OneHost(host))
         assert "version 0.5" not in row.detail
+        restored = await asyncio.to_thread(perform, host, restoring(old.file_changes[0]))
+        assert restored.detail.endswith("app was reloaded.")
