@@ -266,6 +266,25 @@ def test_it_reports_the_certificates_in_a_folder_and_those_that_it_may_not_read(
     assert ["/etc/ssl/private/admin.pem" in problem for problem in report.problems] == [True]
 
 
+def test_a_chain_expires_with_its_intermediate_certificate_but_not_with_an_unrelated_one(host):
+    require_programs("openssl")
+    host.run("""
+        cd /root; create='openssl req -x509 -newkey ed25519 -nodes -config /dev/null'
+        $create -days 90 -subj /CN=Root -keyout root.key -out root.pem
+        $create -days 3 -subj /CN=Middle -keyout middle.key -out middle.pem -CA root.pem -CAkey root.key
+        $create -days 30 -subj /CN=shop -keyout key -out leaf.pem -CA middle.pem -CAkey middle.key
+        $create -days 1 -subj /CN=Other -keyout other.key -out other.pem
+        cat leaf.pem other.pem root.pem middle.pem key >/etc/app/chain.pem
+        cat leaf.pem key middle.pem >/etc/app/split.pem
+    """)
+    host.write("/etc/app/tls.conf", "cert /etc/app/chain.pem;\ncert /etc/app/split.pem;\n")
+
+    chain, split = sorted(report_of(host).certificates, key=lambda certificate: certificate.path)
+
+    assert (chain.issuer, chain.expiring_issuer, split.expiring_issuer) == ("Middle", "Middle", "")
+    assert round((split.expires_at - chain.expires_at) / timedelta(days=1)) == 27
+
+
 STRANGE_SERVICE = r"""
 os.chdir('/etc/app')
 for number in range(250):

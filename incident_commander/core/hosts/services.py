@@ -195,7 +195,11 @@ class HostConnection(ObservedEndpoint):
 
 
 class HostCertificate(Reported):
-    """A certificate that the configuration of some services refers to. A probe of version 0.5 gives no issuer."""
+    """A certificate that the configuration of some services refers to. A probe of version 0.5 gives no issuer.
+
+    Attributes:
+        expiring_issuer: The authority whose certificate in the same file expires sooner. `expires_at` is then its date.
+    """
 
     path: Name
     services: tuple[Name, ...] = Field(max_length=MAX_ITEMS)
@@ -203,3 +207,4 @@ class HostCertificate(Reported):
     issuer: Name = Field(default="", exclude_if=lambda issuer: not issuer)
     is_self_signed: bool = Field(default=False, exclude_if=lambda is_self_signed: not is_self_signed)
     has_certbot: bool = Field(default=False, exclude_if=lambda has_certbot: not has_certbot)
+    expiring_issuer: Name = Field(default="", exclude_if=lambda issuer: not issuer)

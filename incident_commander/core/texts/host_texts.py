@@ -73,6 +73,8 @@ def describe_file_writer(writer: FileWriter) -> str:
 
 def describe_certificate_issuer(certificate: HostCertificate) -> str:
     """Return the issuer in brackets, to follow the path of a certificate. It is empty if the issuer is unknown."""
+    if certificate.expiring_issuer:
+        return f" (this date is that of the certificate of {certificate.expiring_issuer}, which is part of its chain)"
     if certificate.is_self_signed:
         return f" (self-signed by {certificate.issuer})" if certificate.issuer else " (self-signed)"
     if certificate.has_certbot:

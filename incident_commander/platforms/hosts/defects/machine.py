@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from dataclasses import replace
 
+from incident_commander.core.hosts import HostCertificate
 from incident_commander.core.texts.host_texts import describe_certificate_issuer
 from incident_commander.core.texts.wording import format_probability, format_utc_date_time
 from incident_commander.diagnosis.observations.observation import Advice, Observation
@@ -28,16 +29,20 @@ def observe_expired_certificates(view: HostView) -> Iterator[Observation]:
         )
         for name in certificate.services:
             if component := view.state.service_named(name):
-                advice = _advise_renewal(certificate.path, name, view)
+                advice = _advise_renewal(certificate, name, view)
                 yield view.observation("certificate", component, what, since, size, advice)
 
 
-def _advise_renewal(path: str, name: str, view: HostView) -> Advice:
+def _advise_renewal(certificate: HostCertificate, name: str, view: HostView) -> Advice:
     """Return the advice to renew a service's certificate. A service that is not running cannot be reloaded."""
+    path = certificate.path
+    renewal = (
+        f"replace the expired certificate of the issuer in {path}" if certificate.expiring_issuer else f"renew {path}"
+    )
     down = (service for service in view.report.services if service.state in ("stopped", "failed"))
     if any(service.name == name and service.kind != "job" for service in down):
-        return view.advice(path, f"renew {path}, and then start {name}. Reload other services that use the file.")
-    return view.advice(path, f"renew {path}, and reload the services that use it.")
+        return view.advice(path, f"{renewal}, and then start {name}. Reload other services that use the file.")
+    return view.advice(path, f"{renewal}, and reload the services that use it.")
 
 
 def observe_busy_processes(view: HostView) -> Iterator[Observation]:

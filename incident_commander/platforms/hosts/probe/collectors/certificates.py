@@ -9,7 +9,9 @@ import os
 import re
 import time
 from collections import defaultdict
+from contextlib import suppress
 from itertools import product
+from typing import NamedTuple
 
 from ..history import Sample
 from ..limits import MAX_CERTIFICATES, MAX_TIME, Json, limit_fairly
@@ -31,6 +33,18 @@ GUARDED_CERTIFICATE = (
 INVALID_CERTIFICATE = "The file has no certificate in the PEM format."
 MAX_ISSUER_CHARACTERS = 130
 MAX_NAMED_CERTIFICATES = 3
+MAX_CHAIN_LINES = 400
+"""How many lines of a file are read. A certificate has about 30, and a chain rarely has more than four."""
+
+
+class _Certificate(NamedTuple):
+    """`issuer` and `subject` are encoded, so that they can be compared exactly."""
+
+    expires_at: int
+    issuer: bytes
+    subject: bytes
+    issuer_name: str
+    subject_name: str
 
 
 def collect_certificates(sample: Sample) -> None:
@@ -42,7 +56,7 @@ def collect_certificates(sample: Sample) -> None:
     for name in limit_fairly(list(users), lambda name: min(users[name]), MAX_CERTIFICATES):
         real = os.path.realpath(name)
         version, certificate = sample.part("files").get(real), known.get(name, {})
-        if version and (certificate.get("version") != version["id"] or "issuer" not in certificate):
+        if version and (certificate.get("version") != version["id"] or "expiring_issuer" not in certificate):
             certificate = {"path": name, "version": version["id"], **_read_certificate(real)}
         if version:
             certificates.append(
@@ -104,34 +118,69 @@ def _is_other_pem_file(path: str) -> bool:
 
 
 def _read_certificate(path: str) -> Json:
-    """Return the facts of the first certificate in a file. The file is read byte by byte, and never into a key."""
-    body: list[bytes] = []
-    unknown = {"expires_at": None, "issuer": ""}
+    """Return the facts of the first certificate in a file. It expires as soon as any certificate of its chain does."""
+    unknown = {"expires_at": None, "issuer": "", "expiring_issuer": ""}
     try:
-        with open_safely(path, buffering=0) as file:
-            for _ in range(200):
-                line = file.readline(200).strip()
-                if PRIVATE_KEY_MARK in line:
-                    return {**unknown, "unread": GUARDED_CERTIFICATE}
-                if line == b"-----END CERTIFICATE-----":
-                    break
-                body = [] if line.startswith(b"-----BEGIN") else [*body, line]
-        return _parse_certificate(base64.b64decode(b"".join(body)))
+        bodies = _read_bodies(path)
+        if not bodies:
+            return {**unknown, "unread": GUARDED_CERTIFICATE}
+        first = _parse_certificate(bodies[0])
     except OSError:
         return {**unknown, "unread": GUARDED_CERTIFICATE}
     except (ValueError, IndexError):
         return {**unknown, "unread": INVALID_CERTIFICATE}
+    soonest = min(_build_chain(first, bodies[1:]), key=lambda certificate: certificate.expires_at)
+    return {
+        "expires_at": soonest.expires_at,
+        "issuer": first.issuer_name,
+        "is_self_signed": first.issuer == first.subject,
+        "expiring_issuer": "" if soonest is first else soonest.subject_name or "an unnamed authority",
+    }
 
 
-def _parse_certificate(certificate: bytes) -> Json:
-    """Return the end of a certificate's validity and its issuer, from its DER encoding (RFC 5280, section 4.1)."""
-    signed = _der_values(_der_values(_der_values(certificate)[0][1])[0][1])
+def _read_bodies(path: str) -> list[bytes]:
+    """Return the encoded certificates before a file's first private key. It is read byte by byte, never into a key.
+
+    Raises ValueError if the file has neither a certificate nor a key.
+    """
+    bodies: list[bytes] = []
+    lines: list[bytes] = []
+    with open_safely(path, buffering=0) as file:
+        for _ in range(MAX_CHAIN_LINES):
+            line = file.readline(200).strip()
+            if PRIVATE_KEY_MARK in line:
+                return bodies
+            if line == b"-----END CERTIFICATE-----":
+                bodies.append(b"".join(lines))
+            lines = [] if line.startswith(b"-----") else [*lines, line]
+    if not bodies:
+        raise ValueError(INVALID_CERTIFICATE)
+    return bodies
+
+
+def _build_chain(first: _Certificate, bodies: list[bytes]) -> list[_Certificate]:
+    """Return a certificate and its issuers among some others. The rest of a bundle says nothing about it."""
+    others = []
+    for body in bodies:
+        with suppress(ValueError, IndexError):  # A damaged one must not hide the expiry of the first.
+            others.append(_parse_certificate(body))
+    # Of two versions of an issuer, a client can use the one that lasts longer.
+    by_subject = {other.subject: other for other in sorted(others, key=lambda other: other.expires_at)}
+    chain = [first]
+    while chain[-1].issuer != chain[-1].subject and chain[-1].issuer in by_subject:
+        chain.append(by_subject.pop(chain[-1].issuer))
+    return chain
+
+
+def _parse_certificate(body: bytes) -> _Certificate:
+    """Return the facts of a certificate, from its DER encoding in Base64 (RFC 5280, section 4.1)."""
+    signed = _der_values(_der_values(_der_values(base64.b64decode(body))[0][1])[0][1])
     _, _, issuer, validity, subject, *_ = (value for tag, value in signed if tag != 0xA0)  # 0xA0 is the version.
     text = _der_values(validity)[1][1].decode()
     if len(text) == len("YYMMDDHHMMSSZ"):
         text = ("20" if text < "50" else "19") + text
     expires_at = min(calendar.timegm(time.strptime(text, "%Y%m%d%H%M%SZ")), MAX_TIME)
-    return {"expires_at": expires_at, "issuer": _format_issuer(issuer), "is_self_signed": issuer == subject}
+    return _Certificate(expires_at, issuer, subject, _format_issuer(issuer), _format_issuer(subject))
 
 
 def _format_issuer(issuer: bytes) -> str:
