@@ -20,6 +20,7 @@ from tests.e2e.controls import Presser, load_page
 from tests.e2e.test_approvals import SCENARIO, SEED, waiting
 from tests.e2e.test_investigate import unexplained_incident
 from tests.e2e.test_pages import alert_body
+from tests.e2e.written_fixes import show_written_fix
 from tests.oncall.duty.rotations import PATH as ROUTES
 from tests.oncall.duty.rotations import routes
 from tests.running import wait_until
@@ -83,6 +84,14 @@ class Site:
 
         return self._with_incident("awaiting_approval", start, path)
 
+    def with_written_fix(self) -> str:
+        def offer() -> str:
+            incident = unexplained_incident(self.server)
+            show_written_fix(self.server, incident, "rm /var/lib/app/queue.lock")
+            return incident
+
+        return self._with_incident("awaiting_approval", offer, "/ops/incidents/{}", "written fix")
+
     def with_closed_incident(self, path: str = "/ops/incidents/{}") -> str:
         def close() -> str:
             incident = unexplained_incident(self.server)
@@ -108,11 +117,12 @@ class Site:
         link = re.compile(rf"{self.server.url}(/[\w/-]+/{subject}/[\w.~-]+)")
         return wait_until(lambda: link.search(str([sent.body for sent in self.stub.requests])), 120, "a link")[1]
 
-    def _with_incident(self, status: str, create: Callable[[], str], path: str) -> str:
-        known = self._incidents.get(status)
+    def _with_incident(self, status: str, create: Callable[[], str], path: str, name: str = "") -> str:
+        name = name or status
+        known = self._incidents.get(name)
         if not known or self.act("GET", f"/api/incidents/{known}")["incident"]["status"] != status:
-            self._incidents[status] = create()
-        return self.as_admin(path.format(self._incidents[status]))
+            self._incidents[name] = create()
+        return self.as_admin(path.format(self._incidents[name]))
 
 
 def in_days(days: int) -> str:
@@ -137,6 +147,7 @@ def list_states(site: Site, presser: Presser) -> Iterator[tuple[str, Callable[[]
     for path in ("/ops/incidents/{}", "/ops/incidents/{}?tab=postmortem"):
         yield "closed incident", partial(site.with_closed_incident, path)
     yield "waiting fix", site.with_question
+    yield "written fix", site.with_written_fix
     for path in list_tabs(RECORDED, INCIDENT_VIEWS):
         yield "fixed incident", partial(site.as_admin, path)
     yield PATHS["silences"], site.with_silence

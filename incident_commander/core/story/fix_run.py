@@ -88,9 +88,10 @@ class FixRun:
 
     @property
     def may_run_again(self) -> bool:
-        """Whether a person is offered the same fix again. One with several steps cannot be ordered."""
+        """Whether a person is offered the same fix again. A written one, or one with steps, cannot be ordered."""
         is_gone = self.is_undone or self.verdict.was_reverted
-        return is_gone and not self.plan.steps and self.since.incident.traits.staffed
+        can_be_ordered = not self.plan.steps and self.plan.written_fix is None
+        return is_gone and can_be_ordered and self.since.incident.traits.staffed
 
     @property
     def has_unknown_step(self) -> bool:

@@ -65,7 +65,7 @@ def _actions(record: IncidentRecord, times: IncidentTimes) -> list[str]:
     actions: list[tuple[str, list[CheckOutcome]]] = []
     approval = ""
     for event in record.events:
-        if event.kind == "approval.answered":
+        if event.kind == "approval.answered" and not _is_withdrawal(event):
             approval = (
                 f" {escape_markdown_sentence(describe_ledger_event(event).title, 80)}"
                 if event.payload["answer"] == "approved"
@@ -82,6 +82,11 @@ def _actions(record: IncidentRecord, times: IncidentTimes) -> list[str]:
     lines = [f"- {words}{_checks(outcomes)}" for words, outcomes in actions[-_MAX_ACTIONS:]]
     omitted = len(actions) - len(lines)
     return [f"- The timeline has {text.format_count(omitted, 'earlier action')}.", *lines] if omitted else lines
+
+
+def _is_withdrawal(answered: Event) -> bool:
+    """Return whether a request ended because of a person, for example because they approved the other option."""
+    return answered.payload["answer"] == "expired" and answered.payload["by"] != "response"
 
 
 def _action_result(event: Event) -> str:

@@ -10,12 +10,13 @@ def render_timeline_event(row: TimelineRow) -> rx.Component:
     title = rx.el.span(row.title, class_name="event-title")
     detail = rx.cond(row.detail != "", rx.el.p(row.detail, class_name="event-detail"))
     actor = rx.cond(row.actor != "", rx.el.p(row.actor, class_name="event-actor"))
+    written = rx.cond(row.written_text, rx.el.pre(row.written_text, class_name="event-text"))
     return rx.el.li(
         rx.el.time(row.at, date_time=row.moment),
         rx.cond(
             (row.detail != "") & (row.kind != "incident.noted"),
-            rx.el.details(rx.el.summary(title), detail, actor),
-            rx.el.div(title, detail, actor),
+            rx.el.details(rx.el.summary(title), detail, written, actor),
+            rx.el.div(title, detail, written, actor),
         ),
         data_tone=row.tone,
         data_kind=row.kind,

@@ -7,10 +7,11 @@ from typing import Literal
 
 from pydantic import Field
 
-from incident_commander.core.base import Value
+from incident_commander.core.base import Digest, Value
 from incident_commander.core.event import Event, EventKind
-from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.fixes.plan import Plan, Receipt
 from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store.written_fixes import find_reviewed_fix
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.reader_zone import convert_to_reader_zone
 from incident_commander.incidents.event_text import Tone, describe_ledger_event
@@ -51,6 +52,7 @@ class TimelineRow(Value):
         prominence: Whether the event is a turning point, an ordinary event, or machinery that is shown on request.
         item, quotation: The ID and the text of a pinned item. A pin or a change is not an event, so its
             `sequence` is 0, and `item` identifies it.
+        written_text: The patch or the command that a person approved or denied, if the reader may see it.
     """
 
     sequence: int
@@ -64,6 +66,7 @@ class TimelineRow(Value):
     prominence: Literal["key", "usual", "detail"] = "usual"
     item: str = Field(default="", exclude_if=lambda item: not item)
     quotation: Verbatim = Field(default="", exclude_if=lambda quotation: not quotation)
+    written_text: Verbatim = Field(default="", exclude_if=lambda written: not written)
 
 
 def build_timeline_rows(record: IncidentRecord) -> tuple[TimelineRow, ...]:
@@ -88,6 +91,7 @@ def build_timeline_rows(record: IncidentRecord) -> tuple[TimelineRow, ...]:
         matters = event.sequence not in folded and event.kind not in (*_STEPS, "ballot.cast")
         if age < MAX_RECENT_ROWS or (matters and has_room) or event.kind == "incident.noted":
             row = _without_paging(build_timeline_row(_counted_outcomes(event, record), record.all_plans), record)
+            row = _add_written_fix(row, event, record)
             rows.append(row.updated({"tone": "quiet"}) if event.sequence in folded else row)
     return tuple(rows)
 
@@ -100,6 +104,20 @@ def insert_timeline_rows(rows: Sequence[TimelineRow], added: Iterable[TimelineRo
         older = (place for place, row in enumerate(merged) if datetime.fromisoformat(row.moment) <= moment)
         merged.insert(next(older, len(merged)), new)
     return tuple(merged)
+
+
+def _add_written_fix(row: TimelineRow, event: Event, record: IncidentRecord) -> TimelineRow:
+    """Add the text and the output of a written fix. An event's description lacks them, because messages use it too."""
+    if event.kind == "action.received" and (output := Receipt.model_validate(event.payload).output):
+        return row.updated({"detail": text.join_sentences(row.detail, output)})
+    if event.kind == "order.given":
+        plan: Plan | None = Plan.model_validate(event.payload["plan"])
+    elif event.kind == "approval.answered" and event.payload["answer"] == "denied":
+        plan = record.plan(Digest(str(event.payload.get("plan"))))
+    else:
+        return row
+    reviewed = find_reviewed_fix(record, plan.written_fix) if plan and plan.written_fix else None
+    return row.updated({"written_text": reviewed[0].text}) if reviewed else row
 
 
 def _without_paging(row: TimelineRow, record: IncidentRecord) -> TimelineRow:

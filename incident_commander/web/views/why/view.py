@@ -13,6 +13,7 @@ from ..model.trace import build_model_trace_rows, explain_missing_model_trace
 from ..ops import OpsView
 from ..pages.address import RECORDING
 from ..pages.incident.data import IncidentData
+from ..pages.incident.fix_card import build_fix_card
 from ..vote.rounds import build_vote
 from ..vote.story import list_fix_votes
 from .cause_nodes import build_cause_picture
@@ -46,6 +47,7 @@ def build_why_view(data: IncidentData, rule: QuorumRule) -> OpsView:
     )
     view = OpsView(
         why=why,
+        fix=build_fix_card(data, story),
         model_traces=build_model_trace_rows(record, now, recorded=data.name.startswith(RECORDING)),
         without_trace=explain_missing_model_trace(record),
         stages=build_stage_rows(record),

@@ -122,6 +122,7 @@ def _render_review(row: FixOption, is_only_option: rx.Var[bool]) -> rx.Component
             review,
             _warnings(row.notices),
             render_rows(row.denied_before, rx.el.li, heading=rx.el.h4("Denied before"), class_name="problem"),
+            rx.cond(~is_only_option, rx.el.p("This is one of two fixes. If you approve it, the other does not run.")),
             rx.cond(_is_refused(row), render_muted_text(_WHO_MAY_REVIEW), buttons),
         ),
         _refusal(row),

@@ -48,8 +48,9 @@ def render_written_fix(view: WrittenFixView, *answers: rx.Component) -> rx.Compo
 
 
 def render_written_text(view: WrittenFixView) -> rx.Component:
-    """Render only the text and its place, for a fix that was already approved. Render nothing for other fixes."""
-    shown = rx.el.div(render_muted_text(view.place), _render_lines(view), class_name="written-fix")
+    """Render the text, the place and the output of a fix that was already approved. Render nothing for other fixes."""
+    output = rx.cond(view.output != "", rx.el.p(view.output))
+    shown = rx.el.div(render_muted_text(view.place), _render_lines(view), output, class_name="written-fix")
     return rx.cond(view.digest != "", rx.cond(view.lines, shown, _render_why_hidden()))
 
 

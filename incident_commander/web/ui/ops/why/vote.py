@@ -18,6 +18,7 @@ from incident_commander.web.views.vote.model import PlanRow, VoteView
 
 from ..controls import render_plan_feedback_form
 from ..incident.people import IS_OPEN, IS_STORED
+from ..incident.written_fix import render_written_text
 from ..state import LiveState
 
 
@@ -45,6 +46,7 @@ def _render_fix() -> rx.Component:
     return render_panel(
         "The fix",
         rx.el.p(fix.summary, " ", fix.reason, class_name="fix-summary", data_state=fix.state),
+        render_written_text(LiveState.fix.written),
         rx.cond(action.text != "", render_expandable("Policy, approval and result", details)),
         rx.cond(action.told_only & IS_STORED, render_plan_feedback_form(LiveState.head.id)),
         render_action_checks(LiveState.checks),

@@ -5,6 +5,7 @@ from itertools import groupby
 from typing import Annotated
 
 from incident_commander.core.base import Digest, Value
+from incident_commander.core.fixes.plan import Receipt
 from incident_commander.core.fixes.written import BorrowedSource, WrittenFix, WrittenFixReview
 from incident_commander.core.hosts import CommandLimits
 from incident_commander.core.record import IncidentRecord
@@ -72,6 +73,7 @@ class WrittenFixView(Value):
         facts: The user, the limits, the effects, the evidence and the verification.
         advice: What a second request to the model says about the text.
         stale_warning: A warning that the text is remembered from an earlier incident.
+        output: A sentence that quotes what it printed when it ran, with secrets masked.
     """
 
     digest: str = ""
@@ -88,6 +90,7 @@ class WrittenFixView(Value):
     advice: Verbatim = ""
     history: Annotated[tuple[str, ...], VERBATIM] = ()
     stale_warning: str = ""
+    output: Verbatim = ""
 
 
 def build_written_fix_view(record: IncidentRecord, digest: Digest | None) -> WrittenFixView:
@@ -98,6 +101,7 @@ def build_written_fix_view(record: IncidentRecord, digest: Digest | None) -> Wri
     fix, review = reviewed
     doubt = f"Only log lines point to {fix.target}, and they can be forged. No problem was measured in {fix.target}."
     quotes = ((fix.text[mark.start : mark.end], _BORROWED_FROM[mark.source]) for mark in review.borrowed)
+    receipts = (Receipt.model_validate(event.payload) for event in reversed(record.of_kind("action.received")))
     return WrittenFixView(
         digest=review.fix,
         kind=fix.kind,
@@ -113,6 +117,7 @@ def build_written_fix_view(record: IncidentRecord, digest: Digest | None) -> Wri
         advice=review.advice,
         history=review.history,
         stale_warning=_STALE if review.number is None else "",
+        output=next((receipt.output for receipt in receipts if receipt.action.written_fix == digest), ""),
     )
 
 
