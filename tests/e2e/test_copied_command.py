@@ -11,15 +11,18 @@ from tests.e2e.operators import sign_in
 from tests.hosts.command_host import start_shop
 from tests.hosts.private_host import private_host
 from tests.llm.model_server import model_server
-from tests.llm.scripted import citing, writing
+from tests.llm.scripted import answer, writing
 from tests.platforms.hosts.actions.test_real_probe import write_hosts_file
 from tests.running import wait_until
 
 pytestmark = [pytest.mark.e2e, pytest.mark.usefixtures("external_programs")]
 
 SCRIPT = "sudo rm -f /var/lib/shop/queue.lock\nsudo systemctl restart shop"
-SERVICE = "[service shop]\npidfile = /run/shop.pid\nlogs = /var/log/shop.log\n"
-CRASH = 'kill -9 $(cat /run/shop.pid); echo "$(date -u +%FT%TZ) ERROR the queue is locked" >>/var/log/shop.log'
+SERVICE = "[service shop]\npidfile = /run/shop.pid\n"
+
+
+def blame_the_stop(sent):
+    return answer("cause", sent.lines("events on hosts, oldest first")[-1], kind="service_down")
 
 
 def test_a_signed_in_person_reviews_a_command_and_reports_having_run_it(browser, tmp_path):
@@ -29,14 +32,13 @@ def test_a_signed_in_person_reviews_a_command_and_reports_having_run_it(browser,
 
     server = Server(tmp_path)
     viewer = Viewer(browser, server.url)
-    script = writing(citing("queue is locked", "bad_config"), SCRIPT)
+    script = writing(blame_the_stop, SCRIPT)
     with private_host() as host, host.sshd() as sshd, model_server(script) as model, ExitStack() as stack:
         stack.callback(server.stop)
         stack.callback(viewer.close)
-        host.write("/var/log/shop.log", "")
         start_shop(host, SERVICE)
         host.sample()
-        host.run(CRASH)
+        host.run("kill -9 -$(cat /run/shop.pid)")
         host.sample()
         write_hosts_file(tmp_path, sshd)
         server.start(IC_HOSTS_FILE=str(tmp_path / "hosts.toml"), **model.variables)
