@@ -29,7 +29,7 @@ def find_current_copy(record: IncidentRecord) -> Digest | None:
     return next((review.fix for review in reversed(copies) if review.number in numbers), None)
 
 
-def accepts_copy_report(record: IncidentRecord, now: datetime) -> bool:
+def can_report_copy(record: IncidentRecord, now: datetime) -> bool:
     """Return whether an incident is open or has only just ended by itself, which a command that works makes it do."""
     if (ended_at := record.incident.ended_at) is None:
         return True

@@ -8,7 +8,7 @@ from datetime import datetime, timedelta
 
 from incident_commander.core.access.rights import Forbidden
 from incident_commander.core.base import Digest, IncidentId, JsonObject
-from incident_commander.core.fixes.copies import accepts_copy_report, list_unused_copies
+from incident_commander.core.fixes.copies import can_report_copy, list_unused_copies
 from incident_commander.core.fixes.manual import Order
 from incident_commander.core.fixes.plan import RUN_BY_ARGUMENT, WRITTEN_ARGUMENT, Action, ApprovalAnswer, Plan
 from incident_commander.core.incident import Incident
@@ -65,7 +65,7 @@ async def report_copy_run(orders: Orders, incident_id: IncidentId, reviewer: Rev
 
 
 def _require_verifiable(record: IncidentRecord, now: datetime) -> None:
-    if not accepts_copy_report(record, now):
+    if not can_report_copy(record, now):
         raise NotPossible("the incident has ended; reopen it to have the command verified")
     if record.is_acting(now) or any(fix.is_permitted for fix in list_fixes_in_progress(record, now)):
         raise NotPossible("a fix is already running or being verified; wait for its result")

@@ -9,7 +9,7 @@ import pytest
 from incident_commander.core.access.authenticator import Operator
 from incident_commander.core.access.rights import Forbidden, Rights
 from incident_commander.core.fixes.attempts import list_attempts
-from incident_commander.core.fixes.copies import accepts_copy_report, find_current_copy
+from incident_commander.core.fixes.copies import can_report_copy, find_current_copy
 from incident_commander.core.store.manual_changes import NotPossible
 from incident_commander.core.story import build_story
 from incident_commander.incidents.event_text import describe_ledger_event
@@ -134,7 +134,7 @@ async def test_a_command_can_be_reported_after_its_alerts_have_cleared(tmp_path)
             await post(serving, ALERT, status="resolved")
             closed = await ended(serving, incident)
             assert (closed.incident.status, find_current_copy(closed)) == ("closed", digest)
-            assert not accepts_copy_report(closed, mill.fixed + timedelta(hours=2))
+            assert not can_report_copy(closed, mill.fixed + timedelta(hours=2))
             mill.ahead = timedelta(minutes=5)
             await report(serving, incident, digest)
             record = await wait_for_record(serving, incident, lambda record: "This fix worked" in record.postmortem)

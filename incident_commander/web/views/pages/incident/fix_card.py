@@ -5,7 +5,7 @@ from typing import Literal
 
 from incident_commander.core.base import Digest, Value
 from incident_commander.core.fixes.ballot import VOTERS
-from incident_commander.core.fixes.copies import accepts_copy_report, find_current_copy
+from incident_commander.core.fixes.copies import can_report_copy, find_current_copy
 from incident_commander.core.fixes.plan import Plan
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.story import IN_PROGRESS, FixState, Story, StoryCheck, StoryFix
@@ -165,7 +165,7 @@ def _offers_copies(data: IncidentData) -> bool:
 
 def _find_offered_copy(data: IncidentData, fix: StoryFix) -> Digest | None:
     """Return the digest of the command that a person can copy, and then report."""
-    can_report = fix.state not in IN_PROGRESS and accepts_copy_report(data.record, datetime.now(UTC))
+    can_report = fix.state not in IN_PROGRESS and can_report_copy(data.record, datetime.now(UTC))
     return find_current_copy(data.record) if can_report and _offers_copies(data) else None
 
 
