@@ -1,0 +1,1 @@
+"""The online services of a city library: its catalogue, loans and e-mail notices."""
