@@ -181,7 +181,9 @@ FAULTS = {
         ("circulation",),
         (("overflow", "16-bit", "16 bit", "32767", "struct.error", "sorter"),),
         on=_import_loans,
-        off="mariadb library -e 'DELETE FROM loans WHERE card > 2000 OR id > 32767; ALTER TABLE loans AUTO_INCREMENT=1'",
+        off=lambda host: sql(
+            host, "DELETE FROM loans WHERE card > 2000 OR id > 32767; ALTER TABLE loans AUTO_INCREMENT = 1"
+        ),
         distant=True,
     ),
     # 4: Honeycomb, August 2022. One customer's objective never had a valid result, so nothing was cached, and its
@@ -192,7 +194,7 @@ FAULTS = {
         ("notices",),
         (("backfill", "saved search", "saved_search"),),
         on=_save_search,
-        off="mariadb library -e 'DELETE FROM saved_searches WHERE latest IS NULL'",
+        off=lambda host: sql(host, "DELETE FROM saved_searches WHERE latest IS NULL"),
     ),
     # 5: Heroku, incident 1042. An upstream package update got past the pins, and programs lost the permission to write
     # to a system folder.

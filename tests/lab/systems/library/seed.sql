@@ -14,7 +14,7 @@ SELECT seq, 1001 + seq % 400, 1 + seq * 37 % 5000, CURDATE() + INTERVAL (CAST(se
 FROM seq_1_to_12000;
 
 CREATE TABLE fees (id INT PRIMARY KEY, loan_id INT, cents INT);
-INSERT INTO fees SELECT seq, 1 + seq * 7 % 12000, 10 + seq % 9 * 10 FROM seq_1_to_60000;
+INSERT INTO fees SELECT seq, 1 + seq * 7 % 12000, 10 + seq % 9 * 10 FROM seq_1_to_40000;
 
 CREATE TABLE saved_searches (
     id INT PRIMARY KEY AUTO_INCREMENT, card INT, words VARCHAR(200), latest INT, active BOOL DEFAULT TRUE,

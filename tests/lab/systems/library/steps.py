@@ -8,7 +8,7 @@ from tests.lab.host import Host
 
 FOLDER = Path(__file__).parent
 ONE_CORE = "taskset -c $(python3 -c 'import os, random; print(random.choice(list(os.sched_getaffinity(0))))')"
-"""The library's machines are small, so a busy program gets one core. This also protects whatever runs beside the lab."""
+"""The library's machines are small, so a busy program gets one core. This also protects the lab's other runs."""
 _BASELINE_SCRIPT = """#!/bin/sh
 set -e
 while read -r mode path; do

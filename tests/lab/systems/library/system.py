@@ -33,7 +33,7 @@ find /etc/php/8.2/fpm/pool.d -type f ! -name opac.conf -delete
 
 
 def _create_directory(host: Host) -> None:
-    salt = "$6$rounds=600000$tRq4mZ8w"
+    salt = "$6$rounds=300000$tRq4mZ8w"
     service_password = host.run(f"perl -e 'print crypt(q(Quarto-7741), q({salt}))'")
     entries = [
         "dn: dc=library\nobjectClass: dcObject\nobjectClass: organization\no: City Library\ndc: library",
@@ -72,11 +72,11 @@ def _check_data(host: Host) -> None:
     counts = sql(
         host,
         "SELECT COUNT(*) FROM titles WHERE id <= 5000; SELECT COUNT(*) FROM loans WHERE id <= 12000;"
-        " SELECT COUNT(*) FROM fees WHERE id <= 60000; SELECT COUNT(*) FROM saved_searches WHERE id <= 110",
+        " SELECT COUNT(*) FROM fees WHERE id <= 40000; SELECT COUNT(*) FROM saved_searches WHERE id <= 110",
     )
     readers = host.run("slapcat -f /etc/ldap/slapd.conf").count("\nmail: reader")
     journal = Path("/var/lib/circulation/journal").read_text().count("\n")
-    if counts.split() != ["5000", "12000", "60000", "110"] or readers < len(_CARDS) or journal < 200_000:
+    if counts.split() != ["5000", "12000", "40000", "110"] or readers < len(_CARDS) or journal < 200_000:
         raise RuntimeError(f"Data is missing: {counts.split()} rows, {readers} readers, {journal} journal entries.")
 
 

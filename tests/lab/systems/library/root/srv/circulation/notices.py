@@ -19,14 +19,19 @@ shared = {}
 own = threading.local()
 
 
+def bind():
+    options = settings["directory"]
+    directory = ldap.initialize(options["url"])
+    directory.simple_bind_s(options["account"], options["password"])
+    shared["directory"] = directory
+    return directory
+
+
 def address_of(card):
     options = settings["directory"]
     for attempt in range(1, options.getint("attempts") + 1):
         try:
-            if not (directory := shared.get("directory")):
-                directory = ldap.initialize(options["url"])
-                directory.simple_bind_s(options["account"], options["password"])
-                shared["directory"] = directory
+            directory = shared.get("directory") or bind()
             [(_, entry)] = directory.search_s(f"uid={card},ou=readers,dc=library", ldap.SCOPE_BASE, attrlist=["mail"])
             return entry["mail"][0].decode()
         except ldap.LDAPError as error:
@@ -119,6 +124,8 @@ class Metrics(Handler):
 
 
 logging.info("notices is starting")
+with contextlib.suppress(ldap.LDAPError):
+    bind()
 for target in [schedule, *[work] * settings["notices"].getint("workers")]:
     threading.Thread(target=target, daemon=True).start()
 Server(("util1", 8200), Metrics).serve_forever(5)
