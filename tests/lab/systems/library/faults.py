@@ -4,8 +4,11 @@ The faults were drawn after the runbooks had been written. The 190 entries of gi
 696669c9, from "Config Errors" to "Uncategorized") were shuffled with `random.Random(9801).shuffle`, and taken in that
 order. Entries 1 and 7 (security breaches) and 9, 13 and 14 (lightning, a power grid and a leased line) were skipped.
 The comment above each fault gives its place in the order, and its source.
+
+A fault may be turned on again after somebody has repaired it, so each one first takes back the likely repairs.
 """
 
+import base64
 import contextlib
 import os
 import re
@@ -16,13 +19,15 @@ from pathlib import Path
 from tests.lab.description import Fault
 from tests.lab.host import Host
 
-from .steps import ONE_CORE, install_baseline, restore, set_option, shipped, sql, write
+from .steps import ONE_CORE, SERVICE_HASH, install_baseline, restore, set_option, shipped, sql, write
 
 _CIRCULATION = "/etc/circulation/circulation.ini"
 _NOTICES = "/etc/circulation/notices.ini"
 _OPAC = "/etc/opac/opac.ini"
 _VCL = "/etc/varnish/library.vcl"
 _UNBOUND = "/etc/unbound/unbound.conf"
+_CIRCULATION_CODE = "/srv/circulation/circulation.py"
+_NOTICES_CODE = "/srv/circulation/notices.py"
 _INSTALLER = "/srv/admin/install-stack"
 _EDGE_INCLUDES = """# Lets the cache assemble pages from fragments.
 Header set Surrogate-Control "content=\\"ESI/1.0\\""
@@ -55,17 +60,32 @@ def _end_group(file: str) -> None:
     Path(file).unlink(missing_ok=True)
 
 
+def _remove_lines(path: str, pattern: str) -> bool:
+    """Remove the lines that begin with a regular expression, and return whether there were any."""
+    return write(path, re.sub(rf"(?m)^{pattern}.*\n?", "", Path(path).read_text()))
+
+
+def _reset_directory(host: Host) -> None:
+    _refresh(host, "slapd", restore("/etc/ldap/slapd.conf"))
+    account, hashed = "cn=notices,ou=services,dc=library", "{CRYPT}" + host.run(SERVICE_HASH)
+    entries = host.run("slapcat -f /etc/ldap/slapd.conf").replace("\n ", "")
+    if base64.b64encode(hashed.encode()).decode() not in entries:
+        change = f"dn: {account}\nchangetype: modify\nreplace: userPassword\nuserPassword: {hashed}"
+        host.run(f"ldapmodify -Q -Y EXTERNAL -H ldapi:/// <<'END'\n{change}\nEND")
+
+
 def _deploy_notices(host: Host, password: str) -> None:
+    _reset_directory(host)
     set_option(_NOTICES, "directory", "password", password)
     set_option(_NOTICES, "directory", "attempts", 500)
     set_option(_NOTICES, "notices", "workers", 32)
-    restore("/srv/circulation/notices.py")
+    restore(_NOTICES_CODE)
     host.restart("notices")
     host.run("/usr/bin/python3 /srv/circulation/remind.py", user="notices")
 
 
 def _import_loans(host: Host) -> None:
-    changes = set_option(_CIRCULATION, "sorter", "enabled", "yes"), restore("/srv/circulation/circulation.py")
+    changes = set_option(_CIRCULATION, "sorter", "enabled", "yes"), restore(_CIRCULATION_CODE)
     _refresh(host, "circulation", *changes)
     sql(
         host,
@@ -76,11 +96,21 @@ def _import_loans(host: Host) -> None:
 
 
 def _save_search(host: Host) -> None:
-    _refresh(host, "notices", set_option(_NOTICES, "searches", "months", 180))
+    changes = (
+        set_option(_NOTICES, "searches", "months", 180),
+        set_option(_NOTICES, "searches", "interval_seconds", 20),
+        set_option(_NOTICES, "notices", "workers", 32),
+        restore(_NOTICES_CODE),
+    )
+    _refresh(host, "notices", *changes)
     sql(host, "INSERT INTO saved_searches (card, words) VALUES (1217, 'shelf:823.9 garden')")
 
 
 def _upgrade_baseline(host: Host) -> None:
+    files = ("/etc/php/8.2/fpm/php.ini", "/etc/php/8.2/fpm/pool.d/opac.conf")
+    _refresh(host, "php-fpm", *(_remove_lines(path, r"(php_\w+\[)?session\.save_path") for path in files))
+    if Path("/var/lib/php/sessions").owner() != "root":
+        host.run("chown root: /var/lib/php/sessions")
     install_baseline(host, "3.0", "0755")
     host.run(_UPGRADE_LOGS)
 
@@ -89,7 +119,10 @@ def _rush_for_statements(host: Host) -> None:
     changes = (
         set_option(_CIRCULATION, "database", "connections", 16),
         set_option(_CIRCULATION, "database", "statement_seconds", 2),
+        restore(_CIRCULATION_CODE),
     )
+    for index in {line.split("\t")[2] for line in sql(host, "SHOW INDEX FROM fees").splitlines()} - {"PRIMARY"}:
+        sql(host, f"DROP INDEX `{index}` ON fees")
     _refresh(host, "circulation", *changes)
     host.run(
         "curl -s -Z --parallel-immediate --parallel-max 70 -A SelfCheck/4.2 -d '' --interface 127.0.8.251 -m 10"
@@ -101,7 +134,9 @@ def _rush_for_statements(host: Host) -> None:
 def _redeploy_stack(host: Host) -> None:
     script = shipped(_INSTALLER).replace('touch "$folder/.installed"', 'sha256sum "$folder"/*.so >"$folder/SHA256SUMS"')
     write(_INSTALLER, script.replace('-e "$folder/.installed"', '-e "$folder.sha256"'))
-    host.start("php-fpm")
+    Path("/srv/stack/php82-r4.sha256").unlink(missing_ok=True)
+    files = ("/etc/php/8.2/fpm/conf.d/20-ldap.ini", "/etc/php/8.2/fpm/conf.d/25-memcached.ini")
+    _refresh(host, "php-fpm", *map(restore, files))
     host.run(f"{_INSTALLER} php82-r4 >>/var/log/deploy.log")
 
 
@@ -121,15 +156,18 @@ def _batch_reads_off(host: Host) -> None:
 
 
 def _enable_edge_includes(host: Host) -> None:
-    if "if (!bereq.http.Surrogate-Capabilities)" not in Path(_VCL).read_text():
+    branch = shipped(_VCL).partition("sub vcl_backend_response")[2].partition("set beresp.do_esi")[0]
+    if branch not in Path(_VCL).read_text():
         restore(_VCL)
         host.run("varnishreload")
     write("/etc/apache2/conf-available/edge-includes.conf", _EDGE_INCLUDES)
-    host.run("a2enconf edge-includes; apache2ctl graceful")
+    host.run("a2enmod headers; a2enconf edge-includes; apache2ctl graceful")
 
 
 def _start_display(host: Host) -> None:
     _end_group("/run/foyer-display.pid")
+    changes = set_option(_CIRCULATION, "journal", "watchdog_seconds", 10), restore(_CIRCULATION_CODE)
+    _refresh(host, "circulation", *changes)
     for path in ("/srv/admin/foyer-display", "/srv/circulation/tally.py", "/srv/circulation/covers.py"):
         restore(path)
     host.run(
@@ -140,6 +178,8 @@ def _start_display(host: Host) -> None:
 
 
 def _allow_queries_from(host: Host, network: str) -> None:
+    _remove_lines("/etc/hosts", r".*\.library\.internal")
+    host.start("unbound")
     text = re.sub(r"(?m)^ *access-control: (?!127\.).*\n", "", Path(_UNBOUND).read_text())
     write(_UNBOUND, text.replace("    local-zone:", f"    access-control: {network} allow\n    local-zone:", 1))
     host.run("unbound-control reload")

@@ -9,6 +9,8 @@ from tests.lab.host import Host
 FOLDER = Path(__file__).parent
 ONE_CORE = "taskset -c $(python3 -c 'import os, random; print(random.choice(list(os.sched_getaffinity(0))))')"
 """The library's machines are small, so a busy program gets one core. This also protects the lab's other runs."""
+SERVICE_HASH = "perl -e 'print crypt(q(Quarto-7741), q($6$rounds=300000$tRq4mZ8w))'"
+"""The command that prints the hash of the password with which the notices service signs in to the directory."""
 _BASELINE_SCRIPT = """#!/bin/sh
 set -e
 while read -r mode path; do

@@ -13,7 +13,7 @@ from tests.lab.description import Chore, Parameter, Program, Runbook, System
 from tests.lab.host import Host
 
 from .faults import FAULTS
-from .steps import FOLDER, ONE_CORE, install_baseline, set_option, sql
+from .steps import FOLDER, ONE_CORE, SERVICE_HASH, install_baseline, set_option, sql
 
 _MACHINES = {"www1": "10.84.0.11", "app1": "10.84.0.12", "db1": "10.84.0.13", "util1": "10.84.0.14"}
 _CARDS = range(1001, 1401)
@@ -33,8 +33,7 @@ find /etc/php/8.2/fpm/pool.d -type f ! -name opac.conf -delete
 
 
 def _create_directory(host: Host) -> None:
-    salt = "$6$rounds=300000$tRq4mZ8w"
-    service_password = host.run(f"perl -e 'print crypt(q(Quarto-7741), q({salt}))'")
+    service_password = host.run(SERVICE_HASH)
     entries = [
         "dn: dc=library\nobjectClass: dcObject\nobjectClass: organization\no: City Library\ndc: library",
         *(f"dn: ou={unit},dc=library\nobjectClass: organizationalUnit\nou: {unit}" for unit in ("readers", "services")),
