@@ -159,7 +159,7 @@ def _enable_edge_includes(host: Host) -> None:
     branch = shipped(_VCL).partition("sub vcl_backend_response")[2].partition("set beresp.do_esi")[0]
     if branch not in Path(_VCL).read_text():
         restore(_VCL)
-        host.run("varnishreload")
+        host.run("/usr/share/varnish/varnishreload")
     write("/etc/apache2/conf-available/edge-includes.conf", _EDGE_INCLUDES)
     host.run("a2enmod headers; a2enconf edge-includes; apache2ctl graceful")
 
@@ -199,7 +199,7 @@ def _block_agents(host: Host, agents: str) -> None:
     text = Path(_VCL).read_text()
     text = text if re.search(pattern, text) else shipped(_VCL)
     write(_VCL, re.sub(pattern, f'User-Agent ~ "(?i)({agents})"', text, count=1))
-    host.run("varnishreload")
+    host.run("/usr/share/varnish/varnishreload")
 
 
 FAULTS = {

@@ -204,7 +204,7 @@ _PROGRAMS = (
         before="install -d -o varnishlog /var/log/varnish",
         config=("/etc/varnish/library.vcl",),
         check="varnishd -C -f /etc/varnish/library.vcl 2>&1 | tail -n 20; exit ${PIPESTATUS[0]}",
-        reload="varnishreload",
+        reload="/usr/share/varnish/varnishreload",
     ),
     Program(
         "varnishncsa",
@@ -231,7 +231,7 @@ _PROGRAMS = (
 _CHORES = (
     Chore(
         "A colleague lets Varnish keep the pages of titles for longer.",
-        "sed -i 's/beresp.ttl = 60s/beresp.ttl = 90s/' /etc/varnish/library.vcl; varnishreload",
+        "sed -i 's/beresp.ttl = 60s/beresp.ttl = 90s/' /etc/varnish/library.vcl; /usr/share/varnish/varnishreload",
         edits="varnish",
     ),
     Chore(

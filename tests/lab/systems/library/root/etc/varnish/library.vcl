@@ -1,5 +1,7 @@
 vcl 4.1;
 
+import std;
+
 backend opac {
     .host = "app1";
     .port = "8080";
@@ -21,6 +23,7 @@ sub vcl_recv {
         return (pass);
     }
     if (req.url ~ "^/account") {
+        std.cache_req_body(16KB);
         return (pass);
     }
     unset req.http.Cookie;
