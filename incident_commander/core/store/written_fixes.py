@@ -45,8 +45,10 @@ def find_reviewed_fix(record: IncidentRecord, digest: Digest) -> tuple[WrittenFi
     If a model writes a remembered text again, the review with its history and its earlier warnings stays.
     """
     written = next((event for event in record.of_kind("fix.written") if event.key == _build_key(digest)), None)
-    reviews = [event for event in record.of_kind("fix.reviewed") if event.payload["fix"] == digest]
-    reviews.sort(key=lambda event: event.payload["number"] is None)
+    reviews = sorted(
+        (event for event in record.of_kind("fix.reviewed") if event.payload["fix"] == digest),
+        key=lambda event: event.payload["number"] is None,
+    )
     fix = _verify_text(written, digest)
     return (fix, WrittenFixReview.model_validate(reviews[-1].payload)) if fix and reviews else None
 

@@ -40,8 +40,9 @@ def describe_proposer(proposed_by: ProposedBy, *, has_alternative: bool = False,
 def describe_fix_options(options: Sequence[ApprovalOption]) -> str:
     """Name the fixes that a person can choose from, and say who proposed each unless only the agents did."""
     if len(options) == 1:
-        source = f", {_name_source(options[0]).lower()}" if options[0].proposal else ""
-        return text.describe_plan(options[0].plan) + source
+        return text.describe_plan(options[0].plan) + (
+            f", {_name_source(options[0]).lower()}" if options[0].proposal else ""
+        )
     return " ".join(f"{_name_source(option)}: {text.describe_plan(option.plan)}." for option in options)
 
 

@@ -139,8 +139,9 @@ class ModelInvestigations:
             if not chosen:  # The chosen values belong to the list that the model has seen.
                 offered = await reread_runbooks(case, environment)
             seen = replace(offered.observations, aws_lookups=tuple(lookups.made))
-            looked_up = replace(writing, case=replace(case, observations=seen))
-            return await looked_up.list_actions(faults, self.is_sender_authenticated, chosen)
+            return await replace(writing, case=replace(case, observations=seen)).list_actions(
+                faults, self.is_sender_authenticated, chosen
+            )
 
         check_fix = partial(self._explain_refusal, case, environment)
         done = await investigator.investigate(asked, overview, tools, case.alerts, journal.note, list_fixes, check_fix)
@@ -184,15 +185,17 @@ class ModelInvestigations:
         if chosen is None or not all(action.hosts for action in chosen.plan.actions):
             return
         targets = [written[0].target] if written else [action.target for action in chosen.plan.actions]
-        candidate = RememberedFix(
-            incident_id=case.incident.id,
-            plan=chosen.plan,
-            written=written,
-            faults=done.confident_faults,
-            signature=(await self.analysts.examine(build_signature, case, done.faults, targets)).value,
-            recovered_at=case.now,
+        await store_candidate(
+            self.database,
+            RememberedFix(
+                incident_id=case.incident.id,
+                plan=chosen.plan,
+                written=written,
+                faults=done.confident_faults,
+                signature=(await self.analysts.examine(build_signature, case, done.faults, targets)).value,
+                recovered_at=case.now,
+            ),
         )
-        await store_candidate(self.database, candidate)
 
 
 @dataclass(slots=True)

@@ -56,15 +56,22 @@ class IncidentWriting:
         chosen: ChosenValues | None = None,
     ) -> PossibleFixes:
         """Return the listed actions that have evidence and can still run. Raises FixRefused for wrong values."""
-        case, environment, catalogue = self.case, self.environment, self.catalogue
-        authenticated = [alert for alert in case.alerts if alert.status == "firing" and is_sender_authenticated(alert)]
+        authenticated = [
+            alert for alert in self.case.alerts if alert.status == "firing" and is_sender_authenticated(alert)
+        ]
         listed = await self.analysts.examine(
-            list_possible_fixes, case, faults, catalogue, has_executor=True, chosen=chosen, authenticated=authenticated
+            list_possible_fixes,
+            self.case,
+            faults,
+            self.catalogue,
+            has_executor=True,
+            chosen=chosen,
+            authenticated=authenticated,
         )
-        fixes = apply_listed_resources(listed.value, case.incident, case.observations, environment)
-        fixes = await split_blocked_fixes(fixes, case, environment, catalogue, self.database)
+        fixes = apply_listed_resources(listed.value, self.case.incident, self.case.observations, self.environment)
+        fixes = await split_blocked_fixes(fixes, self.case, self.environment, self.catalogue, self.database)
         # An action may have been tried or denied while the model was investigating.
-        return filter_runnable_fixes(fixes, await load_record(self.database, case.incident.id), environment)
+        return filter_runnable_fixes(fixes, await load_record(self.database, self.case.incident.id), self.environment)
 
     async def list_blanks(self, faults: Mapping[int, SuggestedCause]) -> Sequence[OfferedBlank]:
         """Return the blanks that the configuration allows. The others are not named, so that nobody is urged to."""
@@ -72,8 +79,9 @@ class IncidentWriting:
             return ()
         listed = (await self.analysts.examine(list_offered_blanks, self.case, faults, self.catalogue)).value
         if reopened := (await load_record(self.database, self.case.incident.id)).reopened:
-            occurrence = {"occurrence": reopened.sequence}
-            listed = tuple(blank.updated({"fix": blank.fix.updated(occurrence)}) for blank in listed)
+            listed = tuple(
+                blank.updated({"fix": blank.fix.updated({"occurrence": reopened.sequence})}) for blank in listed
+            )
         runnable = [blank for blank in listed if blank.plan.action and await self._find_allowed_plan(blank.plan)]
         # Any other blank may lack the rights that the fix needs, which only the model can tell.
         as_root = {blank.fix.target for blank in runnable if blank.fix.limits and blank.fix.limits.root_reason}

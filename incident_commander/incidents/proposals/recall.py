@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 
 from incident_commander.core.base import IncidentId
+from incident_commander.core.fixes.approval_options import find_model_option
 from incident_commander.core.fixes.copies import list_unused_copies
 from incident_commander.core.fixes.plan import NO_INVESTIGATION, ApprovalRequest, Proposal
 from incident_commander.core.fixes.possible_fixes import FixRefused
@@ -16,7 +17,7 @@ from ..model.written_fixes import IncidentWriting
 from ..stage_context import read_incident_record
 from ..stages import Stages
 from .renewal import renew_fix
-from .requests import ProposalRequests, may_add_proposal
+from .requests import RETRY_REFUSED_AFTER, ProposalRequests, is_undisturbed
 
 RECALL_INTERVAL = timedelta(seconds=20)  # The lines that identify a fault can arrive after its alert.
 RECALL_PERIOD = timedelta(minutes=10)  # How long the search goes on after the last stage of an investigation.
@@ -54,29 +55,41 @@ class FixRecall:
         stages, environment = self.stages, await self.requests.permission.environments.environment(None)
         case = await stages.case_at(record, environment, await environment.clock.now())
         writing = IncidentWriting(stages.database, stages.analysts, stages.catalogue, case, environment)
-        changes = record.of_kind("incident.status_changed")
-        endings = [change.occurred_at for change in changes if change.payload["to"] in ("resolved", "closed")]
+        endings = [
+            change.occurred_at
+            for change in record.of_kind("incident.status_changed")
+            if change.payload["to"] in ("resolved", "closed")
+        ]
         for fix in fixes:
-            if not (
-                await stages.analysts.examine(shows_signature, case, fix.signature, max([fix.recovered_at, *endings]))
-            ).value:
-                continue
+            matched = await stages.analysts.examine(
+                shows_signature, case, fix.signature, max([fix.recovered_at, *endings])
+            )
             try:
-                renewed = await renew_fix(fix, writing, stages.is_sender_authenticated)
+                if matched.value:
+                    plan = await renew_fix(fix, writing, stages.is_sender_authenticated)
+                    # A copy has no action, and is on offer as soon as its review is stored.
+                    if plan.action and not await self.requests.offer(
+                        record, Proposal(number=NO_INVESTIGATION, plan=plan)
+                    ):
+                        self._next_looks[case.incident.id] += RETRY_REFUSED_AFTER
+                    return
             except FixRefused as refusal:
                 log.info("incident=<%s> | a remembered fix is not offered: %s", case.incident.id, refusal)
-                continue
-            if renewed.plan.action is not None:  # A copy is on offer as soon as its review is stored.
-                await self.requests.offer(record, Proposal(number=NO_INVESTIGATION, plan=renewed.plan))
-            return
 
 
 def _should_look(record: IncidentRecord, now: datetime) -> bool:
-    """Return whether an incident can take a proposal, and got no remembered fix since it recurred or a fix began."""
+    # One remembered fix is offered each time that the incident recurs, and again after each other fix.
     since = max((event.sequence for event in (record.reopened, record.latest("action.requested")) if event), default=0)
     requests = (event.payload for event in record.of_kind("approval.requested") if event.sequence > since)
     proposals = filter(None, (ApprovalRequest.model_validate(request).proposal for request in requests))
-    if any(offer.is_remembered for offer in proposals) or any(copy.history for copy in list_unused_copies(record)):
-        return False
+    was_offered = any(new.is_remembered for new in proposals) or any(
+        copy.history for copy in list_unused_copies(record)
+    )
     is_recent = any(now - stage.recorded_at < RECALL_PERIOD for stage in record.of_kind("stage.finished"))
-    return is_recent and record.incident.traits.followed_up and may_add_proposal(record, now)
+    return (
+        is_recent
+        and not was_offered
+        and record.incident.traits.followed_up
+        and is_undisturbed(record, now)
+        and not find_model_option(record)
+    )

@@ -14,13 +14,14 @@ from ..learning.remembered_fixes import RememberedFix, identify_action, store_ca
 from ..model.written_fixes import IncidentWriting
 
 
-async def renew_fix(fix: RememberedFix, writing: IncidentWriting, is_trusted: Callable[[Alert], bool]) -> RememberedFix:
-    """Return a fix for the present incident, and store it with the review of its text. Raises FixRefused."""
+async def renew_fix(fix: RememberedFix, writing: IncidentWriting, is_trusted: Callable[[Alert], bool]) -> Plan:
+    """Return the present plan for a fix, and store it as a candidate with its review. Raises FixRefused."""
     written = fix.written and await _review_again(fix, *fix.written, writing)
     plan = written[1].plan if written else await _select_same_actions(fix, writing, is_trusted)
-    renewed = fix.updated({"incident_id": writing.case.incident.id, "plan": plan, "written": written})
-    await store_candidate(writing.database, renewed)
-    return renewed
+    await store_candidate(
+        writing.database, fix.updated({"incident_id": writing.case.incident.id, "plan": plan, "written": written})
+    )
+    return plan
 
 
 async def _review_again(
@@ -56,8 +57,12 @@ async def _select_same_actions(
 ) -> Plan:
     # A process that has started since the recovery takes the place of one that the model cited by its ID.
     reports = (host.report for host in writing.case.observations.hosts if host.report)
-    started = (new for report in reports for new in report.stoppable_processes if new.started_at > fix.recovered_at)
-    lines = (f"the process {process.pid} ({process.program}, user {process.user})" for process in started)
+    lines = (
+        f"the process {process.pid} ({process.program}, user {process.user})"
+        for report in reports
+        for process in report.stoppable_processes
+        if process.started_at > fix.recovered_at
+    )
     cited = [Citation(quote=line, line=line, source="hosts") for line in lines]
     faults = {place: fault.updated({"citations": (*fault.citations, *cited)}) for place, fault in fix.faults.items()}
     possible, steps = await writing.list_actions(faults, is_trusted), list[Plan]()
@@ -79,5 +84,8 @@ def _find_same_action(old: Action, fixes: Sequence[PossibleFix]) -> PossibleFix:
 
 def _read_values(old: Action, fix: PossibleFix) -> dict[str, Argument]:
     values = {**old.arguments, **parse_parameter_values(old.arguments.get("parameters"))}
-    types = {name: spec.type for name, spec in fix.parameters.items() if name in values}
-    return {name: float(values[name]) if kind == "number" else values[name] for name, kind in types.items()}
+    return {
+        name: float(values[name]) if spec.type == "number" else values[name]
+        for name, spec in fix.parameters.items()
+        if name in values
+    }

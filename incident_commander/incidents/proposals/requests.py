@@ -106,8 +106,8 @@ class ProposalRequests:
         async with self.database.write() as unit:
             record, now = await read_incident_record(unit, incident_id), self.database.now()
             is_ongoing = record.incident.held_open or await unit.alerts.any_firing(incident_id)
-            is_due = proposal.is_remembered or _due(record, now) == proposal
-            if not (is_ongoing and is_due and may_add_proposal(record, now)):
+            is_due = is_undisturbed(record, now) if proposal.is_remembered else _due(record, now) == proposal
+            if not is_ongoing or find_model_option(record) or not is_due:
                 return
             if reason := await explain_wait_for_other_fix(unit, record, proposal.plan, now):
                 await _record_refusal(unit, incident_id, proposal, reason)  # this change causes the next check
@@ -125,9 +125,10 @@ class ProposalRequests:
                 await change_status(unit, record, "awaiting_approval", decided.reason)
 
 
-def may_add_proposal(record: IncidentRecord, now: datetime) -> bool:
-    """Return whether an open incident has no proposal, and neither the agents nor a fix are about to change it."""
-    return _is_undisturbed(record, now) and find_model_option(record) is None
+def is_undisturbed(record: IncidentRecord, now: datetime) -> bool:
+    """Return whether an incident is open, and neither the agents nor a fix are about to change it."""
+    is_waiting = record.is_between_investigations or find_agents_option(record) is not None
+    return is_waiting and record.incident.ended_at is None and not record.is_acting(now)
 
 
 async def change_status(unit: Unit, record: IncidentRecord, status: IncidentStatus, reason: str) -> None:
@@ -146,15 +147,10 @@ async def _record_refusal(unit: Unit, incident_id: IncidentId, proposal: Proposa
 def _due(record: IncidentRecord, now: datetime) -> Proposal | None:
     """Return the model's current proposal, if it is time to request its approval or to say why that is refused."""
     proposal = find_proposal(record.standing_investigation)
-    if proposal is None or not _is_undisturbed(record, now):
+    if proposal is None or not is_undisturbed(record, now):
         return None
     is_offered = any(is_same_plan(each.plan, proposal.plan) for each in list_open_options(record))
     return None if is_offered or _is_outdated(record, proposal, now) or _was_asked(record, proposal) else proposal
-
-
-def _is_undisturbed(record: IncidentRecord, now: datetime) -> bool:
-    is_waiting = record.is_between_investigations or find_agents_option(record) is not None
-    return is_waiting and record.incident.ended_at is None and not record.is_acting(now)
 
 
 def _is_outdated(record: IncidentRecord, proposal: Proposal, now: datetime) -> bool:

@@ -96,10 +96,9 @@ def _view(learned: Learned, fixes: Sequence[RememberedFix]) -> MemoryView:
 
 
 def _describe_remembered_fix(fix: RememberedFix) -> MemoryRow:
-    is_copy = fix.written is not None and fix.written[0].kind == "copy"
     return MemoryRow(
         incident=fix.incident_id,
-        title=fix.plan.rationale if is_copy else text.describe_plan(fix.plan),
+        title=text.describe_plan(fix.plan) if fix.plan.action else fix.plan.rationale,
         cause="",
         answer=" ".join(fix.history),
         correction="",

@@ -37,8 +37,9 @@ class MemoryState(OperatorState):
         async with operations.database.write() as unit:
             if (fix := await remove_remembered_fix(unit, form["fix"])) is None:
                 raise ValueError("this fix is no longer remembered")
-            change = f"removed the remembered fix of {fix.incident_id}: {validate_reason(form['reason'])}"
-            await record_settings_change(unit, by, change)
+            await record_settings_change(
+                unit, by, f"removed the remembered fix of {fix.incident_id}: {validate_reason(form['reason'])}"
+            )
         return "The fix is removed. The audit log records who removed it and why."
 
 
