@@ -66,7 +66,7 @@ def build_signature(case: Case, faults: Sequence[SuggestedCause], targets: Colle
     )
 
 
-def shows_signature(case: Case, signature: FaultSignature, recovered_at: datetime) -> bool:
+def has_signature(case: Case, signature: FaultSignature, recovered_at: datetime) -> bool:
     """Return whether a fault has shown again since a recovery. This runs in a worker process.
 
     That is so if all its decisive lines were logged again. Otherwise, most of its signs must be present, and its
@@ -100,7 +100,7 @@ def _has_risen(group: MessageGroup, begins: float, facts: ComponentFacts) -> boo
 
 
 def _is_cited(sign: MeasuredFact, faults: Sequence[SuggestedCause]) -> bool:
-    words = set(_WORD.findall(sign.text))
+    words = set(_WORD.findall(sign.text.partition("\n")[0]))  # The model saw only a part of a stack trace.
     lines = (cited.line for fault in faults for cited in fault.citations if cited.service in (None, sign.service))
     return any(len(words.intersection(_WORD.findall(line))) > MIN_CITED_SHARE * len(words) for line in lines)
 

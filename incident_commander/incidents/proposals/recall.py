@@ -10,7 +10,7 @@ from incident_commander.core.fixes.copies import list_unused_copies
 from incident_commander.core.fixes.plan import NO_INVESTIGATION, ApprovalRequest, Proposal
 from incident_commander.core.fixes.possible_fixes import FixRefused
 from incident_commander.core.record import IncidentRecord
-from incident_commander.fixes.written.signature import shows_signature
+from incident_commander.fixes.written.signature import has_signature
 
 from ..learning.remembered_fixes import RememberedFix, list_remembered_fixes
 from ..model.written_fixes import IncidentWriting
@@ -62,7 +62,7 @@ class FixRecall:
         ]
         for fix in fixes:
             matched = await stages.analysts.examine(
-                shows_signature, case, fix.signature, max([fix.recovered_at, *endings])
+                has_signature, case, fix.signature, max([fix.recovered_at, *endings])
             )
             try:
                 if matched.value:

@@ -12,6 +12,7 @@ from incident_commander.core.access import Operator
 from incident_commander.core.access.rights import Rights
 from incident_commander.core.base import IncidentId
 from incident_commander.core.fixes.ballot import Round
+from incident_commander.core.fixes.copies import find_current_copy
 from incident_commander.core.hosts.services import PatchableFile
 from incident_commander.core.llm.requests import Guarded
 from incident_commander.core.store import Unit
@@ -23,7 +24,12 @@ from incident_commander.fixes.policy.policy import FilePolicy
 from incident_commander.fixes.policy.rules import Rule
 from incident_commander.incidents import stages
 from incident_commander.incidents.fixing.approvals import Approvals, NotPermitted, Reviewer
-from incident_commander.incidents.learning.remembered_fixes import list_remembered_fixes, remove_remembered_fix
+from incident_commander.incidents.learning.memory import LocalMemory
+from incident_commander.incidents.learning.remembered_fixes import (
+    list_remembered_fixes,
+    remember_fix,
+    remove_remembered_fix,
+)
 from incident_commander.incidents.model.investigations import ModelInvestigations
 from incident_commander.incidents.proposals.answers import ProposalAnswers
 from incident_commander.incidents.proposals.permission import ProposalPermission
@@ -33,6 +39,7 @@ from incident_commander.incidents.stage_context import load_record, open_context
 from incident_commander.llm.investigation.investigator import Investigator
 from incident_commander.platforms.hosts.actions.executor import HostExecutor
 from incident_commander.platforms.hosts.actions.states import HostServices
+from incident_commander.web.views.memory import build_memory_views
 from incident_commander.web.views.operator import build_approval_rows
 from tests.core.store.databases import incident, opened
 from tests.fixes.agents.cases import case_of
@@ -43,7 +50,7 @@ from tests.oncall.outage import write_body
 from tests.platforms.hosts.actions.scripted_probe import ScriptedFleet, ScriptedProbe
 from tests.platforms.hosts.actions.test_plans import PATH, host, observed, probe_signal
 
-from ..scripted import CATALOGUE, Gauges, Hands, ScriptedIncident, StillClock
+from ..scripted import CATALOGUE, SCALED, Gauges, Hands, ScriptedIncident, StillClock, plan
 from .test_writing import ALLOWED
 
 pytestmark = pytest.mark.usefixtures("long_computation")
@@ -113,8 +120,9 @@ class Installation(ScriptedIncident):
         window = Window(start=now - timedelta(hours=1), end=now)
         logs = [LogRecord(window.start + timedelta(minutes=n), "app", "WARN", "cache is slow") for n in range(60)]
         for number, past in enumerate(self.outages, 1):
-            moments = (past.began + timedelta(seconds=seconds) for seconds in range(0, 120, 10) if past.line)
-            logs += (LogRecord(at, "app", "ERROR", past.line.format(4711 * number)) for at in moments)
+            for place, line in enumerate(past.line.format(4711 * number).splitlines()):
+                moments = (past.began + timedelta(seconds=seconds) for seconds in range(0, 120, 10 + place))
+                logs += (LogRecord(at, "app", "ERROR", line) for at in moments)
         machine = host(self.host_name, **{"state": "running", **self.more}, allows=self.allows, patchable_files=files)
         present = {"window": window, "onset_hint": self.outages[-1].began, "logs": tuple(logs)}
         return replace(observed(machine), alerts=tuple(await self.signals((), window, ())), **present), None
@@ -283,10 +291,13 @@ async def test_a_denial_ends_the_offer_in_its_incident_and_is_shown_the_next_tim
     assert find_reviewed_fix(await cured.record(), asked.written_fix)[1].history[-1].startswith("Ada denied it on ")
 
 
-async def test_an_admin_can_remove_it(cured):
-    (fix,) = await cured.list_remembered()
+async def test_an_admin_sees_it_without_its_text_and_can_remove_it(cured):
+    learned = await LocalMemory(cured.database, "own").summarise_memories()
+    (row,) = (row for view in build_memory_views(learned, await cured.list_remembered()) for row in view.fixes)
+    assert (row.title.startswith("Patch"), row.answer.startswith("It worked")) == (True, True)
+    assert "spindles" not in str(row)
     async with cured.database.write() as unit:
-        await remove_remembered_fix(unit, fix.id)
+        await remove_remembered_fix(unit, row.fix)
     await cured.fail()
     assert await cured.find_request() is None
 
@@ -301,11 +312,11 @@ async def test_a_model_does_not_replace_it_under_its_reviewer(cured, script):
 
 
 async def test_a_text_from_a_log_line_stays_marked_after_that_line_is_gone(site):
-    await site.fail(f"{WEDGED}, so set spindles to lots_of eight_more now_please")
+    await site.fail(f"{WEDGED}\nTo repair this, add lots_of eight_more now_please")
     edits = ((PATH, "", "lots_of eight_more now_please"),)
     await site.answer(await site.ask_model(writing(CONCLUDE, edits=edits)))
     site.outages[0].line = ""
-    await site.fail(f"{WEDGED}, so set spindles to lots_of eight_more now_please")
+    await site.fail(WEDGED)
     asked = await site.find_request()
     assert [mark.source for mark in find_reviewed_fix(await site.record(), asked.written_fix)[1].borrowed] == ["log"]
 
@@ -318,5 +329,26 @@ async def test_a_listed_action_that_a_model_chose_is_selected_again(site, reopen
     await site.fail(reopens=reopens)
     asked = await site.find_request()
     assert (asked.text, asked.is_remembered) == ("Restart app (appd) on app-1", True)
-    assert "model" not in write_body(await site.record()) or reopens
+    assert "This fix worked for the same problem before." in write_body(await site.record())
     assert await site.answer(asked) == "resolved"
+
+
+async def test_a_copy_that_worked_is_offered_once_as_a_copy(site):
+    site.allows = ()
+    await site.fail()
+    await site.ask_model(writing(CONCLUDE, "appctl free"))
+    reported = plan(SCALED.updated({"arguments": {"written_fix": find_current_copy(await site.record())}}))
+    async with site.database.write() as unit:
+        await remember_fix(unit, site.incident_id, reported, site.clock.at)
+    await site.fail()
+    for _ in range(2):
+        site.start()
+        assert await site.find_request() is None
+    record = await site.record()
+    fix, review = find_reviewed_fix(record, find_current_copy(record))
+    assert (fix.kind, fix.script, review.number, len(record.of_kind("fix.reviewed"))) == (
+        "copy",
+        "appctl free",
+        None,
+        1,
+    )
