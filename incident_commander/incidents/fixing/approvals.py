@@ -208,9 +208,7 @@ class Approvals:
         record, now = await load_record(self._database, incident_id), datetime.now(UTC)
         option = next((each for each in list_open_options(record) if each.request.plan == plan), None)
         if option is None:
-            if reviewer is not None and reviewer.shown_fix and _answer_to(record, plan) is None:
-                raise NotAwaiting(_REPLACED)
-            _check_repeated(record, plan, answer)
+            _check_repeated(record, plan, answer, reviewer)
             return
         _check_answerable(record, option, by, now, may_answer_proposal=may_answer_proposal)
         despite = compute_warning_key(record, option)
@@ -344,7 +342,7 @@ def _check_read(option: ApprovalOption, steps: int | None, warning_key: str, sho
         raise NotAwaiting(f"the model has {changed} since this request; answer the newer request")
 
 
-def _check_repeated(record: IncidentRecord, plan: Digest, answer: str) -> None:
+def _check_repeated(record: IncidentRecord, plan: Digest, answer: str, reviewer: Reviewer | None = None) -> None:
     """Check that an answer for a plan that is not open only repeats the answer that was given.
 
     Raises:
@@ -358,6 +356,8 @@ def _check_repeated(record: IncidentRecord, plan: Digest, answer: str) -> None:
             f"the approval request for fix {plan[:12]} of incident {incident.id!r} is closed: "
             f"{given.answer} by {given.by} at {text.format_utc_date_time(given.answered_at)}"
         )
+    if reviewer is not None and reviewer.shown_fix:
+        raise NotAwaiting(_REPLACED)
     if waiting := " or ".join(each.request.plan for each in list_shown_options(record)):
         raise NotAwaiting(f"incident {incident.id!r} needs approval for fix {waiting}, not {plan}; reload the request")
     raise NotAwaiting(
