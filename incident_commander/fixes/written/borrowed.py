@@ -68,7 +68,7 @@ def find_borrowed_text(fix: WrittenFix, case: Case, steps: Sequence[Conversation
     return tuple(marks)
 
 
-def shares_words(fix: WrittenFix, prose: str) -> bool:
+def has_shared_words(fix: WrittenFix, prose: str) -> bool:
     """Return whether some prose repeats a command of a script, or a new line of a patch."""
     return any(_find_commands(select_new_text(fix).lower(), [prose.lower()]))
 

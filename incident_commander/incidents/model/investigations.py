@@ -46,7 +46,7 @@ from .blocked_fixes import explain_forbidden_steps
 from .follow_up import describe_developments, list_conversation_so_far, list_explained_services
 from .fresh_runbooks import reread_runbooks
 from .related import describe_related_incidents, note_shared_conclusions
-from .written_fixes import IncidentWriting, repeats_written_fix
+from .written_fixes import IncidentWriting, has_written_text
 
 if TYPE_CHECKING:
     from incident_commander.llm.investigation.investigator import Investigator
@@ -147,7 +147,7 @@ class ModelInvestigations:
         done = await investigator.investigate(asked, overview, tools, case.alerts, journal.note, list_fixes, check_fix)
         if done.conclusion is not None:
             record = await load_record(self.database, record.incident.id)
-            is_confidential = journal.may_quote_diffs or repeats_written_fix(done.conclusion, record)
+            is_confidential = journal.may_quote_diffs or has_written_text(done.conclusion, record)
             done = done.updated({"conclusion": done.conclusion.updated({"may_quote_diffs": is_confidential})})
         result = await self._result(begun, mark_shared_causes(done, found), case)
         await journal.write("model.finished", result.model_dump(mode="json"))

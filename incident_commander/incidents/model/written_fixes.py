@@ -19,7 +19,7 @@ from incident_commander.fixes.catalogue import Catalogue
 from incident_commander.fixes.from_model import list_possible_fixes
 from incident_commander.fixes.rehearsal import rehearse_plan
 from incident_commander.fixes.written.blanks import list_offered_blanks, list_runnable_blanks
-from incident_commander.fixes.written.borrowed import shares_words
+from incident_commander.fixes.written.borrowed import has_shared_words
 from incident_commander.fixes.written.review import build_review
 
 from ..fixing.authorisation import explain_ruled_out_plan
@@ -135,10 +135,10 @@ class IncidentWriting:
         return next((fix.plan for fix in allowed.fixes), None)
 
 
-def repeats_written_fix(conclusion: Conclusion, record: IncidentRecord) -> bool:
+def has_written_text(conclusion: Conclusion, record: IncidentRecord) -> bool:
     """Return whether the title or the summary of a conclusion, which can reach messages, quotes a written fix."""
     fixes = (WrittenFix.model_validate(event.payload) for event in record.of_kind("fix.written"))
-    return any(shares_words(fix, f"{conclusion.title} {conclusion.summary}") for fix in fixes)
+    return any(has_shared_words(fix, f"{conclusion.title} {conclusion.summary}") for fix in fixes)
 
 
 def _was_run_by_hand(fix: WrittenFix, record: IncidentRecord) -> bool:

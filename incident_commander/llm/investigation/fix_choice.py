@@ -194,7 +194,7 @@ class _Choice:
         lines += (
             f"{label} (not allowed here) {fix.description} {fix.blocked_by}" for label, fix in self._blocked.items()
         )
-        actions = continue_long_lines([line.replace("\n", " ") for line in lines])
+        actions = wrap_long_lines([line.replace("\n", " ") for line in lines])
         facts = [format_fact(label, fact) for label, fact in self._facts.items()]
         sections = [Section("possible actions", actions, is_evidence=False), Section(FACTS, facts), related]
         title, request = "Would one of the possible actions end the fault?", load_request_text("choose_fix")
@@ -316,7 +316,7 @@ class _Choice:
         return f"The model chose this fix: {add_full_stop(describe_plan(self._fix.plan))} {self._fix.withheld}".rstrip()
 
 
-def continue_long_lines(lines: Sequence[str]) -> list[str]:
+def wrap_long_lines(lines: Sequence[str]) -> list[str]:
     """Split lines between sentences, so that none is cut. The continuations come last, and so displace no action."""
     beginnings, continuations = [], []
     for line in lines:

@@ -14,7 +14,7 @@ from incident_commander.core.texts.wording import add_full_stop, join_sentences
 from ...masking import Masks
 from ..citations import Section, Shown
 from ..conversation import AnswerRejected, ModelQuestion, Participants, ask_model
-from ..fix_choice import FACTS, continue_long_lines
+from ..fix_choice import FACTS, wrap_long_lines
 
 NO_ADVICE = "The model gave no explanation of the fix."
 _MAX_PART_LENGTH = 400
@@ -38,7 +38,7 @@ async def ask_for_advice(participants: Participants, fix: WrittenFix, blank: Off
         return shown.masks.unmask_contacts(join_sentences(*map(add_full_stop, sentences)))
 
     sections = (
-        Section("where it runs", continue_long_lines([f"Place {blank.description}"])),
+        Section("where it runs", wrap_long_lines([f"Place {blank.description}"])),
         Section(FACTS, [" ".join(f"{fact.service}: {fact.text}".split()) for fact in blank.facts]),
         Section("diff to explain" if fix.edits else "script to explain", [*_number_lines(fix.text), end]),
     )

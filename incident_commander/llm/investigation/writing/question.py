@@ -29,8 +29,8 @@ from ..fix_choice import (
     AsList,
     Label,
     build_fact_citation,
-    continue_long_lines,
     format_fact,
+    wrap_long_lines,
 )
 from ..related import ReadRelated, read_related_section
 from .advice import ask_for_advice
@@ -98,7 +98,7 @@ async def list_blanks_safely(writing: FixWriting | None, done: ModelInvestigatio
 def describe_blanks(blanks: Sequence[OfferedBlank]) -> Section:
     """Return the section that gives each blank its label."""
     lines = [f"W{number} ({blank.fix.kind}) {blank.description}" for number, blank in enumerate(blanks, 1)]
-    return Section("places for a written fix", continue_long_lines(lines), is_evidence=False)
+    return Section("places for a written fix", wrap_long_lines(lines), is_evidence=False)
 
 
 async def add_written_fix(

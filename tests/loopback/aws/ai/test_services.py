@@ -385,7 +385,7 @@ async def test_of_an_agent_s_summaries_the_similar_ones_are_taken(asking: Asking
     assert services.requests("GetAgentMemory")[0]["memoryId"] == "orders-db"
 
 
-async def test_the_store_recalls_what_shares_words(asking: Asking, services: Services) -> None:
+async def test_the_store_recalls_what_has_shared_words(asking: Asking, services: Services) -> None:
     memory = asking.agent_core()
     async with asking.at.database.write() as unit:
         await unit.outcomes.put(OUTCOME)
