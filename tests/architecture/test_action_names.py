@@ -155,4 +155,5 @@ def test_only_the_catalogue_builds_a_plan_with_an_action() -> None:
         for file in PACKAGE.rglob("*.py")
         if re.search(r"(?<!class )\bPlan\(", file.read_text())
     }
-    assert builders == {"fixes/catalogue.py", "fixes/agents/resolution/proposal.py"}, "Call `Catalogue.build_plan`."
+    without_action = {"fixes/agents/resolution/proposal.py", "fixes/written/blanks.py"}
+    assert builders == {"fixes/catalogue.py", *without_action}, "Call `Catalogue.build_plan`."
