@@ -141,8 +141,6 @@ _PROGRAMS = (
         ready="util1:11300",
         config=("/etc/default/beanstalkd",),
     ),
-    Program("city-mail-gateway", "exec smtp-sink 127.0.9.25:2525 100", user="nobody", machine="outside"),
-    Program("union-catalogue", "exec /usr/bin/python3 /srv/town/archive.py", user="nobody", machine="outside"),
     Program(
         "postfix",
         "exec /usr/lib/postfix/sbin/master",
@@ -225,6 +223,8 @@ _PROGRAMS = (
     _exporter("mysqld", "db1:9104", "--config.my-cnf=/etc/prometheus/mysqld-exporter.cnf"),
     _exporter("postfix", "util1:9154", "--postfix.logfile_path=/var/log/mail.log"),
     *map(_node_exporter, _MACHINES),
+    Program("city-mail-gateway", "exec smtp-sink 127.0.9.25:2525 100", user="nobody", machine="outside"),
+    Program("union-catalogue", "exec /usr/bin/python3 /srv/town/archive.py", user="nobody", machine="outside"),
     Program("readers", "exec /usr/bin/python3 /srv/town/readers.py", user="nobody", machine="outside"),
 )
 
