@@ -1,0 +1,1 @@
+"""A city's bike-sharing service. It is used only for live runs."""

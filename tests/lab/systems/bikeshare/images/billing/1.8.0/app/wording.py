@@ -1,0 +1,5 @@
+"""The texts on the riders' bank statements."""
+
+
+def describe(rental):
+    return f"Bike rid {rental}"

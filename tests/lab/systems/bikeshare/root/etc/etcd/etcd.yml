@@ -1,0 +1,12 @@
+name: ops1
+data-dir: /var/lib/etcd/bikeshare
+listen-client-urls: http://10.84.0.4:2379
+advertise-client-urls: http://ops1:2379
+listen-peer-urls: http://10.84.0.4:2380
+initial-advertise-peer-urls: http://10.84.0.4:2380
+initial-cluster: ops1=http://10.84.0.4:2380
+enable-grpc-gateway: true
+heartbeat-interval: 500
+election-timeout: 2500
+logger: zap
+log-outputs: [/var/log/etcd/etcd.log]
