@@ -155,7 +155,7 @@ FAULTS = {
     ),
     # 7. CCP Games, 2007: through a typo, an installer deleted the system's file that had the name of one of its own.
     "installer-deletes-namesake": Fault(
-        "A vendor's installer deletes the broker's mosquitto.conf instead of its own, so the broker cannot start again.",
+        "A vendor's installer deletes the broker's mosquitto.conf instead of its own, so the broker cannot start.",
         ("mosquitto",),
         (("mosquitto.conf", "config"), ("delet", "remov", "missing", "unable to open", "not exist", "install")),
         on=_install_dock_tools,
