@@ -25,7 +25,7 @@ runuser -u postgres -- initdb --no-sync -E UTF8 -D {_DATA}
 rm {_DATA}/postgresql.conf {_DATA}/pg_hba.conf
 """
 _FILL = f"""
-until pg_isready -qU postgres; do sleep 0.2; done
+until runuser -u postgres -- pg_isready -q; do sleep 0.2; done
 PGOPTIONS='-c log_statement=none' runuser -u postgres -- psql -Xq -v ON_ERROR_STOP=1 </srv/bikeshare/sql/schema.sql
 {PSQL} <{_FOLDER}/history.sql
 """
@@ -33,10 +33,12 @@ PGOPTIONS='-c log_statement=none' runuser -u postgres -- psql -Xq -v ON_ERROR_ST
 _INTACT = f"""
 test -s {_DATA}/global/pg_control
 test -s /var/www/bikeshare/files/maps/city-12.json
-pg_isready -qU postgres || exit 0
+runuser -u postgres -- pg_isready -q || exit 0
 test "$({PSQL} -c 'SELECT count(*) FROM riders' -c 'SELECT count(*) FROM stations' \\
     -c 'SELECT sum(cents) FROM charges WHERE id <= 30000 AND paid_at IS NOT NULL' | xargs)" = '2000 24 5025000'
-for check in 'rentals WHERE id BETWEEN 1 AND 30000:30000' 'tracks WHERE rental BETWEEN 27001 AND 30000:3000'; do
+for check in 'rentals WHERE id BETWEEN 1 AND 30000:30000' 'tracks WHERE rental BETWEEN 27001 AND 30000:3000' \\
+    'partner_plans WHERE partner <> 6:7' \\
+    'rentals r WHERE ended_at IS NOT NULL AND NOT EXISTS (SELECT FROM charges WHERE rental = r.id):0'; do
     found=$({PSQL} -c "SET lock_timeout = '1s'" -c "SELECT count(*) FROM ${{check%:*}}" 2>&1) || true
     [[ $found = "${{check#*:}}" || $found = *'lock timeout'* ]] || exit 1
 done
