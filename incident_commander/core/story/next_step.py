@@ -3,6 +3,7 @@
 from ..alert import DECLARED_SOURCE, URGENT
 from ..earlier_wording.reasons import read_next_question
 from ..fixes.copies import find_current_copy
+from ..fixes.plan import Plan
 from ..fixes.setbacks import find_last_setback, find_unanswered_setback
 from ..record import IncidentRecord
 from ..texts.diagnosis_texts import CHECK_THE_ALERT
@@ -69,6 +70,9 @@ def _advise_person(record: IncidentRecord, cause: StoryCause, fix: StoryFix) -> 
         return record.incident.risk.advice
     if find_current_copy(record):
         return _REVIEW_THE_COPY
+    plan = _find_known_plan(record, fix)
+    if plan and plan.written_fix and fix.state != "unproven":
+        return _advise_after_written_fix(record, fix)
     setback = find_last_setback(record.newest_fix)
     if setback and fix.state == "undone" and (advice := _AFTER_UNDO.get(str(setback.payload["setback"]))):
         return advice
@@ -79,17 +83,29 @@ def _advise_person(record: IncidentRecord, cause: StoryCause, fix: StoryFix) -> 
     if fix.state in ("failed", "undone") or _was_denied(record, fix):
         return _FIND_ANOTHER_FIX
     if fix.plan is not None:
-        return _advise_manual_fix(record, fix)
+        return _advise_manual_fix(fix, plan)
     return _suggest_next_look(record, cause)
 
 
-def _advise_manual_fix(record: IncidentRecord, fix: StoryFix) -> str:
+def _find_known_plan(record: IncidentRecord, fix: StoryFix) -> Plan | None:
+    withheld = (investigation.fix.plan for investigation in record.model_investigations if investigation.fix)
+    return find_plan(record, fix.plan) or next((plan for plan in withheld if plan.digest == fix.plan), None)
+
+
+def _advise_after_written_fix(record: IncidentRecord, fix: StoryFix) -> str:
+    """Never advise a person to run a model's text, which runs only once, and only after its review."""
+    if fix.state in ("failed", "undone"):
+        return "Check whether the service is running and what the fix has changed, and look for another fix."
+    if _was_denied(record, fix):
+        return _FIND_ANOTHER_FIX
+    return "Fix the cause by hand. To review the model's fix instead, remove what blocks it and investigate again."
+
+
+def _advise_manual_fix(fix: StoryFix, plan: Plan | None) -> str:
     """Advise a person to apply a fix that has not run, with the warnings that its approver would have read."""
     advice = "Check the evidence, and apply this fix yourself if you agree with it."
     if fix.remedy_place in ("fixes", "trust"):
         advice = "Apply this fix by hand, or change the setting that blocks it."
-    withheld = (investigation.fix.plan for investigation in record.model_investigations if investigation.fix)
-    plan = find_plan(record, fix.plan) or next((plan for plan in withheld if plan.digest == fix.plan), None)
     warnings = plan and summarise_warnings(plan)
     return f"{advice} Warning: {warnings}" if warnings else advice
 

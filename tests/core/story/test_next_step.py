@@ -3,6 +3,7 @@
 import pytest
 
 from incident_commander.core.diagnosis.findings import Defect
+from incident_commander.core.fixes.plan import WRITTEN_ARGUMENT
 from incident_commander.core.texts.proposal_texts import FIX_WITHDRAWN
 from incident_commander.oncall.incident_text.manual_fix import find_defect_to_fix
 from tests.core.story.ledgers import BEGAN, BLOCKED, DATABASE, LEAD, NO_ACTION, RELEASE, RESTART, ROLLBACK, Ledger
@@ -19,6 +20,14 @@ def test_a_fix_that_could_not_be_applied_is_not_advised_again():
     ledger = Ledger().diagnose(RELEASE).vote(RESTART)
     story = ledger.run(ledger.answer("approved"), "refused").story
     assert story.next_step.text == "Correct what made the fix fail, and then run it again."
+
+
+def test_nobody_is_advised_to_run_a_written_fix_again_or_by_hand():
+    written = RESTART.updated({"action": RESTART.action.updated({"arguments": {WRITTEN_ARGUMENT: "a" * 64}})})
+    failed = Ledger().diagnose(RELEASE).vote(written)
+    assert failed.run(failed.answer("approved"), "refused").story.next_step.text.endswith("look for another fix.")
+    blocked = Ledger().diagnose(LEAD).vote(NO_ACTION).start_model().finish_model(written, withheld=BLOCKED)
+    assert "To review the model's fix instead, remove what blocks it" in blocked.story.next_step.text
 
 
 def test_a_fix_for_an_earlier_cause_is_not_advised():

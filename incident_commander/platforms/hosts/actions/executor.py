@@ -188,7 +188,10 @@ class HostExecutor(JournalExecutor):
     async def _quote_output(self, execution: Execution, task: RunningOperation) -> str:
         if execution.action.written_fix is None:
             return ""
-        _, now = await self._look(execution, task)
+        try:
+            _, now = await self._look(execution, task)
+        except CallFailed:  # The outcome is already known, and matters more.
+            return "The output could not be read from the host."
         output = "".join(status.output for status in Statuses.model_validate(now).steps)
         service = execution.action.target
         subject = "The check or the start of" if list_patched_paths(execution.action) else "The command for"

@@ -1,13 +1,14 @@
 """The server offers, plans and sends a written command, and treats its output like log lines."""
 
 import asyncio
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
 import pytest
 
 from incident_commander.core.hosts import CommandLimits, HostState
 from incident_commander.core.privacy.concealment import conceal_quotations
-from incident_commander.core.privacy.log_access import limit_log_access
+from incident_commander.core.privacy.log_access import limit_logs_to
 from incident_commander.core.store.written_fixes import store_written_fix
 from incident_commander.core.telemetry import Observations, Window
 from incident_commander.fixes.actions.platform_action import FixContext
@@ -58,6 +59,16 @@ def test_a_root_command_is_subject_to_the_rules_and_approvers_of_every_service_o
     assert decide(plan, theirs, approvers=["Ada"]).decision == "deny"
 
 
+@pytest.mark.parametrize("is_called", [True, False])
+def test_a_command_may_end_its_own_service_only_if_nothing_calls_it(is_called):
+    seen = observed(host(state="running", also_allows=("run_command",), command_limits=(OWN,)))
+    if not is_called:
+        seen = replace(seen, topology=seen.topology.updated({"calls": ()}))
+    fix = next(KIND.list_blanks(incident().id, "app", seen)).fix.updated({"script": "pkill appd"})
+    checks = KIND.plan_written_fix(fix, FixContext(seen, CATALOGUE, ("edge",))).checks
+    assert (checks[0].service, any(check.units for check in checks)) == ("edge", is_called)
+
+
 def test_a_service_without_consent_has_no_blank():
     seen = observed(host(command_limits=(OWN,)))
     assert not list(KIND.list_blanks(incident().id, "app", seen))
@@ -95,9 +106,9 @@ async def test_only_the_readers_of_the_services_logs_see_the_output_of_a_failed_
     assert "exited with status 3. It may have had an effect" in receipt.detail
     assert "corrupt" not in receipt.detail
     assert receipt.output == 'The command for shop logged "The "orders" queue is corrupt. Nothing was read".'
-    with limit_log_access(frozenset(("shop",))):
+    with limit_logs_to(frozenset(("shop",))):
         assert conceal_quotations(receipt).output == receipt.output
-    with limit_log_access(frozenset(("payments",))):
+    with limit_logs_to(frozenset(("payments",))):
         assert conceal_quotations(receipt).output == 'The command for shop logged "[hidden]".'
 
 

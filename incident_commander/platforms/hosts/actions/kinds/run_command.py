@@ -1,9 +1,10 @@
 """Runs a short script that a model wrote, for one service on one host."""
 
 from collections.abc import Iterator
+from itertools import takewhile
 
 from incident_commander.core.base import IncidentId, JsonObject, ServiceName
-from incident_commander.core.fixes.plan import Action, HostStep, Plan, TouchedService
+from incident_commander.core.fixes.plan import Action, Check, HostStep, Plan, TouchedService
 from incident_commander.core.fixes.written import WrittenFix
 from incident_commander.core.hosts import CommandLimits
 from incident_commander.core.telemetry import Observations
@@ -67,13 +68,22 @@ class HostRunCommand(WrittenHostAction):
     def describe(self, action: Action) -> str:
         return f"Run a command for {action.target} by hand" if action.is_by_hand else super().describe(action)
 
+    def build_checks(self, action: Action, fix: HostFix, context: FixContext) -> tuple[Check, ...]:
+        """Return the usual checks. But if the symptom is elsewhere, a command may end a job that nothing calls."""
+        checks = super().build_checks(action, fix, context)
+        suffering = {check.service for check in takewhile(lambda check: not check.units, checks)}
+        called = {callee for _, callee in context.telemetry.topology.calls}
+        if not suffering or action.target in suffering | called:
+            return checks
+        return tuple(check for check in checks if not check.units)
+
     def describe_step(self, action: Action, step: HostStep) -> str:
         return f"Run a command for {step.unit}"
 
     def list_harms(self, action: Action, fix: HostFix, telemetry: Observations) -> tuple[str, ...]:
         return (
             "A command cannot be undone. Files and data that it changes or deletes are not restored, even if it fails.",
-            "It stops at the first step that fails, and the earlier steps keep their effect.",
+            "It usually stops at the first step that fails. But after a failure before && or |, the next line runs.",
         )
 
     def build_written_request(self, fix: WrittenFix, step: HostStep, *, dry_run: bool) -> JsonObject:
