@@ -17,6 +17,8 @@ def merge_topologies(parts: Sequence[Topology]) -> Topology:
     ordered = sorted(parts, key=lambda part: not part.is_stated)
     stated = [part for part in ordered if part.is_stated]
     better, reasons = _better_names(ordered)
+    if (restored := [_restore_machine_names(part, ordered, better) for part in ordered]) != ordered:
+        return merge_topologies(restored)
     former_names = merge_former_names(ordered, better)
     ordered = [_rename_services(part, better) for part in ordered] if better else ordered
     known = [part.established() for part in ordered]
@@ -53,6 +55,36 @@ def merge_topologies(parts: Sequence[Topology]) -> Topology:
     remaining -= {(name, "tool", "") for name in denied}
     unique = {each.key: each for each in reversed(inferred) if each.key in remaining}
     return add_inherited_facts(merged.updated({"inferred": tuple(reversed(unique.values()))}))
+
+
+def _restore_machine_names(found: Topology, parts: Sequence[Topology], better: Mapping[str, ServiceName]) -> Topology:
+    """Name a server after its machine again if a person or another source knows it, so that they still mean it."""
+    # Only such a server is a part of a split service whose new name already meant that service.
+    split = {(former.name, former.service) for former in found.former_names if not former.aliases}
+    restored = {
+        former.service.lower(): former.name
+        for former in found.former_names
+        if former.service in former.aliases
+        and (former.name, former.service) in split
+        and any(_is_known(name, parts, better) for name in (former.name, former.service))
+    }
+    if not restored:
+        return found
+    inferred = (
+        Inference(service=name, about="alias", value=job, reason="It is the only server of this job.")
+        for job, name in restored.items()
+    )
+    former_names = (
+        former.updated({"service": restored.get(former.service.lower(), former.service)})
+        for former in found.former_names
+        if former.name != restored.get(former.service.lower())
+    )
+    unsplit = found.updated({"inferred": (*found.inferred, *inferred), "former_names": tuple(former_names)})
+    return _rename_services(unsplit, restored)
+
+
+def _is_known(name: ServiceName, parts: Sequence[Topology], better: Mapping[str, ServiceName]) -> bool:
+    return name.lower() in better or any(name == known.name for part in parts for known in part.established().services)
 
 
 def _with_known_calls(parts: Sequence[Topology]) -> set[ServiceName]:

@@ -223,3 +223,28 @@ async def test_calls_are_learnt_from_the_metrics_of_clients(tmp_path, through_co
     async with serving(tmp_path, series) as (_, seen):
         assumed = {(each.service, each.value) for each in seen.topology.inferred if each.is_assumed}
     assert set(seen.topology.calls) - assumed == {("rides", callee) for _, _, callee in CLIENTS if callee}
+
+
+def list_machine_series(*hosts):
+    for name in hosts:
+        target = {"job": "node", "instance": f"{name}:9100"}
+        yield from ({"__name__": metric, **target} for metric in ("up", "node_boot_time_seconds", "node_load1"))
+
+
+async def test_the_only_database_of_a_job_is_not_named_after_its_machine_but_keeps_that_name_for_roles(tmp_path):
+    database, machine = {"job": "postgres-exporter", "instance": "db1:9187"}, {"job": "node", "instance": "db1:9100"}
+    async with serving(tmp_path, [*scraped([database]), *list_machine_series("db1")]) as (_, seen):
+        assert [(service.name, service.runs_on) for service in seen.topology.services] == [("postgres", ("db1",))]
+    assert {series.service for series in seen.metrics if series.metric == "request_rate"} == {"postgres"}
+    assert {series.service for series in seen.metrics if series.metric.startswith("node_")} <= {"db1"}
+    alert = named(database, seen.topology)
+    assert (alert.service, alert.established_services, alert.original_service) == ("postgres", ("db1",), "db1")
+    assert (seen.topology.former_names_of("postgres"), seen.topology.established().services) == (("db1",), ())
+    assert named(machine, seen.topology).service is None
+
+
+@pytest.mark.parametrize(("servers", "machines"), [(("db1", "db2"), ("db1", "db2")), (("orders-db",), ("db1",))])
+async def test_a_database_keeps_the_name_of_its_host_if_that_tells_it_apart(tmp_path, servers, machines):
+    targets = [{"job": "postgres", "instance": f"{name}:9187"} for name in servers]
+    async with serving(tmp_path, [*scraped(targets), *list_machine_series(*machines)]) as (_, seen):
+        assert {service.name for service in seen.topology.services} == set(servers)

@@ -6,6 +6,7 @@ import time
 from collections.abc import Sequence, Set
 from dataclasses import dataclass, replace
 
+from incident_commander.core.discovery.hosts import Address
 from incident_commander.core.telemetry import FormerName, Gap, Topology
 from incident_commander.telemetry.json_api import ApiError
 
@@ -91,9 +92,17 @@ def _with_parts(topology: Topology, parts: Sequence[FormerName], in_use: Set[str
     """Record which services were split. A split name is no alias of a part, unless that part still has it."""
     main_names, split = topology.main_names(), {each.name for each in parts} - in_use
     known = [each.updated({"service": name}) for each in parts if (name := main_names.get(each.service.lower()))]
-    services = (
+    services = [
         each.updated({"aliases": tuple(alias for alias in each.aliases if alias not in split)})
         for each in topology.services
+    ]
+    # If a server was named after its machine, an alert with any of its present names was about that service too.
+    machines = {Address.of(name).name for machine in topology.machines for name in (machine.name, *machine.aliases)}
+    former = {part.service: part.name for part in known if part.name and part.name in machines}
+    known += (
+        FormerName(name=former[service.name], service=service.name, aliases=(service.name, *service.aliases))
+        for service in services
+        if service.name in former
     )
     return topology.updated(
         {

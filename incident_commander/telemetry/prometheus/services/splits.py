@@ -101,6 +101,7 @@ def find_program_separation(survey: SeriesSurvey, naming: Naming) -> Separation:
         named = _by_name(among, found.splits)
         own = {name: same for name, same in named.items() if not naming.scrapers.is_scraper(name)}
         found.splits += _combine_splits(split for name, same in own.items() for split in rule(name, same))
+    found.splits += _by_job_on_machine(members, survey, found.splits)
     splits, too_many = _within_limit(found.splits)
     gaps = (
         *_gap("the programs that the job {} scrapes cannot be told apart", found.mixed, _REMEDY),
@@ -256,6 +257,21 @@ def _by_scrape(name: str, members: Sequence[_Member]) -> Iterator[Split]:
     elif jobs := _installations(JOB, members):
         is_of_platform = any(load_label_roles().is_platform(job) for job in jobs)
         yield from () if is_of_platform else [Split((name,), JOB)]
+
+
+def _by_job_on_machine(members: Sequence[_Member], survey: SeriesSurvey, splits: Sequence[Split]) -> Iterator[Split]:
+    """Yield a rule for each server that has its machine's name. If it is its job's only one, it gets the job's name."""
+    exporters = [series for series in survey.roles if series.name in OF_MACHINES]
+    machines = {Address.of(series.target[1]).name for series in exporters}
+    machines |= {series.labels.get("nodename", "") for series in survey.roles}
+    named = _by_name(members, splits)
+    servers = Counter(job for same in named.values() for job in _values(JOB, same))
+    for name, same in named.items():
+        job, *other_jobs = _values(JOB, same) or ("",)
+        is_named_after_machine = name in machines and all(member.source == "instance" for member in same)
+        if is_named_after_machine and not other_jobs and servers[job] == 1 and job not in {*named, *machines}:
+            # The series of the machine have the same name, and must keep it.
+            yield Split((name,), JOB.updated({"take": f"(?:.*/)?{_one_of([job])}(?:[-_]?exporter)?"}))
 
 
 def _installations(by: ServiceLabel, members: Sequence[_Member]) -> list[str]:
