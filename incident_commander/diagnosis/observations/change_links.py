@@ -24,6 +24,7 @@ from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.utilities.grouping import group_by
 
 from ..meaning.observation_kinds import (
+    CONNECTING,
     HOST_CHANGES,
     NO_ANSWER,
     NOT_REACHED,
@@ -174,7 +175,10 @@ def _outranks(one: tuple[Observation, _Link], other: tuple[Observation, _Link]) 
 def _find_best_link(change: Observation, context: _Context) -> _Link | None:
     content = _get_content(change)
     by_name = list(_link_by_name(change, content, context))
-    links = (*by_name, *_link_by_signs(change, content, context))
+    by_signs = _link_by_signs(change, content, context)
+    if _waits_for_other_store(change, content, context):
+        by_signs = (link for link in by_signs if link.is_specific)
+    links = (*by_name, *by_signs)
     if _blocks_alerting_service(change, context):
         links = (*links, _Link("unreachable", f"The firewall drops packets that {change.about} needs."))
     if content.has_failed_start:
@@ -218,6 +222,19 @@ def _link_by_signs(change: Observation, content: ChangeTraits, context: _Context
                 is_specific,
                 basis,
             )
+
+
+def _waits_for_other_store(change: Observation, content: ChangeTraits, context: _Context) -> bool:
+    """Return whether the only calls of a changed service that fail go to stores that the changed settings are not for.
+
+    For example, the address of a mail server was changed, and the service then reports timeouts of its database.
+    """
+    components = context.components
+    own = (symptom for symptom in context.symptoms if symptom.source == change.about != symptom.about)
+    called = {symptom.about for symptom in own if symptom.kind in CONNECTING and symptom.size >= _MIN_SYMPTOM_SIZE}
+    if not content.call_words or not called or not all(map(components.is_store, called)):
+        return False
+    return all(content.call_words.isdisjoint(components.collect_words_for(store)) for store in called)
 
 
 def _may_result_from(symptom: Observation, change: Observation, context: _Context) -> bool:

@@ -26,6 +26,12 @@ MAX_CHARACTERS_SEARCHED = 800
 
 _DATA_SERVERS = ("database", "cache", "queue")
 _STORES = (*_DATA_SERVERS, "storage")
+_WORDS_FOR_STORES = {
+    "database": ("data", "database", "datasource", "db", "dsn", "jdbc", "lock", "pool", "query", "sql", "statement"),
+    "cache": ("broker", "cache", "pool", "queue", "session"),
+    "queue": ("broker", "bus", "mq", "queue"),
+    "storage": ("bucket", "s3", "storage", "store"),
+}
 _APPLICATIONS = ("api", "worker", "unknown")
 _MACHINE_LABELS = ("instance", "node", "host", "nodename")
 _OTHER_PEER_LABELS = ("server", "target", "dependency")
@@ -184,6 +190,16 @@ class Components:
     def find_service_by_name(self, name: str) -> ServiceName | None:
         """Return the service that has exactly this name or alias."""
         return self._draft.find_service(name)
+
+    def collect_words_for(self, name: ServiceName) -> set[str]:
+        """Return the words by which a caller's configuration may refer to a store, or to the stores behind it."""
+        words: set[str] = set()
+        for service in filter(None, map(self._draft.services.get, (name, *self.graph.dependencies(name)))):
+            program = get_program(service.program)
+            names = (service.name, *service.aliases, *service.runs_on, service.program, *program.names, *program.offers)
+            words.update(re.findall(r"[a-z\d]+", " ".join((*names, *map(str, program.ports))).lower()))
+            words.update(_WORDS_FOR_STORES.get(service.kind, ()))
+        return words
 
     def is_in(self, name: ServiceName, path: str) -> bool:
         """Return whether a path names a service, as /var/lib/mysql does."""

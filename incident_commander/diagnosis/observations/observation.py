@@ -41,6 +41,7 @@ class ChangeTraits:
     Attributes:
         signs: The kinds of observation about the changed component that such a change causes.
         signs_in_calls: The same for the calls that the component makes.
+        call_words: The words that say which calls the changed settings are for. Without any, they may be for all calls.
         has_failed_start: Whether the service exited with an error right after the change.
         only_reports: Whether the change only says what the service logs.
         made_after: The earliest time at which the change can have been made, in seconds since the epoch.
@@ -57,6 +58,7 @@ class ChangeTraits:
     old_values: frozenset[str] = frozenset()
     new_values: frozenset[str] = frozenset()
     only_reports: bool = False
+    call_words: frozenset[str] = frozenset()
 
 
 @dataclass(frozen=True, slots=True)

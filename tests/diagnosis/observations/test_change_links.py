@@ -203,3 +203,20 @@ def test_a_change_is_not_certain_if_the_failing_service_was_changed_in_the_same_
     diagnosis = diagnose(renamed, switched, logs=errors("worker", "KeyError: 'net_total'"))
     assert (diagnosis.cause is not None and diagnosis.cause.service == "postgres") == is_blamed
     assert bool(undoing(diagnosis)) == is_blamed
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "is_blamed"),
+    [
+        ("smtp_port = 25", "smtp_port = 587", False),
+        ("feed_fetch_timeout = 60", "feed_fetch_timeout = 20", False),
+        ("help_url = https://a.example/", "help_url = https://b.example/", False),
+        ("db_timeout = 60", "db_timeout = 1", True),
+        ("connect_timeout = 60", "connect_timeout = 1", True),
+        ("orders_url = postgres://db1/orders", "orders_url = postgres://db2/orders", True),
+    ],
+)
+def test_a_callers_setting_is_blamed_for_timeouts_of_its_database_only_if_it_may_be_for_that(old, new, is_blamed):
+    logs = [*errors("worker", "postgres: connection timed out"), *errors("proxy", "worker: upstream timed out")]
+    diagnosis = diagnose(host("worker", file_changes=[change("worker", old, new)]), logs=logs)
+    assert bool(undoing(diagnosis)) == is_blamed

@@ -30,6 +30,12 @@ _WORDS_FOR_STORAGE = frozenset(
     ("bin", "buffer", "dir", "directory", "file", "flush", "host", "path", "port", "retention", "size", "timeout")
 )
 """A setting with one of these words says where or how a log is kept, which can fail. It may be a database's log."""
+_WORDS_FOR_ANY_CALL = frozenset((
+    "addr", "address", "backend", "client", "conn", "connect", "connection", "deadline", "default", "endpoint", "host",
+    "hostname", "max", "ms", "port", "primary", "read", "replica", "s", "sec", "seconds", "secret", "server", "servers",
+    "socket", "timeout", "upstream", "uri", "url", "wait", "write",
+))  # fmt: skip
+"""A setting whose name has only these words, such as `connect_timeout`, may be for any of its service's calls."""
 _SIGNS_OF_DENIED_FILE = frozenset(("forbidden", "missing"))
 
 
@@ -61,6 +67,7 @@ def read_change_traits(change: FileChange, *, has_failed_start: bool) -> ChangeT
         old_values=frozenset(text for line in effective for text in _list_searched_texts(line.old, line)),
         new_values=frozenset(text for line in searched for text in _list_searched_texts(line.new, line)),
         only_reports=bool(reporting) and not effective and not signs,
+        call_words=_collect_call_words(settings),
     )
 
 
@@ -79,6 +86,15 @@ def is_malformed_edit(diff: str) -> bool:
 def is_distinctive_text(text: str) -> bool:
     """Return whether a text is unlikely to appear in two places by chance."""
     return _DISTINCTIVE.fullmatch(text) is not None
+
+
+def _collect_call_words(settings: Sequence[ChangedSetting]) -> frozenset[str]:
+    """Return the words of the settings that can break calls, or none if one of them does not say what it is for."""
+    for_calls = [setting for setting in settings if find_setting_signs([setting])[1]]
+    if not all(setting.words - _WORDS_FOR_ANY_CALL for setting in for_calls):
+        return frozenset()
+    values = (re.findall(r"[a-z\d]+", f"{setting.old} {setting.new}".lower()) for setting in for_calls)
+    return frozenset[str]().union(*values, *(setting.words | setting.context_words for setting in for_calls))
 
 
 def _is_about_reporting(line: ChangedLine) -> bool:
