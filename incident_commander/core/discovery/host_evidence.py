@@ -1,15 +1,16 @@
 """Finds the evidence that a unit or a process on a host is a service that the topology already knows."""
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from ..base import ServiceName
 from ..hosts import HostService
+from ..utilities.grouping import group_pairs
 from .draft import TopologyDraft
 from .host_machines import LOOPBACK
 from .host_programs import has_role, remove_unit_instance
 from .host_sockets import HostNetwork, ReportingHost
-from .hosts import Address
+from .hosts import WEB_PORTS, Address
 from .joining import AliasEvidence, Basis, map_to_main_names
 from .programs import find_programs_by_port, get_program
 
@@ -34,6 +35,33 @@ def match_units_to_services(draft: TopologyDraft, network: HostNetwork) -> dict[
     joined = remote | local
     units = ((host.name, each.name) for host in hosts for each in host.report.services)
     return {unit: joined[key] for unit in units if (key := _key(*unit)) in joined}
+
+
+def find_other_names(
+    draft: TopologyDraft, network: HostNetwork, services: Mapping[Unit, ServiceName]
+) -> dict[ServiceName, ServiceName]:
+    """Return the services that are only another view of a unit's process, each with the service of that unit.
+
+    For example, one program may be known both from its exporter and from a probed port. A proxy serves the addresses of
+    other programs, and so does any server on a web port.
+    """
+    by_key = {_key(*unit): name for unit, name in services.items() if draft.services[name].kind != "edge"}
+    views = (view for host in network.reporting.values() for view in _list_views(draft, network, host))
+    owners = group_pairs((view.name, by_key.get(view.alias)) for view in views if view.name)
+    others = owners.keys() - set(services.values())
+    return {ServiceName(name): own[0] for name in sorted(others) if len(set(own := owners[name])) == 1 and own[0]}
+
+
+def _list_views(draft: TopologyDraft, network: HostNetwork, host: ReportingHost) -> Iterator[AliasEvidence]:
+    """Yield each service whose exporter watches a unit, or whose address a unit serves."""
+    for unit in host.report.services:
+        if has_role(unit.name, "monitoring"):
+            yield from _watched_by(draft, network, host, unit)
+    for unit in host.services:
+        sockets = (socket for socket in host.sockets_of(unit) if Address.of(socket).port not in WEB_PORTS)
+        for name in filter(None, map(draft.find_service, sockets)):
+            if _may_be(draft, host.software[unit.name], name):
+                yield _evidence(Basis.ADDRESS, host.name, unit.name, [name])
 
 
 class _Places:

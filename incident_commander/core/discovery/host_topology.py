@@ -11,7 +11,7 @@ from ..base import ServiceName
 from ..hosts import HostConnection, HostService, HostState
 from ..telemetry import Topology
 from .draft import STORES, TopologyDraft
-from .host_evidence import Unit, match_units_to_services
+from .host_evidence import Unit, find_other_names, match_units_to_services
 from .host_machines import LOOPBACK, add_host_machines, extract_address_host
 from .host_programs import has_role, remove_unit_instance, sanitise_reported_name
 from .host_sockets import FarEnd, HostNetwork, ReportingHost
@@ -30,7 +30,7 @@ class HostsInTopology:
     """A topology with what the hosts report.
 
     Attributes:
-        hosts: Each listed host by its name, with `machine` and `services` filled in.
+        hosts: Each listed host by its name, with `machine`, `services` and `other_names` filled in.
         host_at: The listed host that has each name or address, in lower case.
         reached: For each service, the listed hosts on which it connects to a program that is not known.
     """
@@ -62,11 +62,17 @@ def add_hosts_to_topology(topology: Topology, hosts: Sequence[HostState]) -> Hos
     draft.join(_addresses(network, services))
     calls = _Calls(draft, network, services)
     _connect_probed_addresses(draft, network, services)
+    other_names = find_other_names(draft, network, services)
+    for other, service in other_names.items():
+        if not draft.depends_on(service, other):
+            draft.add_call(other, service, f"A host probe shows that {other} and {service} are the same program.")
     _set_kinds(draft, network, services, frozenset(each.name for each in topology.services))
-    named = {
-        each.name: each.updated({"machine": identities[each.name].machine, "services": tuple(on_host[each.name])})
-        for each in hosts
-    }
+    named = {}
+    for state in hosts:
+        own = tuple(on_host[state.name])
+        others = tuple(pair for pair in other_names.items() if pair[1] in dict(own).values())
+        names = {"machine": identities[state.name].machine, "services": own, "other_names": others}
+        named[state.name] = state.updated(names)
     return HostsInTopology(draft.topology(), named, network.host_at, calls.reached)
 
 

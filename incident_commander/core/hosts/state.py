@@ -37,6 +37,7 @@ class HostState(Value):
             except for a `write_failure`.
         clock_offset_seconds: How far the host's clock is ahead of the server's.
         services: For each of the report's services that the topology knows, its name on the host and in the topology.
+        other_names: The services of the topology that are the same process as one of these, each with that one.
         source: The telemetry source, as in MetricSeries.
     """
 
@@ -49,6 +50,7 @@ class HostState(Value):
     write_failure: WriteFailure | None = Field(default=None, exclude_if=lambda failure: failure is None)
     clock_offset_seconds: float = 0.0
     services: tuple[tuple[str, ServiceName], ...] = ()
+    other_names: tuple[tuple[ServiceName, ServiceName], ...] = Field(default=(), exclude_if=lambda names: not names)
     source: str = ""
 
     @property

@@ -1,6 +1,7 @@
 """Finds the signs that a component is running: now, or when the first alert fired."""
 
 import re
+from collections import Counter
 from collections.abc import Sequence, Set
 
 from incident_commander.core.base import ServiceName
@@ -15,6 +16,8 @@ SHUTDOWN_SECONDS = 20
 """Signs of life count only from this long after a stop, because a process still logs while it shuts down."""
 MAX_SECONDS_AFTER_ALERT = 60
 """Log lines count only until this long after the first alert, because somebody may then have restarted the process."""
+MAX_RESTART_SECONDS = 60
+"""How long a restarted process may log before a scrape shows that it answers again. This is the usual interval."""
 MIN_LOG_LINES = 2
 """The number of lines that show that a process runs. A single one may come from its supervisor."""
 MIN_SUCCESSFUL_PROBES = 3
@@ -65,6 +68,21 @@ def has_other_instances(name: ServiceName, telemetry: Observations) -> bool:
     return any(0 < values[-1] < values.max() for values in counts)
 
 
+def find_single_instances(telemetry: Observations) -> set[ServiceName]:
+    """Return the services that are scraped at one address, so that their signs of life cannot be another instance's."""
+    names = dict(pair for host in telemetry.hosts for pair in host.other_names)
+    probed = {series.instance for series in telemetry.discovered if series.metric.startswith("probe_")}
+    scrapes = {
+        (names.get(series.service, series.service), series.instance)
+        for series in telemetry.discovered
+        if series.metric == "up" and series.instance not in probed
+    }
+    counts = Counter(service for service, _ in scrapes)
+    totals = (series for series in telemetry.metrics if series.metric == "instances" and series.values.size)
+    several = {names.get(series.service, series.service) for series in totals if series.values.max() > 1}
+    return {service for service, count in counts.items() if count == 1} - several
+
+
 def is_lost_by_exporter(observation: Observation) -> bool:
     """Return whether an observation rests on a scrape or an exporter that gets no answer from the component."""
     series = observation.series
@@ -106,6 +124,9 @@ def _is_running(
     if _answers_during_outage(about_it, telemetry):
         return True
     end = period.first_alert + MAX_SECONDS_AFTER_ALERT
+    if any(claim.kind == "hung" and claim.is_ongoing for claim in about_it):
+        # A restart would have ended the hang, so later lines count too, except for those of a restart just now.
+        end = max(end, telemetry.window.end.timestamp() - MAX_RESTART_SECONDS)
     fell_silent = any(each.kind == "idle" and each.signal == "logs" for each in about_it)
     if not fell_silent and _count_log_lines(name, telemetry, start, end) >= MIN_LOG_LINES:
         return True

@@ -1,6 +1,7 @@
 """The steps that lead from raw telemetry to observations."""
 
 from collections.abc import Sequence
+from dataclasses import replace
 
 from incident_commander.core.extensions.platforms import list_platforms
 from incident_commander.core.telemetry import Observations
@@ -36,6 +37,7 @@ def collect_observations(
     ]
     observations = keep_strongest_observations(reclassify_content_failures(observations, telemetry))
     observations = attribute_observations(observations, telemetry, components)
+    observations = _join_shared_processes(observations, telemetry)
     observations += read_units(telemetry, period, components)
     # Who holds a resource, or has lost a connection, matters only once it is known how the others are doing.
     suspects = list(read_connection_holders(telemetry, period, components))
@@ -52,6 +54,15 @@ def collect_observations(
         observations += link_host_changes(changes, symptoms, telemetry, period, components)
     observations = _correct_observations(observations, suspects, telemetry, period, components)
     return tuple(sorted(observations, key=build_strength_sort_key))
+
+
+def _join_shared_processes(observations: Sequence[Observation], telemetry: Observations) -> list[Observation]:
+    """Put what is known about one process under one name, which is the one that has its state and its log."""
+    names = dict(pair for host in telemetry.hosts for pair in host.other_names)
+    return [
+        replace(seen, about=names.get(seen.about, seen.about), source=names.get(seen.source, seen.source))
+        for seen in observations
+    ]
 
 
 def _correct_observations(

@@ -23,7 +23,7 @@ from ..meaning.observation_kinds import (
     get_observation_kind,
 )
 from .components import Components
-from .liveness import describe_sign_of_life, find_running_components
+from .liveness import describe_sign_of_life, find_running_components, find_single_instances
 from .logs.error_reports import FULL_SIZE_LINES, MIN_SEVERE_WEIGHT
 from .observation import MIN_SIGNIFICANT_STRENGTH, Observation, ObservationIndex, follows_change
 from .period import IncidentPeriod
@@ -62,6 +62,7 @@ class ReconciliationContext:
         affected: Those services, and everything that they depend on.
         with_metrics: The services that have any series.
         with_logs: The services whose logs were read.
+        single: The services that are scraped at exactly one address.
         timed: The components whose latency is measured.
     """
 
@@ -73,6 +74,7 @@ class ReconciliationContext:
     affected: Set[ServiceName]
     with_metrics: Set[ServiceName]
     with_logs: Set[ServiceName]
+    single: Set[ServiceName]
     timed: Set[ServiceName]
 
 
@@ -98,6 +100,7 @@ def reconcile_observations(
         affected=alerting.union(*map(components.graph.dependencies, alerting)),
         with_metrics={series.service for series in (*telemetry.metrics, *telemetry.discovered)},
         with_logs={record.service for record in telemetry.logs},
+        single=find_single_instances(telemetry),
         timed={
             each.service for each in telemetry.metrics if infer_metric_meaning(each.metric, each.unit).kind == "latency"
         },
@@ -129,7 +132,8 @@ def _stopped_but_running(observation: Observation, context: ReconciliationContex
     if not context.observations.kinds_reported_by_others(name):
         return replace(observation, kind="unmonitored")
     series = observation.series
-    is_one_instance_hung = observation.kind == "hung" and series and series.metric == "up" and series.instance
+    is_of_instance = series is not None and series.metric == "up" and bool(series.instance)
+    is_one_instance_hung = observation.kind == "hung" and is_of_instance and name not in context.single
     if observation.still_runs or is_one_instance_hung:
         return observation  # the signs of life come from the other instances
     return replace(observation, kind="unavailable")

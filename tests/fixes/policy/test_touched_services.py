@@ -137,3 +137,13 @@ def test_the_touched_services_are_stored_and_signed_but_cannot_be_ordered():
     assert plan.digest != plan.updated({"action": plan.action.updated({"also_touches": ()})}).digest
     with pytest.raises(OutOfBounds, match="cannot be chosen"):
         CATALOGUE.action("restart", "app", {"also_touches": "[]"})
+
+
+def test_the_rules_and_roles_for_another_name_of_the_same_process_apply_to_its_fix():
+    names = (("payments", "app"), ("10.0.0.2:8080", "app"))
+    plan = order(observed(host().updated({"other_names": names})), "restart")
+    assert plan.listed_targets == ("app", "payments")
+    assert "This fix also affects payments, which uses the same process." in plan.warnings
+    assert decide(plan, rule("deny", "restart")).decision == "deny"
+    assert decide(plan).decision == "needs_approval"
+    assert decide(plan, rule("allow", "restart")).decision == "allow"

@@ -22,7 +22,7 @@ from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.preference import DOUBTFUL, PLAUSIBLE, SHOWN, Rating, rate_without_evidence
 from incident_commander.fixes.catalogue import Catalogue, OutOfBounds
 
-from .units import HostUnit, find_failed_units, list_host_components, list_host_units, list_reports
+from .units import HostUnit, find_failed_units, list_host_components, list_host_units, list_other_names, list_reports
 
 if TYPE_CHECKING:
     from ..client.client import Fleet
@@ -161,8 +161,9 @@ class HostAction(PlatformAction[Fix, Fix, "Fleet"]):
 
         action = context.catalogue.action(self.name, fix.service, fix.arguments)
         action = action.updated({"hosts": self.build_steps(fix, context.telemetry)})
-        action = action.updated({"also_touches": self.list_touched(action, context.telemetry)})
-        return add_touched_services(self.build_plan(action, fix, context), action.also_touches, context.telemetry)
+        touched = (*self.list_touched(action, context.telemetry), *list_other_names(action, context.telemetry))
+        action = action.updated({"also_touches": touched})
+        return add_touched_services(self.build_plan(action, fix, context), touched, context.telemetry)
 
     def list_touched(self, action: Action, telemetry: Observations) -> tuple[TouchedService, ...]:
         """Return each service that the steps change without naming it as their unit."""

@@ -5,7 +5,8 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.fixes.plan import FileVersions, HostStep, TouchedService
+from incident_commander.core.discovery.hosts import Address
+from incident_commander.core.fixes.plan import Action, FileVersions, HostStep, TouchedService
 from incident_commander.core.fixes.restore_diffs import build_restore
 from incident_commander.core.hosts import FileChange, HostReport, HostService, HostState
 from incident_commander.core.privacy.secret_patterns import HIDDEN
@@ -111,6 +112,20 @@ def list_reports(telemetry: Observations) -> list[tuple[HostState, HostReport]]:
 def list_host_components(host: HostState) -> frozenset[ServiceName]:
     """Return a machine and the services on it."""
     return frozenset((host.component, *dict(host.services).values()))
+
+
+def list_other_names(action: Action, telemetry: Observations) -> list[TouchedService]:
+    """Return the services that are the same process as an action's target, so that their rules and roles apply too.
+
+    A bare address is left out. Its alerts lead to the target through a call, like those of any other caller.
+    """
+    others = {
+        other
+        for host in telemetry.hosts
+        for other, service in host.other_names
+        if service == action.target and not Address.of(other).port
+    }
+    return [TouchedService(service=name, shared="the same process") for name in sorted(others)]
 
 
 def list_host_units(telemetry: Observations) -> Iterator[HostUnit]:

@@ -214,7 +214,8 @@ def _list_batched(listed: Mapping[str, ListedHost]) -> KeysView[str]:
 
 def _with_names(state: HostState, known: HostsInTopology) -> HostState:
     named = known.hosts[state.name]
-    return state.model_copy(update={"machine": named.machine, "services": named.services})
+    names = {"machine": named.machine, "services": named.services, "other_names": named.other_names}
+    return state.model_copy(update=names)
 
 
 def _list_gaps(outcomes: Sequence[HostProbeOutcome]) -> list[Gap]:

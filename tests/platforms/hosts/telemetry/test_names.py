@@ -51,6 +51,23 @@ async def test_units_get_the_names_that_discovery_knows_by_address_and_by_export
     assert ("storefront", "orders-db") in seen.topology.calls
 
 
+async def test_a_program_that_is_known_from_its_exporter_and_from_a_probed_port_is_one_process():
+    known = discovered(
+        Service(name="10.0.0.2:5432", kind="unknown"),
+        Service(name="orders-db", kind="unknown", aliases=("10.0.0.2:9187",)),
+    )
+
+    seen = await System(database_host(), known=known).observed("orders-db")
+
+    (database,) = seen.hosts
+    assert (database.service_named("postgresql@16-main"), database.other_names) == (
+        "10.0.0.2:5432",
+        (("orders-db", "10.0.0.2:5432"),),
+    )
+    assert seen.topology.calls == (("orders-db", "10.0.0.2:5432"),)
+    assert seen.topology.established().calls == ()
+
+
 async def test_a_host_cannot_claim_the_name_the_address_or_the_service_of_another():
     known = discovered(Service(name="postgresql", kind="database", program="postgres", aliases=("10.0.0.2:9187",)))
     liar = database_host("liar", "10.0.0.9")
