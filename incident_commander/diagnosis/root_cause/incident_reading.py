@@ -210,6 +210,11 @@ class IncidentReading:
         return self.signal_onset or min(onsets, default=None)
 
     @cached_property
+    def has_new_symptoms(self) -> bool:
+        """Whether an alerting service has a symptom that began within the telemetry."""
+        return any(symptom.source in self.alerted for symptom in self.symptoms)
+
+    @cached_property
     def onset(self) -> float:
         """When the problem began, according to the alerts' metrics, or else other metrics, or else the first alert."""
         return self.signal_onset or began(self.telemetry, self.deviations)

@@ -36,6 +36,10 @@ WAITING_FAULTS: frozenset[FaultKind] = frozenset(
     ("unknown", "connection_pool_exhaustion", "queue_backlog", "slow_queries", "cache_failure", "service_down")
 )
 """The kinds of fault whose signs a slow or failing dependency produces too."""
+_MACHINE_FAULTS: frozenset[FaultKind] = frozenset(
+    ("overload", "memory_leak", "out_of_memory", "disk_full", "clock_skew")
+)
+"""The kinds of fault that an alert about a machine's resources reports."""
 _MAX_EXPLAINED_SHARE = 0.5
 """If a dependency's problem explains more than this share of a service's, the latter is probably an effect."""
 _MAX_SYMPTOM_DELAY_SECONDS = 180.0
@@ -168,17 +172,26 @@ def _is_link_proven(suspect: SuspectedCause, context: CauseContext) -> bool:
         return True
     if suspect.link == "none" or is_only_a_lead(service, reading):
         return False
+    if suspect.fault == "service_down" and _only_shares_machine(service, context):
+        return False
     if lead := context.defect_lead(suspect.candidate):
         return not lead.is_guess
     if service in context.requests.suspects():
         return True  # traces follow the affected requests themselves
     if service in context.walk.linked_by_timing:
-        return True
+        return service not in context.walk.unmissed
     rests_on_assumption = service in context.walk.linked - context.walk.linked_by_observation
     if suspect.link == "known" and not rests_on_assumption:
         return True
     # Neither an assumed path nor timing proves a link by itself.
     return _has_assumed_path(service, context) and _symptom_follows_fault(service, context)
+
+
+def _only_shares_machine(service: ServiceName, context: CauseContext) -> bool:
+    """Return whether all alerts are about the resources of a service's machine. A stopped service uses none."""
+    reading = context.reading
+    is_there = not reading.alerted_machines.isdisjoint(reading.components.machines_of(service))
+    return is_there and all(alert.fault in _MACHINE_FAULTS for alert in reading.alerts)
 
 
 def _has_assumed_path(service: ServiceName, context: CauseContext) -> bool:

@@ -49,7 +49,8 @@ def _strained_resources(service: ServiceName, reading: IncidentReading) -> Itera
             yield meaning.resource
         if meaning.kind == "cache" and (owner == service or owner in cache_users):
             yield "misses"
-    yield from filter(None, map(find_nearly_exhausted_resource, reading.series.get(service, ())))
+    if not reading.has_new_symptoms:  # What did not change with the symptoms does not explain them.
+        yield from filter(None, map(find_nearly_exhausted_resource, reading.series.get(service, ())))
 
 
 def _reported_changes(service: ServiceName, reading: IncidentReading) -> Iterator[str]:

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from incident_commander.core.base import ServiceName
 
-from ..meaning.observation_kinds import HOST_CHANGES, UNLINKED_CHANGE
+from ..meaning.observation_kinds import HOST_CHANGES, NOT_REACHED, UNLINKED_CHANGE
 from ..observations.observation import MIN_SIGNIFICANT_STRENGTH, Observation, follows_change
 from .dependencies import Dependencies
 from .incident_reading import IncidentReading
@@ -21,6 +21,9 @@ _MAX_IMMEDIATE_SECONDS = 30.0
 """Errors that begin this close to a change in another component are unlikely to be a coincidence."""
 _NO_PROBLEMS = HOST_CHANGES | {UNLINKED_CHANGE, "changed", "setting", "demand", "unmonitored"}
 """The kinds of observation that a harmless change also brings about."""
+_STOPS = ("down", "suspended")
+_UNDONE_WORK = frozenset(("backlog", "stalled", "idle", "no_consumers", "cut_off"))
+"""The kinds of observation that show that some work is no longer done, but not by whom."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,6 +34,7 @@ class Walk:
         linked: The components that a known path leads to from an alert. Some of its calls may only be assumed.
         linked_by_observation: Those of them whose path has no assumed call.
         linked_by_timing: Those of them that are linked by an event on their host. See `_failed_after_event`.
+        unmissed: Those of the latter that have stopped, although nothing shows that they were needed. They are leads.
         strengths: How clearly each component fails by itself, reduced if the path to it is doubtful.
     """
 
@@ -39,6 +43,7 @@ class Walk:
     linked: frozenset[ServiceName]
     linked_by_observation: frozenset[ServiceName]
     linked_by_timing: frozenset[ServiceName]
+    unmissed: frozenset[ServiceName]
     strengths: Mapping[ServiceName, float]
 
     def ends_at(self, name: ServiceName) -> bool:
@@ -76,6 +81,7 @@ def walk_from_alerts(
     starts = _starting_points(reading, states) or frozenset(states)
     linked = starts.union(*map(dependencies.known, starts))
     by_timing = _linked_by_timing(linked, states, reading)
+    unmissed = frozenset(name for name in by_timing - linked if _is_unmissed(states[name].main, reading))
     linked |= by_timing
     possibly_linked = starts.union(*map(dependencies.possible, starts))
     alerts_have_own_events = bool(reading.alerted) and reading.alerted <= by_timing
@@ -91,7 +97,7 @@ def walk_from_alerts(
 
     strengths = {name: state.strength * path_weight(name) for name, state in states.items()}
     by_observation = starts.union(*map(dependencies.find_observed, starts))
-    return Walk(dependencies, states, linked, by_observation, by_timing, strengths)
+    return Walk(dependencies, states, linked, by_observation, by_timing, unmissed, strengths)
 
 
 def _linked_by_timing(
@@ -112,12 +118,25 @@ def _linked_by_timing(
 def _failed_after_event(state: ComponentState, reading: IncidentReading) -> bool:
     """Return whether a component stopped just before the symptoms began, or a problem followed a change to it."""
     events = [each for each in state.observations if each.signal == "host" and each.size >= _MIN_TIMELY_SIZE]
-    if any(each.kind in ("down", "suspended") for each in events):
+    if any(each.kind in _STOPS for each in events):
         return True
     significant = (each for each in reading.observations if each.strength >= MIN_SIGNIFICANT_STRENGTH)
     problems = [each for each in significant if each.kind not in _NO_PROBLEMS]
     changes = (each for each in events if each.kind in HOST_CHANGES)
     return any(_results_from(problem, change) for change in changes for problem in problems)
+
+
+def _is_unmissed(stop: Observation, reading: IncidentReading) -> bool:
+    """Return whether a service has stopped, but no call has gone unanswered since then, and no work has been left."""
+    parts = (f"{stop.about}-", f"{stop.about}_")  # `shop-cron` is a part of `shop`
+    if stop.kind not in _STOPS or any(name.startswith(parts) for name in reading.alerted):
+        return False
+    for problem in reading.observations:
+        is_unanswered = problem.kind in NOT_REACHED and not problem.is_placed
+        is_sign = problem.source != stop.about and (is_unanswered or problem.kind in _UNDONE_WORK)
+        if is_sign and follows_change(problem, stop):
+            return False
+    return True
 
 
 def _results_from(problem: Observation, change: Observation) -> bool:

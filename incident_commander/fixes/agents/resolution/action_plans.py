@@ -8,6 +8,9 @@ from incident_commander.core.diagnosis.findings import FaultKind, Hypothesis
 from incident_commander.core.fixes.plan import Action, ActionName
 from incident_commander.core.telemetry import Observations
 from incident_commander.core.texts.titles import format_hypothesis_title
+from incident_commander.diagnosis.meaning.observation_kinds import STOPPED
+from incident_commander.diagnosis.observations.logs.error_reports import FULL_SIZE_LINES
+from incident_commander.diagnosis.observations.observation import MIN_SIGNIFICANT_STRENGTH
 from incident_commander.diagnosis.observations.outages import has_recovered
 from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading, build_incident_reading
 from incident_commander.diagnosis.root_cause.lead_rules.releases import find_blamed_release
@@ -35,6 +38,8 @@ from .suitability import (
 
 _LEAKS: frozenset[FaultKind] = frozenset(("memory_leak", "resource_leak"))
 """The kinds of fault that a restart relieves temporarily, even if they were caused by a release."""
+_ENDED_BY_RESTART = STOPPED | {"suspended", "out_of_files", "holds_connections"}
+"""The kinds of observation about a process's state. It may raise exceptions because of that state."""
 
 
 def build_plans_for_cause(cause: Hypothesis, context: PlanningContext) -> Iterator[PlanOrReason]:
@@ -129,6 +134,8 @@ def _why_no_restart(kind: ActionKind, cause: Hypothesis, context: PlanningContex
         return f"The likely cause is that {format_hypothesis_title(likely_cause)}."
     if cause.fault == "service_down" and _is_running_again(cause.service, context.telemetry):
         return "It is already running again."
+    if _keeps_failing_in_code(cause, context.telemetry):
+        return "Its code keeps failing with a new error, and new instances would run the same code."
     signs = context.signs.get(cause.service)
     if signs is None:
         return ""
@@ -145,6 +152,18 @@ def _why_no_restart(kind: ActionKind, cause: Hypothesis, context: PlanningContex
 
 def _is_running_again(service: ServiceName, telemetry: Observations) -> bool:
     return has_recovered(service, build_incident_reading(telemetry).observations)
+
+
+def _keeps_failing_in_code(cause: Hypothesis, telemetry: Observations) -> bool:
+    """Return whether a service repeats a new exception, and shows no fault that a restart would end."""
+    own = [
+        seen
+        for seen in build_incident_reading(telemetry).observations
+        if seen.about == cause.service and seen.is_ongoing
+    ]
+    clear = [seen for seen in own if seen.strength >= MIN_SIGNIFICANT_STRENGTH and not seen.is_hint]
+    is_repeated = any(seen.kind == "exception" and seen.line_count >= FULL_SIZE_LINES for seen in clear)
+    return is_repeated and cause.fault not in _LEAKS and not any(seen.kind in _ENDED_BY_RESTART for seen in clear)
 
 
 def _load_growth(cause: Hypothesis, context: PlanningContext) -> float:
