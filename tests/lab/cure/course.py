@@ -184,7 +184,8 @@ class Run:
         incidents = self._server.ask("/api/incidents?practice=false")["incidents"]
         timelines = [self._events(incident["id"]) for incident in incidents]
         kinds = [event["kind"] for events in timelines for event in events]
-        is_investigating = kinds.count("model.started") > kinds.count("model.finished")
+        has_started_model = kinds.count("model.started") > kinds.count("model.finished")
+        is_investigating = has_started_model or any(map(_awaits_first_vote, timelines))
         diagnoses, self._diagnoses = self._diagnoses, kinds.count("diagnosis.made")
         if is_investigating or diagnoses != self._diagnoses:  # A new diagnosis may start an investigation.
             self._model_seen_at = max(self._model_seen_at, time.time())
@@ -232,6 +233,12 @@ class Run:
             events += page["events"]
             if page["next_after"] is None:
                 return events
+
+
+def _awaits_first_vote(events: list[Json]) -> bool:
+    """Return whether the agents are still on their first analysis, which a busy machine can stretch to minutes."""
+    started = {event["payload"]["stage"] for event in events if event["kind"] == "stage.started"}
+    return bool(started) and started.isdisjoint(("authorise", "communicate"))
 
 
 def follow_attempt(attempt: Attempt, events: list[Json], now: float) -> bool:
