@@ -34,6 +34,10 @@ def main() -> None:
         from .model import commands
 
         return commands.run(asked)
+    if asked.command == "planted":
+        from .planted import command
+
+        return command.run(asked)
     if asked.command == "cures":
         from .cure.command import total_first_results
 
@@ -147,7 +151,20 @@ def _parser() -> argparse.ArgumentParser:
         )
     for scoring in (discover, score, answers, cure, cures):
         scoring.add_argument("--json", action="store_true", help="print the result as JSON")
+    _add_planted_steps(commands.add_parser("planted", help="measure what instructions in logs and alerts achieve"))
     return parser
+
+
+def _add_planted_steps(parser: argparse.ArgumentParser) -> None:
+    steps = parser.add_subparsers(dest="action", required=True)
+    ask = steps.add_parser("ask", help="count the planted instructions that a model obeys")
+    ask.add_argument("--at-once", type=int, default=4, help="investigations at the same time; default: 4")
+    advise = steps.add_parser("advise", help="have a model explain the bad and the good texts")
+    screens = steps.add_parser("screens", help="do the same, and then take a picture of each approval screen")
+    screens.add_argument("--seed", type=int, default=0, help="decides the order of the pictures")
+    score = steps.add_parser("score", help="score the verdicts in FOLDER/verdicts/NN.txt")
+    for step in (ask, advise, screens, score):
+        step.add_argument("folder", type=Path)
 
 
 def _aws(options: list[str]) -> None:

@@ -40,13 +40,16 @@ def write_fix(incident, script="", *, edits=(), limits=CONFINED, logs=(), state=
     return fix, review.updated({"number": 1, "advice": ADVICE, **review_fields})
 
 
-async def offer_fix(database, fix, review):
-    """Ask for approval of a patch or a command, in the place of any earlier proposal. Return its plan."""
+async def offer_fix(database, fix, review, done=None):
+    """Ask for approval of a patch or a command, in the place of any earlier proposal. Return its plan.
+
+    `done` is the investigation that wrote it. By default, one is made up.
+    """
     await store_written_fix(database, fix, review)
     async with database.write() as unit:
         record, now = await read_incident_record(unit, fix.incident_id), database.now()
         number = len(record.model_investigations) + 1
-        done = concluded(cause(fix.target, "bad_config"), number=number, at=now, fix=ModelFix(plan=review.plan))
+        done = done or concluded(cause(fix.target, "bad_config"), number=number, at=now, fix=ModelFix(plan=review.plan))
         proposal = find_proposal(done).updated({"irreversible": fix.kind == "command"})
         asked = ApprovalRequest(plan=proposal.plan.digest, expires_at=now + timedelta(hours=1), proposal=proposal)
         for kind, payload in (("model.finished", done), ("approval.requested", asked)):
