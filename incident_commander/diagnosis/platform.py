@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING, Protocol
 
 from incident_commander.core.base import ServiceName
+from incident_commander.core.extensions.platforms import list_platforms
 from incident_commander.core.telemetry import Observations
 
 if TYPE_CHECKING:  # Listing the platforms must not load the diagnosis.
@@ -53,3 +54,12 @@ class DiagnosedPlatform(ABC):
     def find_observations(self, telemetry: Observations, period: IncidentPeriod) -> Iterable[Observation]:
         """Return the facts in the platform's state that are weighed like those in metrics and logs."""
         return ()
+
+    def list_other_names(self, telemetry: Observations) -> Iterable[tuple[ServiceName, ServiceName]]:
+        """Return each component that is the same process as another, with the one that has its state and its log."""
+        return ()
+
+
+def find_process_names(telemetry: Observations) -> dict[ServiceName, ServiceName]:
+    """Return the main name of each component that is only another name for a process."""
+    return dict(pair for platform in list_platforms(DiagnosedPlatform) for pair in platform.list_other_names(telemetry))

@@ -136,6 +136,16 @@ class Defect(Value):
     host: str = Field(default="", exclude_if=lambda name: not name)
 
     @property
+    def involved(self) -> tuple[str, ...]:
+        """The services that it affects, and its host if it has one."""
+        return tuple(filter(None, (self.host, *self.affected)))
+
+    @property
+    def check_in_place(self) -> str:
+        """Its check with its host, which stay the same if the defect comes back."""
+        return f"{self.check} {self.host}"
+
+    @property
     def only_advises(self) -> bool:
         """Whether it merely tells a person what to do on a host, so that the usual actions for its fault still apply.
 

@@ -8,6 +8,7 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import MetricSeries, Observations
 
 from ..meaning.observation_kinds import STOPPED
+from ..platform import find_process_names
 from .observation import Observation, ObservationIndex
 from .period import IncidentPeriod
 from .served_requests import measure_requests
@@ -70,7 +71,7 @@ def has_other_instances(name: ServiceName, telemetry: Observations) -> bool:
 
 def find_single_instances(telemetry: Observations) -> set[ServiceName]:
     """Return the services that are scraped at one address, so that their signs of life cannot be another instance's."""
-    names = dict(pair for host in telemetry.hosts for pair in host.other_names)
+    names = find_process_names(telemetry)
     probed = {series.instance for series in telemetry.discovered if series.metric.startswith("probe_")}
     scrapes = {
         (names.get(series.service, series.service), series.instance)

@@ -6,7 +6,7 @@ from dataclasses import replace
 from incident_commander.core.extensions.platforms import list_platforms
 from incident_commander.core.telemetry import Observations
 
-from ..platform import DiagnosedPlatform
+from ..platform import DiagnosedPlatform, find_process_names
 from .alerts import read_alerts
 from .attribution import attribute_observations
 from .change_links import is_host_change, is_same_restart, link_host_changes
@@ -58,7 +58,7 @@ def collect_observations(
 
 def _join_shared_processes(observations: Sequence[Observation], telemetry: Observations) -> list[Observation]:
     """Put what is known about one process under one name, which is the one that has its state and its log."""
-    names = dict(pair for host in telemetry.hosts for pair in host.other_names)
+    names = find_process_names(telemetry)
     return [
         replace(seen, about=names.get(seen.about, seen.about), source=names.get(seen.source, seen.source))
         for seen in observations

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
 from datetime import datetime
 from functools import cache
 from typing import TYPE_CHECKING
@@ -14,13 +15,31 @@ from incident_commander.core.fixes.possible_fixes import FixRefused
 if TYPE_CHECKING:  # Every process loads this module with the platforms.
     from incident_commander.core.base import ServiceName
     from incident_commander.core.diagnosis.findings import Defect, DefectFix
-    from incident_commander.core.fixes.plan import Action, ActionName, Plan
+    from incident_commander.core.fixes.plan import Action, ActionName, HostStep, Plan
     from incident_commander.core.kubernetes import ClusterState
     from incident_commander.core.telemetry import Change, Observations
     from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
     from incident_commander.diagnosis.root_cause.lead_rules.volumes import Filler
 
     from .platform_action import AnyAction, FixCandidate, FixContext
+
+
+@dataclass(frozen=True, slots=True)
+class ServicePlace:
+    """Where a component runs: a host, a service on a host, a workload or an AWS resource.
+
+    Attributes:
+        description: A sentence with the names that a command would need. They are untrusted.
+        machine: The component of its host, if a host probe watches it. For the host itself, this equals `service`.
+        host_names: The name of that host, followed by its other names and its addresses.
+        unit: The service's name on that host. It is None for the host itself.
+    """
+
+    service: ServiceName
+    description: str
+    machine: ServiceName | None = None
+    host_names: tuple[str, ...] = ()
+    unit: HostStep | None = None
 
 
 class PlatformFixes(ABC):
@@ -48,6 +67,14 @@ class PlatformFixes(ABC):
 
     def list_represented(self, name: str, telemetry: Observations) -> Iterable[ServiceName]:
         """Return the components that a named object is part of, or that it only passes requests on to."""
+        return ()
+
+    def list_places(self, telemetry: Observations) -> Iterable[ServicePlace]:
+        """Return where the platform runs each of its components."""
+        return ()
+
+    def describe_new_targets(self, telemetry: Observations, since: datetime) -> Iterable[str]:
+        """Return the lines by which a model would cite each target that has appeared since a time."""
         return ()
 
     def list_unreported_changes(self, telemetry: Observations) -> Iterable[Change]:
@@ -87,6 +114,11 @@ class FixablePlatform(ABC):
 def list_platform_fixes() -> tuple[PlatformFixes, ...]:
     """Return the fixes of every platform."""
     return tuple(platform.load_fixes() for platform in list_platforms(FixablePlatform))
+
+
+def list_service_places(telemetry: Observations) -> list[ServicePlace]:
+    """Return where each component runs, on every platform."""
+    return [place for platform in list_platform_fixes() for place in platform.list_places(telemetry)]
 
 
 def list_defect_fixes(defect: Defect) -> list[tuple[AnyAction, DefectFix]]:

@@ -1,17 +1,19 @@
 """Lists where a model may write a fix for the faults that it has named, and builds the plan for a text."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import cast
 
 from incident_commander.core.base import Digest, IncidentId, ServiceName
 from incident_commander.core.diagnosis.findings import Diagnosis
-from incident_commander.core.fixes.plan import Action, ActionName, Check, HostStep, Plan
+from incident_commander.core.fixes.plan import Action, ActionName, Check, Plan
 from incident_commander.core.fixes.written import OfferedBlank, WrittenFix
 from incident_commander.core.llm.investigation import SuggestedCause
 from incident_commander.core.telemetry import Observations
+from incident_commander.core.texts.wording import join_with_and
 
 from ..actions.kind import get_named_kind
 from ..actions.platform_action import FixContext
+from ..actions.platform_fixes import ServicePlace, list_service_places
 from ..actions.written_action import BlankFix, WrittenAction, list_written_actions
 from ..agents.case import Case
 from ..agents.diagnosis import find_first_alert_times
@@ -23,8 +25,9 @@ from ..verification.checks import build_order_checks
 from ..verification.guards import build_action_guards
 from ..verification.recovery_checks import build_symptom_checks
 from .evidence import find_written_evidence, list_neighbours
-from .places import describe_service_places
 
+MAX_PLACES = 6
+"""How many places of one service are described. A few show the pattern, and the model can look up the others."""
 _ACTION_OF_KIND: dict[str, ActionName] = {"patch": "apply_patch", "command": "run_command"}
 _VERIFIED_LIKE: ActionName = "restart"
 """The action whose checks verify a copied command, which has no action of its own. It can end most symptoms."""
@@ -94,8 +97,8 @@ def _list_blamed(cause: SuggestedCause, facts: ComponentFacts) -> Iterator[Servi
     A name without telemetry is untrusted, and never a target. It stands for the host that it names, or else for the
     components whose lines the model has quoted.
     """
-    hosts = facts.reading.telemetry.hosts
-    named = [host.component for host in hosts if cause.service in (host.name, *host.aliases)]
+    places = list_service_places(facts.reading.telemetry)
+    named = [place.service for place in places if place.unit is None and cause.service in place.host_names]
     quoted = sorted({citation.service for citation in cause.citations if citation.service is not None})
     represented = list_represented(cause.service, facts)
     yield from (cause.service, *represented) if cause.is_monitored else (named or represented or quoted)
@@ -104,15 +107,23 @@ def _list_blamed(cause: SuggestedCause, facts: ComponentFacts) -> Iterator[Servi
 
 
 def _build_copy_blank(incident_id: IncidentId, target: ServiceName, telemetry: Observations) -> BlankFix:
-    instances = ((host.name, *names) for host in telemetry.hosts for names in host.services)
-    units = [HostStep(host=host, unit=unit) for host, unit, service in instances if service == target]
+    places = [place for place in list_service_places(telemetry) if place.service == target]
+    units = [place.unit for place in places if place.unit]
     only_unit = tuple(units) if len(units) == 1 else ()
     place = f" on {only_unit[0].host}" if only_unit else ""
     return BlankFix(
         WrittenFix(incident_id=incident_id, kind="copy", target=target, units=only_unit),
         f"A command for {target} that an engineer copies and runs by hand{place}, with their own rights and no limits. "
-        + describe_service_places(target, telemetry),
+        + _describe_places(target, places, telemetry),
     )
+
+
+def _describe_places(target: ServiceName, places: Sequence[ServicePlace], telemetry: Observations) -> str:
+    sentences = [place.description for place in places]
+    for listed in telemetry.topology.services:
+        if listed.name == target and listed.runs_on:
+            sentences.append(f"It runs on {join_with_and(listed.runs_on[:MAX_PLACES])}.")
+    return " ".join(sentences[:MAX_PLACES]) or "Only its telemetry is known, so do not guess where or how it runs."
 
 
 def _build_copy_checks(fix: WrittenFix, context: FixContext, planning: PlanningContext) -> tuple[Check, ...]:

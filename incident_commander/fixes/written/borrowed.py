@@ -13,6 +13,7 @@ from incident_commander.core.fixes.written import BorrowedSource, BorrowedText, 
 from incident_commander.core.llm.investigation import ConversationStep, parse_data_blocks
 from incident_commander.core.privacy.masking import walk_texts
 
+from ..actions.platform_fixes import list_service_places
 from ..agents.case import Case
 from .text_checks import select_new_text
 
@@ -52,8 +53,8 @@ def find_borrowed_text(fix: WrittenFix, case: Case, steps: Sequence[Conversation
         steps: The model's steps in the incident, which have the runbooks and the tool results that it has read.
     """
     text = select_new_text(fix).lower()
-    own_hosts = (host for host in case.observations.hosts if any(unit.host == host.name for unit in fix.units))
-    own_names = {*_LOOPBACK, fix.target.lower(), *(name for host in own_hosts for name in (host.name, *host.aliases))}
+    own_places = (place for place in list_service_places(case.observations) if place.unit in fix.units)
+    own_names = {*_LOOPBACK, fix.target.lower(), *(name for place in own_places for name in place.host_names)}
     sources: list[BorrowedSource | None] = [None] * len(text)
     for source in _SOURCE_OF_BLOCK:  # A later source is trusted less, and so replaces an earlier one.
         lines = {line.lower().replace("[.]", ".") for line in _list_source_lines(source, case, steps)}

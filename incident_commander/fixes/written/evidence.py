@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from incident_commander.core.base import ServiceName
 from incident_commander.core.fixes.possible_fixes import MeasuredFact
 
+from ..actions.platform_fixes import list_service_places
 from ..from_model.facts import ComponentFact, ComponentFacts
 
 MAX_WRITTEN_SYMPTOMS = 6
@@ -48,7 +49,8 @@ def list_neighbours(component: ServiceName, facts: ComponentFacts) -> list[Servi
 
 def list_machines(service: ServiceName, facts: ComponentFacts) -> list[ServiceName]:
     """Return the machines that a service runs on, according to the topology or to their probes."""
-    probed = (host.component for host in facts.reading.telemetry.hosts if service in dict(host.services).values())
+    places = list_service_places(facts.reading.telemetry)
+    probed = (place.machine for place in places if place.machine and place.unit and place.service == service)
     return sorted(facts.reading.components.machines_of(service).union(probed))
 
 
@@ -56,7 +58,7 @@ def list_host_sharers(component: ServiceName, facts: ComponentFacts) -> list[Ser
     """Return the services on a machine or, for a service, its machines and all services on them."""
     telemetry, machines = facts.reading.telemetry, list_machines(component, facts)
     places = {component, *machines}
-    probed = (service for host in telemetry.hosts if host.component in places for _, service in host.services)
+    probed = (place.service for place in list_service_places(telemetry) if place.unit and place.machine in places)
     listed = (service.name for service in telemetry.topology.services if not places.isdisjoint(service.runs_on))
     return [*machines, *sorted({*probed, *listed})]
 

@@ -14,6 +14,7 @@ from incident_commander.core.llm.investigation import SuggestedCause
 from incident_commander.diagnosis.logs.templates import mine_templates
 from incident_commander.diagnosis.observations.logs.groups import MessageGroup, group_log_messages
 
+from ..actions.platform_fixes import list_service_places
 from ..agents.case import Case
 from ..agents.diagnosis import find_first_alert_times
 from ..from_model.facts import ComponentFact, ComponentFacts
@@ -80,7 +81,8 @@ def has_signature(case: Case, signature: FaultSignature, recovered_at: datetime)
     present = [*map(_describe_lines, groups), *map(_describe_problem, problems)]
     # Signs are of one kind if they differ only in their variable parts, such as IDs and times.
     signs = [*signature.signs, *signature.familiar, *present]
-    templates = mine_templates((sign.text for sign in signs), frozenset(host.name for host in case.observations.hosts))
+    hosts = frozenset(place.host_names[0] for place in list_service_places(case.observations) if place.host_names)
+    templates = mine_templates((sign.text for sign in signs), hosts)
     kinds = {sign: (sign.service, template) for sign, template in zip(signs, templates, strict=True)}
     seen = {kinds[sign] for sign in present}
     if signature.decisive and all(kinds[sign] in seen for sign in signature.decisive):
@@ -115,6 +117,4 @@ def _describe_lines(group: MessageGroup) -> MeasuredFact:
 
 
 def _describe_problem(fact: ComponentFact) -> MeasuredFact:
-    return MeasuredFact(
-        service=fact.service, text=f"{fact.defect.check} {fact.defect.host}" if fact.defect else fact.sign
-    )
+    return MeasuredFact(service=fact.service, text=fact.defect.check_in_place if fact.defect else fact.sign)

@@ -14,6 +14,7 @@ from incident_commander.core.ports import Environment
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
 from incident_commander.core.store.written_fixes import store_written_fix
+from incident_commander.fixes.actions.platform_fixes import list_service_places
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.catalogue import Catalogue
 from incident_commander.fixes.from_model import list_possible_fixes
@@ -46,7 +47,7 @@ class IncidentWriting:
     def has_consent(self) -> bool:
         """Whether any host has agreed to run a written fix."""
         telemetry = self.case.observations
-        services = {service for host in telemetry.hosts for _, service in host.services}
+        services = {place.service for place in list_service_places(telemetry) if place.unit}
         return any(list_runnable_blanks(self.case.incident.id, name, telemetry, self.catalogue) for name in services)
 
     async def list_actions(
@@ -121,7 +122,7 @@ class IncidentWriting:
 
     async def _may_write(self) -> bool:
         async with self.database.read() as unit:
-            return not self.case.incident.traits.simulated and not await unit.has_earlier_worker("0.6")
+            return self.case.incident.traits.staffed and not await unit.has_earlier_worker("0.6")
 
     def _offers_copies(self) -> bool:
         """Return whether commands are offered for a person to copy."""

@@ -9,6 +9,7 @@ from incident_commander.core.fixes.runbooks import parse_parameter_values
 from incident_commander.core.fixes.steps import join_plans
 from incident_commander.core.fixes.written import WrittenFix, WrittenFixReview
 from incident_commander.core.llm.investigation import Citation
+from incident_commander.fixes.actions.platform_fixes import list_platform_fixes
 
 from ..learning.remembered_fixes import RememberedFix, identify_action, store_candidate
 from ..model.written_fixes import IncidentWriting
@@ -56,13 +57,8 @@ async def _select_same_actions(
     fix: RememberedFix, writing: IncidentWriting, is_trusted: Callable[[Alert], bool]
 ) -> Plan:
     # A process that has started since the recovery takes the place of one that the model cited by its ID.
-    reports = (host.report for host in writing.case.observations.hosts if host.report)
-    lines = (
-        f"the process {process.pid} ({process.program}, user {process.user})"
-        for report in reports
-        for process in report.stoppable_processes
-        if process.started_at > fix.recovered_at
-    )
+    seen, since = writing.case.observations, fix.recovered_at
+    lines = (line for platform in list_platform_fixes() for line in platform.describe_new_targets(seen, since))
     cited = [Citation(quote=line, line=line, source="hosts") for line in lines]
     faults = {place: fault.updated({"citations": (*fault.citations, *cited)}) for place, fault in fix.faults.items()}
     possible, steps = await writing.list_actions(faults, is_trusted), list[Plan]()

@@ -16,7 +16,7 @@ from incident_commander.fixes.actions.platform_action import (
     AnyAction,
     FixCandidate,
 )
-from incident_commander.fixes.actions.platform_fixes import PlatformFixes
+from incident_commander.fixes.actions.platform_fixes import PlatformFixes, ServicePlace
 from incident_commander.fixes.catalogue import load_catalogue
 
 
@@ -42,6 +42,13 @@ class AwsFixes(PlatformFixes):
                     yield from account.users(resource)
                 if resource.kind == "load_balancer" and name in (resource.name, resource.id, resource.service):
                     yield from (callee for caller, callee in telemetry.topology.calls if caller == resource.service)
+
+    def list_places(self, telemetry: Observations) -> Iterator[ServicePlace]:
+        for account in telemetry.accounts:
+            where = f"in the region {account.region} of the AWS account {account.account}"
+            for resource in (resource for resource in account.resources if resource.service):
+                description = f"It has the {resource.noun} {resource.name} ({resource.id}) {where}."
+                yield ServicePlace(resource.service, description)
 
     def list_unreported_changes(self, telemetry: Observations) -> Iterator[Change]:
         for account in telemetry.accounts:

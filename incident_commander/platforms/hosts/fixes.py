@@ -7,13 +7,13 @@ from typing import Any, cast
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Defect
 from incident_commander.core.fixes.action_classes import load_platform_actions
-from incident_commander.core.fixes.plan import Action, ActionName
+from incident_commander.core.fixes.plan import Action, ActionName, HostStep
 from incident_commander.core.hosts import DISPOSABLE_PATH
 from incident_commander.core.telemetry import Observations
 from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading, build_incident_reading
 from incident_commander.diagnosis.root_cause.lead_rules.volumes import Filler
 from incident_commander.fixes.actions.kind import get_action_kind
-from incident_commander.fixes.actions.platform_fixes import PlatformFixes
+from incident_commander.fixes.actions.platform_fixes import PlatformFixes, ServicePlace
 
 from .actions.base import HostAction, HostFix
 from .actions.evidence import describe_blamed_configuration, list_host_defects
@@ -37,6 +37,20 @@ class HostFixes(PlatformFixes):
                     yield actions[cure.action], fix
         for action in actions.values():
             yield from ((action, fix) for fix in action.list_runnable_fixes(telemetry) if fix.sign)
+
+    def list_places(self, telemetry: Observations) -> Iterator[ServicePlace]:
+        for host in telemetry.hosts:
+            names = (host.name, *host.aliases)
+            yield ServicePlace(host.component, f"It is the host {host.name}.", host.component, names)
+            for unit, service in host.services:
+                description = f"It runs as {unit} on the host {host.name}."
+                yield ServicePlace(service, description, host.component, names, HostStep(host=host.name, unit=unit))
+
+    def describe_new_targets(self, telemetry: Observations, since: datetime) -> Iterator[str]:
+        reports = (host.report for host in telemetry.hosts if host.report)
+        for process in (process for report in reports for process in report.stoppable_processes):
+            if process.started_at > since:
+                yield f"the process {process.pid} ({process.program}, user {process.user})"
 
     def list_own_defects(self, reading: IncidentReading) -> Iterator[Defect]:
         return list_host_defects(reading)

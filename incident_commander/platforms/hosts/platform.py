@@ -14,6 +14,7 @@ if TYPE_CHECKING:
 
     from incident_commander.core.aws.permission import IamStatement, Where
     from incident_commander.core.aws.sdk import AwsAccount
+    from incident_commander.core.base import ServiceName
     from incident_commander.core.configuration.stored import SectionDocument
     from incident_commander.core.files.sections import SectionName
     from incident_commander.core.health import HealthRow
@@ -69,6 +70,9 @@ class HostsPlatform(Platform):
         from .defects import read_hosts
 
         return read_hosts(telemetry, period)
+
+    def list_other_names(self, telemetry: Observations) -> Iterable[tuple[ServiceName, ServiceName]]:
+        return (pair for host in telemetry.hosts for pair in host.other_names)
 
     def list_readers(self) -> Readers:
         from .tools.readers import HostReportReader

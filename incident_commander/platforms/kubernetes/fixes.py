@@ -8,9 +8,9 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Defect, DefectFix
 from incident_commander.core.fixes.action_classes import load_platform_actions
 from incident_commander.core.fixes.plan import ActionName
-from incident_commander.core.kubernetes import ClusterState, CronJob
+from incident_commander.core.kubernetes import ClusterState, CronJob, Workload
 from incident_commander.core.telemetry import Observations
-from incident_commander.fixes.actions.platform_fixes import PlatformFixes
+from incident_commander.fixes.actions.platform_fixes import PlatformFixes, ServicePlace
 
 from .defects import find_cluster_defects
 from .defects.view import InspectedCluster
@@ -38,6 +38,13 @@ class KubernetesFixes(PlatformFixes):
     def list_represented(self, name: str, telemetry: Observations) -> Iterator[ServiceName]:
         for state in telemetry.clusters:
             yield from list_represented_components(name, InspectedCluster(state))
+
+    def list_places(self, telemetry: Observations) -> Iterator[ServicePlace]:
+        for state in telemetry.clusters:
+            cluster = f" of the cluster {state.name}" if state.name else ""
+            for workload in state.of(Workload):
+                where = f"in the namespace {workload.namespace}{cluster}"
+                yield ServicePlace(state.service(workload), f"It is the {workload.kind} {workload.name} {where}.")
 
     def list_outages(self, telemetry: Observations) -> Iterator[tuple[ServiceName, str, datetime]]:
         for state in telemetry.clusters:

@@ -12,6 +12,7 @@ from incident_commander.fixes.written.blanks import list_offered_blanks
 from incident_commander.fixes.written.review import build_review
 from tests.conclusions import cause
 from tests.fixes.agents.cases import case_of
+from tests.platforms.hosts.actions.test_patch_plans import patchable_host
 from tests.platforms.hosts.actions.test_plans import BEGAN, CATALOGUE, host, observed, probe_signal
 
 pytestmark = pytest.mark.usefixtures("long_computation")
@@ -56,6 +57,6 @@ def test_a_name_without_telemetry_stands_for_its_host_or_for_the_service_that_wa
 
 
 def test_the_services_on_a_blamed_machine_are_offered():
-    seen = observed(host(state="running", allows=("apply_patch",)))
+    seen = observed(patchable_host())
     blanks = list_offered_blanks(case_of(seen), {0: cause("app-1", "disk_full")}, CATALOGUE)
     assert [(blank.fix.kind, blank.fix.target) for blank in blanks] == [("copy", "app-1"), ("patch", "app")]
