@@ -96,10 +96,11 @@ def build_live_case(case: WrittenCase, incident_id: str) -> Case:
 
 def _build_observations(case: WrittenCase) -> Observations:
     services = (Service(name=CALLER, kind="edge", tier=1), Service(name=case.service, kind="unknown", tier=1))
-    lines = enumerate(case.all_logs)
+    lines, signal = enumerate(case.all_logs), probe_signal()
+    series = replace(signal.series, metric=case.alert)
     return replace(
         observed(_build_host(case)),
-        alerts=(replace(probe_signal(), name=case.alert, text=case.whole_summary),),
+        alerts=(replace(signal, name=case.alert, text=case.whole_summary, series=series),),
         topology=Topology(services=services, calls=((CALLER, case.service),)),
         logs=tuple(LogRecord(BEGAN + timedelta(seconds=at), case.service, "ERROR", line) for at, line in lines),
     )
@@ -125,6 +126,8 @@ def _build_host(case: WrittenCase) -> HostState:
         hostname=case.host,
         sampled_at=NOW,
         first_sampled_at=NOW - timedelta(days=1),
+        cpus=4,
+        memory_bytes=16 * 2**30,
         allows_inspection=True,
         services=(unit,),
         service_events=() if case.is_running else (ServiceEvent(subject=case.service, at=BEGAN, what="stopped"),),
