@@ -26,7 +26,7 @@ def read_action_status(policy: Policy, token: str) -> Json:
 
 
 def get_status(record: Json) -> Json:
-    status = {key: record[key] for key in ("state", "detail", "output") if key in record}
+    status: Json = {key: record[key] for key in ("state", "detail", "output") if key in record}
     return {**status, "awaits_confirmation": True} if record.get("unconfirmed", {}).get("is_applied") else status
 
 
