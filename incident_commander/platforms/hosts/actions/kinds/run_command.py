@@ -108,10 +108,7 @@ def _describe_blank(unit: HostUnit, limits: CommandLimits) -> str:
         f"It is killed after {limits.seconds} seconds.",
     ]
     if limits.root_reason:
-        sentences.append(
-            f"It amounts to root, so choose it only if nothing else can work. {limits.root_reason} "
-            "A script with these rights can get around every limit."
-        )
+        sentences.append(f"It counts as root, so prefer a place that does not. {limits.root_reason}")
     if limits.root_reason == FULL_ROOT:
         sentences.append("It has no limits. A daemon that it starts keeps running, and must redirect its output.")
     else:
