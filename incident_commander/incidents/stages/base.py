@@ -1,5 +1,6 @@
 """Holds the dependencies of the stages, and the work that several of them share."""
 
+import asyncio
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
@@ -19,6 +20,7 @@ from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.catalogue import Catalogue
 from incident_commander.fixes.policy.gate import Gate
 
+from ..collecting.earlier_outages import list_earlier_outages, remove_outages
 from ..collecting.observe import collect_telemetry, find_wave_start, has_telemetry
 from ..ending import determine_final_status
 from ..fixing.check_data import explain_unseen_recovery
@@ -99,6 +101,8 @@ class BaseStages:
             observations, impact = await collect_telemetry(environment, find_wave_start(incident, alerts), now, alerts)
         else:
             now, observations, impact = reading.at, reading.observations, reading.impact
+        if outages := list_earlier_outages(record):
+            observations = await asyncio.to_thread(remove_outages, observations, outages)
         incident, alerts = rename_incident_services(incident, alerts, observations.topology)
         notices = environment.policy.notices(now)
         case = Case(incident, alerts, observations, impact, now, notices, recalled=record.newest_investigation.recalled)

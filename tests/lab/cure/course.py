@@ -25,8 +25,10 @@ MAX_REHEARSAL_SECONDS = 120
 """How long a fix that a model has chosen is awaited. Its steps are rehearsed on their hosts first."""
 MODEL_FOLLOW_UP_SECONDS = 60
 """How long after a failed fix the server asks the model again."""
-MAX_RECALL_SECONDS = 60
-"""How long after another proposal a remembered fix is awaited. It is rehearsed on its host first."""
+MAX_INVESTIGATION_SECONDS = 300
+"""How long the agents may delay the end of the wait for a proposal. On a busy machine, they need several minutes."""
+MAX_RECALL_SECONDS = 120
+"""How long after the agents' investigation a remembered fix is awaited. It is rehearsed on its host first."""
 MAX_START_SECONDS = 180
 """How long after its approval an action may start."""
 MAX_VERIFICATION_SECONDS = 1200
@@ -173,10 +175,17 @@ class Run:
             return not self._is_model_busy() and (bool(options) or time.time() > due)
 
         self._until(is_decided)
-        if options and self._expects_memory and not self._course.attempts:
+        if not self._model_seconds:
+            give_up_at = time.time() + MAX_INVESTIGATION_SECONDS
+            self._until(lambda: is_decided() and (bool(options) or not self._are_agents_busy(give_up_at)))
+        if self._expects_memory and self._alerts.first_at and not self._course.attempts:
             give_up_at = time.time() + MAX_RECALL_SECONDS
             self._until(lambda: is_decided() and (any(map(_is_remembered, options)) or time.time() > give_up_at))
         return max(options, key=lambda option: (_is_from_model(option), _is_remembered(option)), default=None)
+
+    def _are_agents_busy(self, give_up_at: float) -> bool:
+        incidents = self._server.ask("/api/incidents?practice=false")["incidents"]
+        return time.time() < give_up_at and any(incident["status"] == "open" for incident in incidents)
 
     def _is_model_busy(self) -> bool:
         if not self._model_seconds:

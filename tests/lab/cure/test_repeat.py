@@ -1,5 +1,6 @@
 """The repeat of a cured fault, against a scripted server without a model and a simulated clock."""
 
+import math
 from types import SimpleNamespace
 
 import pytest
@@ -23,6 +24,7 @@ class _Scene:
     def __init__(self) -> None:
         self.now, self.is_broken = 0.0, False
         self.shown_fixes: list[str] = []
+        self.investigated_at, self.restart_at, self.recall_at = RESTART_AT, RESTART_AT, RECALL_AT
 
     def time(self) -> float:
         return self.now
@@ -45,8 +47,12 @@ class _Scene:
     def ask(self, path: str) -> Json:
         if path == "/api/approvals":
             remembered = self._option("run_command") | {"written_fix": FIX.content_digest(), "is_remembered": True}
-            request = self._option("restart") | {"alternatives": [remembered] * self._is_broken_after(RECALL_AT)}
-            return {"approvals": [request] * self._is_broken_after(RESTART_AT)}
+            recalled = [remembered] * self._is_broken_after(self.recall_at)
+            request = self._option("restart") | {"alternatives": recalled}
+            return {"approvals": [request] if self._is_broken_after(self.restart_at) else recalled}
+        if path == "/api/incidents?practice=false":
+            status = "escalated" if self.now > self.investigated_at else "open"
+            return {"incidents": [{"status": status}] * self._is_broken_after(ALERT_AT)}
         events = [("fix.written", FIX.model_dump(mode="json"))]
         if self.shown_fixes:
             events += [("action.requested", {}), ("action.received", {})]
@@ -79,6 +85,11 @@ def test_a_remembered_fix_is_awaited_and_approved_with_the_digest_of_its_text(sc
     assert repeat.result == "cured"
     assert [(attempt.kind, attempt.written_text) for attempt in repeat.attempts] == [("command", FIX.script)]
     assert scene.shown_fixes == [FIX.content_digest()]
+
+
+def test_a_remembered_fix_is_awaited_after_a_slow_investigation_that_proposed_nothing(scene: _Scene) -> None:
+    scene.investigated_at, scene.restart_at, scene.recall_at = 450, math.inf, 490
+    assert _repeat(scene, "break").result == "cured"
 
 
 def test_a_fault_that_fires_no_alert_the_second_time_is_not_cured(scene: _Scene) -> None:
