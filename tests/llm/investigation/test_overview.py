@@ -94,6 +94,13 @@ def test_the_onset_moves_to_just_before_errors_that_preceded_the_metrics():
     assert "(0 before, 30 since;" in line
 
 
+def test_an_error_shortly_before_the_alert_is_listed_although_nothing_earlier_was_logged_or_measured():
+    last_words = LogRecord(BROKE - timedelta(minutes=4), SEARCH, "ERROR", "the queue is locked")
+    seen = replace(SEEN, onset_hint=BROKE, metrics=(), traces=(), logs=(last_words,))
+    (line,) = lines_of("errors", seen, {SEARCH: BROKE})
+    assert line.endswith("the queue is locked")
+
+
 def test_a_component_whose_log_went_silent_is_marked_but_its_start_up_lines_are_not_listed():
     def logged(message, minutes):
         return [LogRecord(BROKE - timedelta(minutes=each), SEARCH, "INFO", message) for each in minutes]

@@ -210,7 +210,9 @@ def _group(lines: Sequence[LogRecord], log_begins: datetime, onset: datetime, ob
     expected = (before - len(earlier)) * ((observed.end - onset) / baseline)
     was_regular = _duration(lines[:before]) >= baseline / 2
     lead = onset - lines[0].at
-    is_late = lead <= min(_MAX_WARNING_LEAD, longest)
+    # A process that crashes can leave a log with nothing but its last error, which is then no habit of that log.
+    is_one_event = before == len(lines) and not was_regular
+    is_late = lead <= _MAX_WARNING_LEAD and (lead <= longest or is_one_event)
     is_early_warning = is_complaint(lines[0]) and is_late and not earlier
     return SimilarLogLines(lines, before, earlier, expected, was_regular, is_early_warning)
 
