@@ -18,7 +18,7 @@ MAX_TIME_BEFORE_ALERT = timedelta(minutes=3)  # A rule usually averages over a w
 _VARIABLE_PART = re.compile(r"\w*\d\w*")
 _OMISSION = Gap(
     signal="details",
-    reason="the metrics and the new log lines of the outage before the last fix are left out, as they are not normal",
+    reason="the metrics and errors of this incident's earlier outage are left out, so that they do not count as normal",
     remedy="look at that period in your monitoring tools",
 )
 
@@ -51,7 +51,7 @@ def remove_outages(seen: Observations, outages: Sequence[Window]) -> Observation
         logs=tuple(
             line
             for line in seen.logs
-            if not any(outage.start <= line.at < outage.end for outage in outages) or _identify_line(line) in usual
+            if not any(outage.start <= line.at <= outage.end for outage in outages) or _identify_line(line) in usual
         ),
         gaps=tuple(dict.fromkeys((*seen.gaps, _OMISSION))),
     )
@@ -63,5 +63,5 @@ def _identify_line(line: LogRecord) -> tuple[str, str]:
 
 def _remove_samples(series: MetricSeries, outages: Sequence[Window]) -> MetricSeries:
     times = series.timestamps
-    stays = np.all([(times < outage.start.timestamp()) | (times >= outage.end.timestamp()) for outage in outages], 0)
+    stays = np.all([(times < outage.start.timestamp()) | (times > outage.end.timestamp()) for outage in outages], 0)
     return replace(series, timestamps=times[stays], values=series.values[stays]) if stays.any() else series

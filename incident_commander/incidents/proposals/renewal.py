@@ -72,7 +72,10 @@ async def _select_same_actions(
 
 
 def _find_same_action(old: Action, fixes: Sequence[PossibleFix]) -> PossibleFix:
-    same = {fix.action.content_digest(): fix for fix in fixes if identify_action(fix.action) == identify_action(old)}
+    alike = [fix for fix in fixes if identify_action(fix.action) == identify_action(old)]
+    # The change that was undone the last time is still recorded, but only the newest one can have caused this fault.
+    newest = max(filter(None, (fix.undoes_change_at for fix in alike)), default=None)
+    same = {fix.action.content_digest(): fix for fix in alike if fix.undoes_change_at == newest}
     if len(same) != 1:
         raise FixRefused(f"The action {old.name} has {len(same)} possible uses like the earlier one, instead of one.")
     return same.popitem()[1]

@@ -11,9 +11,10 @@ import pytest
 from incident_commander.core.access import Operator
 from incident_commander.core.access.rights import Rights
 from incident_commander.core.base import IncidentId
+from incident_commander.core.event import INSTALLATION
 from incident_commander.core.fixes.ballot import Round
 from incident_commander.core.fixes.copies import find_current_copy
-from incident_commander.core.hosts.services import PatchableFile
+from incident_commander.core.hosts.services import CommandLimits, PatchableFile
 from incident_commander.core.llm.requests import Guarded
 from incident_commander.core.store import Unit
 from incident_commander.core.store.manual_changes import record_manual_change
@@ -28,7 +29,6 @@ from incident_commander.incidents.learning.memory import LocalMemory
 from incident_commander.incidents.learning.remembered_fixes import (
     list_remembered_fixes,
     remember_fix,
-    remove_remembered_fix,
 )
 from incident_commander.incidents.model.investigations import ModelInvestigations
 from incident_commander.incidents.proposals.answers import ProposalAnswers
@@ -39,6 +39,8 @@ from incident_commander.incidents.stage_context import load_record, open_context
 from incident_commander.llm.investigation.investigator import Investigator
 from incident_commander.platforms.hosts.actions.executor import HostExecutor
 from incident_commander.platforms.hosts.actions.states import HostServices
+from incident_commander.web.ui.operator import CALLER
+from incident_commander.web.ui.ops.memory_state import MemoryState
 from incident_commander.web.views.memory import build_memory_views
 from incident_commander.web.views.operator import build_approval_rows
 from tests.core.store.databases import incident, opened
@@ -48,10 +50,15 @@ from tests.lab.in_process import InThisProcess
 from tests.llm.scripted import ADVICE, ScriptedChat, choosing, citing, writing
 from tests.oncall.outage import write_body
 from tests.platforms.hosts.actions.scripted_probe import ScriptedFleet, ScriptedProbe
-from tests.platforms.hosts.actions.test_plans import PATH, host, observed, probe_signal
+from tests.platforms.hosts.actions.test_plans import EDIT, PATH, host, observed, probe_signal, proposed, texts
+from tests.web.ui.test_memory import call
+from tests.web.ui.test_operator import pages
+from tests.web.ui.test_states import entered
 
 from ..scripted import CATALOGUE, SCALED, Gauges, Hands, ScriptedIncident, StillClock, plan
 from .test_writing import ALLOWED
+
+__all__ = ["pages"]
 
 pytestmark = pytest.mark.usefixtures("long_computation")
 
@@ -60,6 +67,7 @@ OTHER_CAUSE = "worker {} was refused by the licence server"
 CONCLUDE = citing("spindle is wedged", "bad_config")
 PATCH = writing(CONCLUDE, edits=((PATH, "spindles = 1", "spindles = 8"),))
 ADA = Operator("Ada", "0" * 64, Rights.of(["admin"], {}))
+ACTIONS = (*ALLOWED, "restore_file")
 ALERT = case_of(observed()).alerts[0].updated({"name": "ProbeFailed"})
 
 
@@ -81,6 +89,7 @@ class Installation(ScriptedIncident):
     allows: tuple = ALLOWED
     more: dict = field(default_factory=dict)
     incident_id: str = ""
+    edits_file: bool = False
 
     def start(self):
         """Create the services anew, as a server does when it starts."""
@@ -90,7 +99,7 @@ class Installation(ScriptedIncident):
         self.approvals = Approvals(self.database, CATALOGUE, AsyncMock(), None, answers)
 
     async def environment(self, run):
-        fleet = ScriptedFleet({self.host_name: self.probe}, ALLOWED)
+        fleet = ScriptedFleet({self.host_name: self.probe}, ACTIONS)
         executor = HostExecutor(fleet, CATALOGUE, self.database, self.clock)
         return replace(
             await super().environment(run),
@@ -99,7 +108,7 @@ class Installation(ScriptedIncident):
             offers=executor.offers,
             explain_not_live=executor.explain_not_live,
             host_services=HostServices(fleet, self.clock),
-            policy=FilePolicy(name="own", rules=(Rule(id="own", actions=ALLOWED, decision="allow"),)),
+            policy=FilePolicy(name="own", rules=(Rule(id="own", actions=ACTIONS, decision="allow"),)),
         )
 
     async def signals(self, alerts, window, metrics):
@@ -107,6 +116,7 @@ class Installation(ScriptedIncident):
         if self.helps and outage.ended is None and len(self.probe.ran) > outage.earlier_runs:
             outage.ended = self.clock.at
             await self._save_alert(status="resolved", ends_at=outage.ended)
+            await self._record_clearing(outage)
         times = np.arange(window.end.timestamp() - 3600, window.end.timestamp() + 1, 15.0)
         is_up = np.ones(len(times))
         for past in self.outages:
@@ -121,11 +131,17 @@ class Installation(ScriptedIncident):
         logs = [LogRecord(window.start + timedelta(minutes=n), "app", "WARN", "cache is slow") for n in range(60)]
         for number, past in enumerate(self.outages, 1):
             for place, line in enumerate(past.line.format(4711 * number).splitlines()):
-                moments = (past.began + timedelta(seconds=seconds) for seconds in range(0, 120, 10 + place))
+                duration = int(((past.ended or now) - past.began).total_seconds())
+                moments = (past.began + timedelta(seconds=seconds) for seconds in range(0, duration, 10 + place))
                 logs += (LogRecord(at, "app", "ERROR", line) for at in moments)
-        machine = host(self.host_name, **{"state": "running", **self.more}, allows=self.allows, patchable_files=files)
+        unit = {"state": "running", "allows": self.allows, "patchable_files": files, **self.more}
+        machine = host(self.host_name, changes=tuple(self._list_edits()), **unit)
         present = {"window": window, "onset_hint": self.outages[-1].began, "logs": tuple(logs)}
-        return replace(observed(machine), alerts=tuple(await self.signals((), window, ())), **present), None
+        seen = observed(machine)
+        present["changes"] = tuple(
+            change for change, edit in zip(seen.changes, self._list_edits(), strict=True) if not edit.is_by_probe
+        )
+        return replace(seen, alerts=tuple(await self.signals((), window, ())), **present), None
 
     async def record(self):
         return await load_record(self.database, self.incident_id)
@@ -173,6 +189,22 @@ class Installation(ScriptedIncident):
     async def list_remembered(self):
         async with self.database.read() as unit:
             return await list_remembered_fixes(unit)
+
+    def _list_edits(self):
+        for number, past in enumerate(self.outages if self.edits_file else (), 1):
+            good, bad = f"good{number}", f"bad{number}"
+            yield EDIT.updated({"at": past.began - timedelta(seconds=4), "previous_version": good, "version": bad})
+            if past.ended:
+                versions = {"previous_version": bad, "version": f"good{number + 1}"}
+                yield EDIT.updated({"at": past.ended, "is_by_probe": True, **versions})
+
+    async def _record_clearing(self, outage):
+        times = {"starts_at": (outage.began + timedelta(minutes=1)).isoformat(), "ends_at": outage.ended.isoformat()}
+        cleared = {"name": ALERT.name, "service": ALERT.service, "fingerprint": self.incident_id, "reason": "", **times}
+        async with self.database.write() as unit:
+            await record_manual_change(
+                unit, self.incident_id, "alert.resolved", "ingest", cleared, simulated_at=self.clock.at
+            )
 
     async def _save_alert(self, **changes):
         starts_at = self.outages[-1].began + timedelta(minutes=1)
@@ -291,13 +323,22 @@ async def test_a_denial_ends_the_offer_in_its_incident_and_is_shown_the_next_tim
     assert find_reviewed_fix(await cured.record(), asked.written_fix)[1].history[-1].startswith("Ada denied it on ")
 
 
-async def test_an_admin_sees_it_without_its_text_and_can_remove_it(cured):
+async def test_an_admin_sees_it_without_its_text_and_can_remove_it(cured, pages):
     learned = await LocalMemory(cured.database, "own").summarise_memories()
     (row,) = (row for view in build_memory_views(learned, await cured.list_remembered()) for row in view.fixes)
     assert (row.title.startswith("Patch"), row.answer.startswith("It worked")) == (True, True)
     assert "spindles" not in str(row)
-    async with cured.database.write() as unit:
-        await remove_remembered_fix(unit, row.fix)
+    pages.operations.database = cured.database
+    state = await entered(MemoryState, "/ops")
+    for caller, reason, remaining in ((Operator("", ""), "it is stale", 1), (ADA, "", 1), (ADA, "it is stale", 0)):
+        CALLER.set(caller)
+        await call(state, "forget_fix", fix=row.fix, reason=reason)
+        assert (len(await cured.list_remembered()), bool(state.problem)) == (remaining, bool(remaining))
+    async with cured.database.read() as unit:
+        (audited,) = await unit.ledger.newest_of(INSTALLATION, ("settings.changed",), 2)
+    assert (audited.actor, audited.payload["change"]) == ("Ada", "removed the remembered fix of inc-1: it is stale")
+    await call(state, "forget_fix", fix=row.fix)
+    assert "no longer remembered" in state.problem
     await cured.fail()
     assert await cured.find_request() is None
 
@@ -331,6 +372,61 @@ async def test_a_listed_action_that_a_model_chose_is_selected_again(site, reopen
     assert (asked.text, asked.is_remembered) == ("Restart app (appd) on app-1", True)
     assert "This fix worked for the same problem before." in write_body(await site.record())
     assert await site.answer(asked) == "resolved"
+
+
+async def test_a_command_that_worked_runs_again_within_the_present_limits(site):
+    site.more = {"command_limits": (CommandLimits(user="app", seconds=60),)}
+    await site.fail()
+    assert await site.answer(await site.ask_model(writing(CONCLUDE, "appctl free"))) == "resolved"
+    site.more = {"command_limits": (CommandLimits(user="app", seconds=30),)}
+    await site.fail(reopens=True)
+    assert await site.answer(await site.find_request()) == "resolved"
+    runs = [(request["script"], request["limits"]["seconds"]) for request in site.probe.ran.values()]
+    assert runs == [("appctl free", 60), ("appctl free", 30)]
+
+    site.more = {"command_limits": (CommandLimits(user="root", root_reason="It runs as root.", seconds=30),)}
+    await site.fail(reopens=True)
+    assert await site.find_request() is None
+
+
+@pytest.fixture
+async def restored(site):
+    site.allows, site.edits_file = ACTIONS, True
+    await site.fail(f"{WEDGED} by {PATH}")
+    assert await site.answer(await site.ask_model(choosing(CONCLUDE, "Restore"))) == "resolved"
+    return site
+
+
+async def test_a_restore_that_worked_undoes_the_new_change_of_its_file(restored):
+    await restored.fail(f"{WEDGED} by {PATH}", reopens=True)
+    asked = await restored.find_request()
+    assert (asked.is_remembered, await restored.answer(asked)) == (True, "resolved")
+    runs = [(request["current"], request["version"]) for request in restored.probe.ran.values()]
+    assert runs == [("bad1", "good1"), ("bad2", "good2")]
+
+
+async def test_the_agents_find_the_same_cause_and_fix_when_a_fault_returns_soon_after_a_long_outage(site):
+    site.allows, site.edits_file = ACTIONS, True
+    await site.fail(f"{WEDGED} by {PATH}")
+    site.clock.at += timedelta(minutes=40)
+    assert await site.answer(await site.ask_model(choosing(CONCLUDE, "Restore"))) == "resolved"
+    await site.fail(f"{WEDGED} by {PATH}", reopens=True)
+    record = await site.record()
+    case = await site._stages().case_at(record, await site.environment(None), site.clock.at)
+    cause = record.diagnosis.cause
+    assert (cause.fault, cause.change) == ("bad_config", case.observations.changes[-1].reference)
+    assert texts(proposed(case))[0] == f"Restore {PATH} on app-1"
+
+
+async def test_a_fixed_outage_is_left_out_of_the_next_one_but_the_usual_lines_stay(cured):
+    await cured.fail(reopens=True)
+    case = await cured._stages().case_at(await cured.record(), await cured.environment(None), cured.clock.at)
+    seen = case.observations
+    began, series = cured.outages[-1].began, seen.alerts[0].series
+    assert min(line.at for line in seen.logs if line.level == "ERROR") == began
+    assert sum(line.level == "WARN" for line in seen.logs) == 60
+    assert series.values[series.timestamps < began.timestamp()].all()
+    assert any("left out" in gap.reason for gap in seen.gaps)
 
 
 async def test_a_copy_that_worked_is_offered_once_as_a_copy(site):
