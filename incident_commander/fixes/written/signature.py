@@ -102,7 +102,7 @@ def _has_risen(group: MessageGroup, begins: float, facts: ComponentFacts) -> boo
 
 
 def _is_cited(sign: MeasuredFact, faults: Sequence[SuggestedCause]) -> bool:
-    words = set(_WORD.findall(sign.text.partition("\n")[0]))  # The model saw only a part of a stack trace.
+    words = set(_WORD.findall(sign.text))
     lines = (cited.line for fault in faults for cited in fault.citations if cited.service in (None, sign.service))
     return any(len(words.intersection(_WORD.findall(line))) > MIN_CITED_SHARE * len(words) for line in lines)
 
@@ -113,7 +113,8 @@ def _list_problems(services: Collection[ServiceName], facts: ComponentFacts) -> 
 
 
 def _describe_lines(group: MessageGroup) -> MeasuredFact:
-    return MeasuredFact(service=group.service, text=group.messages[-1].text)
+    # The first line states the cause. The rest of a stack trace varies, because a probe thins out a log that is long.
+    return MeasuredFact(service=group.service, text=group.messages[-1].text.partition("\n")[0])
 
 
 def _describe_problem(fact: ComponentFact) -> MeasuredFact:

@@ -90,6 +90,7 @@ class Installation(ScriptedIncident):
     more: dict = field(default_factory=dict)
     incident_id: str = ""
     edits_file: bool = False
+    stack: str = ""
 
     def start(self):
         """Create the services anew, as a server does when it starts."""
@@ -133,7 +134,7 @@ class Installation(ScriptedIncident):
             for place, line in enumerate(past.line.format(4711 * number).splitlines()):
                 duration = int(((past.ended or now) - past.began).total_seconds())
                 moments = (past.began + timedelta(seconds=seconds) for seconds in range(0, duration, 10 + place))
-                logs += (LogRecord(at, "app", "ERROR", line) for at in moments)
+                logs += (LogRecord(at, "app", "ERROR", line + self.stack) for at in moments)
         unit = {"state": "running", "allows": self.allows, "patchable_files": files, **self.more}
         machine = host(self.host_name, changes=tuple(self._list_edits()), **unit)
         present = {"window": window, "onset_hint": self.outages[-1].began, "logs": tuple(logs)}
@@ -275,6 +276,16 @@ async def test_the_same_alert_with_another_cause_gets_no_fix_although_the_old_er
 ):
     await cured.fail(line, reopens=reopens)
     assert await cured.find_request() is None
+
+
+async def test_an_error_is_recognised_although_the_probe_has_left_out_lines_of_its_stack_trace(site):
+    frames = [f'\n  File "/srv/{name}.py", line 9, in {name}\n    {name}()' for name in ("serve", "order", "spin")]
+    site.stack = "".join(frames)
+    await site.fail()
+    await site.answer(await site.ask_model(PATCH))
+    site.stack = frames[1]
+    await site.fail(reopens=True)
+    assert (await site.find_request()).is_remembered
 
 
 async def test_an_error_that_arrives_late_is_found_at_the_next_look(cured):
