@@ -126,6 +126,7 @@ def explain_lapsed_order(record: IncidentRecord) -> str:
 def explain_denial_or_expiry(answer: ApprovalAnswer) -> str:
     """Return why an incident is escalated after a denial, or after its approval request has expired."""
     if answer.answer == "expired":
-        ended = "was withdrawn" if answer.reason == FILE_CHANGED_AGAIN else "expired"
+        is_corrected = answer.proposal is not None and answer.by != "response"
+        ended = "was withdrawn" if is_corrected or answer.reason == FILE_CHANGED_AGAIN else "expired"
         return f"The approval request {ended}. {text.add_full_stop(answer.reason)}"
     return text.add_full_stop(f"{answer.by} denied the action: {answer.reason}")

@@ -166,7 +166,9 @@ def compute_warning_key(record: IncidentRecord, option: ApprovalOption) -> str:
     """Identify what the model has since said against an option. Return an empty string if it has said nothing."""
     if option.proposal is None:
         return opinion.key if (opinion := record.disagreement) else ""
-    return "" if option.proposal.is_remembered or _model_proposes(record, option.plan) else _REVISED_KEY
+    standing = record.standing_investigation
+    is_unexamined = option.proposal.is_remembered and not (standing and standing.is_decided)
+    return "" if is_unexamined or _model_proposes(record, option.plan) else _REVISED_KEY
 
 
 def _model_proposes(record: IncidentRecord, plan: Plan) -> bool:

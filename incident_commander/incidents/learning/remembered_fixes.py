@@ -13,10 +13,12 @@ from incident_commander.core.fixes.plan import Action, Plan
 from incident_commander.core.fixes.written import WrittenFix, WrittenFixReview
 from incident_commander.core.llm.investigation import SuggestedCause
 from incident_commander.core.store import Database, Unit
-from incident_commander.core.store.keys import KeyFamily
+from incident_commander.core.store.keys import KeyFamily, ValueKey
 from incident_commander.fixes.written.signature import FaultSignature
 
-MAX_REMEMBERED_FIXES = 200  # All of them are read for an incident. The one that worked longest ago is dropped.
+MAX_REMEMBERED_FIXES = (
+    200  # All of them are read if one has ended a firing alert. The one that worked longest ago is dropped.
+)
 MAX_HISTORY_SENTENCES = 10
 
 
@@ -48,6 +50,8 @@ class RememberedFix(Value):
         return self.written[0].updated({"incident_id": "any", "occurrence": 0, "limits": None}).content_digest()
 
 
+# The `alerts` of each remembered fix, by its ID. Those of a removed fix stay until the next fix is remembered.
+_ENDED_ALERTS = ValueKey("remembered-fix-alerts", dict[str, frozenset[tuple[str, ServiceName | None]]])
 _CANDIDATES = KeyFamily("fix-candidate/{}/{}", RememberedFix)
 _REMEMBERED = KeyFamily("remembered-fix/{}/{}", RememberedFix)
 
@@ -75,29 +79,44 @@ async def store_candidate(database: Database, fix: RememberedFix) -> None:
         await unit.values.put(_CANDIDATES.of(fix.incident_id, fix.written[1].fix if fix.written else fix.id), fix)
 
 
+async def read_candidate(unit: Unit, incident_id: IncidentId, plan: Plan) -> RememberedFix | None:
+    """Return the candidate that was stored for a plan in an incident, or None if there is none."""
+    return await unit.values.get(_CANDIDATES.of(incident_id, plan.written_fix or _identify_plan(plan)))
+
+
 async def remember_fix(unit: Unit, incident_id: IncidentId, plan: Plan, at: datetime) -> None:
-    """Remember a plan that has passed its verification, if it is a candidate."""
-    if (fix := await _read_candidate(unit, incident_id, plan)) is None:
+    """Remember a plan that has passed its verification, if it is a candidate and has ended an alert."""
+    alerts = await unit.alerts.of_incident(incident_id)
+    ended = {(alert.name, alert.service) for alert in alerts if alert.status != "firing"}
+    if not ended or (fix := await read_candidate(unit, incident_id, plan)) is None:
         return
     earlier = await remove_remembered_fix(unit, fix.id) or fix
-    alerts = earlier.alerts.union((alert.name, alert.service) for alert in await unit.alerts.of_incident(incident_id))
-    fix = fix.updated({"alerts": alerts, "recovered_at": at, "history": earlier.history})
+    fix = fix.updated({"alerts": earlier.alerts | ended, "recovered_at": at, "history": earlier.history})
     await _store_with_history(unit, fix, "It worked", incident_id, at)
-    for oldest in (await list_remembered_fixes(unit))[MAX_REMEMBERED_FIXES:]:
+    fixes = await list_remembered_fixes(unit)
+    await unit.values.put(_ENDED_ALERTS, {known.id: known.alerts for known in fixes})
+    for oldest in fixes[MAX_REMEMBERED_FIXES:]:
         await remove_remembered_fix(unit, oldest.id)
 
 
 async def forget_failed_fix(unit: Unit, incident_id: IncidentId, plan: Plan) -> None:
     """Remove the fix of a plan that has failed, if it is remembered."""
-    if fix := await _read_candidate(unit, incident_id, plan):
+    if fix := await read_candidate(unit, incident_id, plan):
         await remove_remembered_fix(unit, fix.id)
 
 
 async def note_denied_fix(unit: Unit, incident_id: IncidentId, plan: Plan, by: str, at: datetime) -> None:
     """Add a denial to the history of a plan's fix, if it is remembered."""
-    candidate = await _read_candidate(unit, incident_id, plan)
+    candidate = await read_candidate(unit, incident_id, plan)
     if candidate and (fix := await remove_remembered_fix(unit, candidate.id)):
         await _store_with_history(unit, fix, f"{by} denied it", incident_id, at)
+
+
+async def list_familiar_alerts(unit: Unit, incident_id: IncidentId) -> set[tuple[str, ServiceName | None]]:
+    """Return the names and services of the firing alerts that a remembered fix has ended. No fix is read for this."""
+    ended = {key for keys in (await unit.values.get(_ENDED_ALERTS) or {}).values() for key in keys}
+    alerts = await unit.alerts.of_incident(incident_id) if ended else ()
+    return {(alert.name, alert.service) for alert in alerts if alert.status == "firing"} & ended
 
 
 async def list_remembered_fixes(unit: Unit) -> list[RememberedFix]:
@@ -115,10 +134,6 @@ async def remove_remembered_fix(unit: Unit, fix_id: str) -> RememberedFix | None
 
 def _identify_plan(plan: Plan) -> str:
     return hashlib.sha256("\n".join(map(identify_action, plan.actions)).encode()).hexdigest()
-
-
-async def _read_candidate(unit: Unit, incident_id: IncidentId, plan: Plan) -> RememberedFix | None:
-    return await unit.values.get(_CANDIDATES.of(incident_id, plan.written_fix or _identify_plan(plan)))
 
 
 async def _store_with_history(unit: Unit, fix: RememberedFix, what: str, where: IncidentId, at: datetime) -> None:

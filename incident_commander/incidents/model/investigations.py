@@ -4,6 +4,7 @@ For real incidents this runs in parallel with the stages, so no notification, vo
 """
 
 import asyncio
+import logging
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -53,6 +54,8 @@ if TYPE_CHECKING:
     from incident_commander.llm.ports import Guard
 
 _MAX_LEADING_SUSPECTS = 3
+
+log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
@@ -150,11 +153,14 @@ class ModelInvestigations:
             is_confidential = journal.may_quote_diffs or has_written_text(done.conclusion, record)
             done = done.updated({"conclusion": done.conclusion.updated({"may_quote_diffs": is_confidential})})
         result = await self._result(begun, mark_shared_causes(done, found), case)
+        try:  # This comes first, because the next event lets the fix be approved.
+            await self._store_candidate(result, case)
+        except Exception:  # The model's conclusion must not be lost with it.
+            log.exception("incident=<%s> | the model's fix will not be remembered", record.incident.id)
         await journal.write("model.finished", result.model_dump(mode="json"))
         await note_shared_conclusions(self.database, record.incident.id)
         async with self.database.write() as unit:
             await update_postmortem(unit, record.incident.id)
-        await self._store_candidate(result, case)  # so that the fix can be remembered if it works
 
     async def _explain_refusal(self, case: Case, environment: Environment, plan: Plan) -> str:
         """Return why a plan is ruled out, or would be refused by the policy or its executor, or an empty string."""

@@ -20,14 +20,19 @@ async def add_agent_opinions(fix: ModelFix | None, case: Case, analysts: Workers
     if fix is None or fix.withheld or not case.incident.traits.followed_up:
         return fix
     try:
-        by_step = [await _examine_step(step, case, analysts) for step in fix.plan.all_steps]
+        opinions = await collect_agent_opinions(fix.plan, case, analysts)
     except Exception:  # The model's conclusion must not be lost with its fix.
         log.exception("incident=<%s> | the agents could not examine the model's fix", case.incident.id)
         return fix.updated({"withheld": "The agents could not examine this fix. See the server's log."})
     graph = await asyncio.to_thread(build_call_graph, case.observations)
     dependents = dict.fromkeys(name for action in fix.plan.actions for name in graph.dependents(action.target))
-    opinions = tuple(map(_join_opinions, zip(*by_step, strict=True)))
     return fix.updated({"opinions": opinions, "dependents": tuple(dependents)})
+
+
+async def collect_agent_opinions(plan: Plan, case: Case, analysts: Workers) -> tuple[AgentOpinion, ...]:
+    """Return each agent's opinion about a plan."""
+    by_step = [await _examine_step(step, case, analysts) for step in plan.all_steps]
+    return tuple(map(_join_opinions, zip(*by_step, strict=True)))
 
 
 async def _examine_step(step: Plan, case: Case, analysts: Workers) -> list[AgentOpinion]:

@@ -10,6 +10,7 @@ from incident_commander.core.fixes.steps import join_plans
 from incident_commander.core.fixes.written import WrittenFix, WrittenFixReview
 from incident_commander.core.llm.investigation import Citation
 from incident_commander.fixes.actions.platform_fixes import list_platform_fixes
+from incident_commander.fixes.written.same_host import is_fault_on_same_host
 
 from ..learning.remembered_fixes import RememberedFix, identify_action, store_candidate
 from ..model.written_fixes import IncidentWriting
@@ -28,6 +29,8 @@ async def renew_fix(fix: RememberedFix, writing: IncidentWriting, is_trusted: Ca
 async def _review_again(
     fix: RememberedFix, old: WrittenFix, earlier: WrittenFixReview, writing: IncidentWriting
 ) -> tuple[WrittenFix, WrittenFixReview]:
+    if not (await writing.analysts.examine(is_fault_on_same_host, writing.case, old)).value:
+        raise FixRefused("Its service also runs on other hosts, and nothing shows that the fault is on the same one.")
     # The old text goes into the present blank for its place, so that its consent, user and limits are today's.
     blanks = (blank for blank in await writing.list_blanks(fix.faults) if _find_place(blank.fix) == _find_place(old))
     if (blank := next(blanks, None)) is None:

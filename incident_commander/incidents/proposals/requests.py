@@ -55,7 +55,7 @@ class ProposalRequests:
         if not record.incident.traits.followed_up:
             return None
         if _has_expired(record, now) or _is_left_waiting(record, now):
-            record = await self._end(incident_id)
+            record = await self.end(incident_id)
         if (proposal := _due(record, now)) is not None:
             if not await self.offer(record, proposal):
                 return now + RETRY_REFUSED_AFTER
@@ -72,17 +72,20 @@ class ProposalRequests:
             await self._request(record.incident.id, proposal, decided)
         return decided.decision != "deny"
 
-    async def _end(self, incident_id: IncidentId) -> IncidentRecord:
-        """End an expired option, and escalate the incident if nothing is left to answer or to run."""
+    async def end(self, incident_id: IncidentId, corrected_by: str = "") -> IncidentRecord:
+        """End an expired option, and escalate the incident if nothing is left to answer or to run.
+
+        `corrected_by` is a person who has stated another cause. The option then ends although it has not expired.
+        """
         async with self.database.write() as unit:
             record, now = await read_incident_record(unit, incident_id), self.database.now()
             option = find_model_option(record)
-            if option and option.proposal and _has_expired(record, now):
+            if option and option.proposal and (corrected_by or _has_expired(record, now)):
                 reason = f"Nobody answered within {text.format_duration(self.approval_wait.total_seconds())}."
                 expired = ApprovalAnswer(
                     answer="expired",
-                    by="response",
-                    reason=reason,
+                    by=corrected_by or "response",
+                    reason=f"{corrected_by} stated another cause." if corrected_by else reason,
                     answered_at=now,
                     plan=option.plan.digest,
                     proposal=option.proposal.number,

@@ -11,6 +11,7 @@ import pytest
 from incident_commander.core.access import Operator
 from incident_commander.core.access.rights import Rights
 from incident_commander.core.base import IncidentId
+from incident_commander.core.diagnosis.labels import CauseLabel
 from incident_commander.core.event import INSTALLATION
 from incident_commander.core.fixes.ballot import Round
 from incident_commander.core.fixes.copies import find_current_copy
@@ -21,6 +22,7 @@ from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.core.store.written_fixes import find_reviewed_fix
 from incident_commander.core.story import build_story
 from incident_commander.core.telemetry import LogRecord, Window
+from incident_commander.fixes.agents import diagnosis
 from incident_commander.fixes.policy.policy import FilePolicy
 from incident_commander.fixes.policy.rules import Rule
 from incident_commander.incidents import stages
@@ -30,7 +32,9 @@ from incident_commander.incidents.learning.remembered_fixes import (
     list_remembered_fixes,
     remember_fix,
 )
+from incident_commander.incidents.model import investigations
 from incident_commander.incidents.model.investigations import ModelInvestigations
+from incident_commander.incidents.proposals import recall
 from incident_commander.incidents.proposals.answers import ProposalAnswers
 from incident_commander.incidents.proposals.permission import ProposalPermission
 from incident_commander.incidents.proposals.recall import FixRecall
@@ -43,14 +47,16 @@ from incident_commander.web.ui.operator import CALLER
 from incident_commander.web.ui.ops.memory_state import MemoryState
 from incident_commander.web.views.memory import build_memory_views
 from incident_commander.web.views.operator import build_approval_rows
+from incident_commander.web.views.pages.incident.written_fix import build_written_fix_view
+from tests.conclusions import cause
 from tests.core.store.databases import incident, opened
 from tests.fixes.agents.cases import case_of
 from tests.fixes.consensus.ballot_box import NOW
 from tests.lab.in_process import InThisProcess
-from tests.llm.scripted import ADVICE, ScriptedChat, choosing, citing, writing
+from tests.llm.scripted import ADVICE, ScriptedChat, choosing, citing, undecided, writing
 from tests.oncall.outage import write_body
 from tests.platforms.hosts.actions.scripted_probe import ScriptedFleet, ScriptedProbe
-from tests.platforms.hosts.actions.test_plans import EDIT, PATH, host, observed, probe_signal, proposed, texts
+from tests.platforms.hosts.actions.test_plans import EDIT, PATH, blaming, host, observed, probe_signal, proposed, texts
 from tests.web.ui.test_memory import call
 from tests.web.ui.test_operator import pages
 from tests.web.ui.test_states import entered
@@ -359,7 +365,8 @@ async def test_a_model_does_not_replace_it_under_its_reviewer(cured, script):
     await cured.fail(reopens=True)
     asked = await cured.find_request()
     shown = find_reviewed_fix(await cured.record(), asked.written_fix)
-    assert (await cured.ask_model(script)).plan == asked.plan
+    later = await cured.ask_model(script)
+    assert (later.plan, "no longer proposes this fix" in later.disagreement) == (asked.plan, script is not PATCH)
     assert find_reviewed_fix(await cured.record(), asked.written_fix) == shown
 
 
@@ -440,10 +447,96 @@ async def test_a_fixed_outage_is_left_out_of_the_next_one_but_the_usual_lines_st
     assert any("left out" in gap.reason for gap in seen.gaps)
 
 
+async def state_cause(site, service):
+    label = CauseLabel(incident=site.incident_id, title="Outage", service=service, by="Ada", at=site.clock.at)
+    async with site.database.write() as unit:
+        await record_manual_change(unit, site.incident_id, "cause.labelled", "Ada", label.model_dump(mode="json"))
+
+
+@pytest.mark.parametrize(("service", "is_open"), [("edge", False), ("edge", True), ("app", False), ("app", True)])
+async def test_a_person_stops_it_by_stating_a_cause_in_another_service(cured, service, is_open):
+    await cured.fail()
+    if is_open:
+        assert await cured.find_request()
+    await state_cause(cured, service)
+    assert (await cured.find_request() is not None) == (service == "app")
+    if is_open and service == "edge":
+        change = (await cured.record()).latest("incident.status_changed").payload
+        assert change["reason"] == "The approval request was withdrawn. Ada stated another cause."
+
+
+async def test_it_is_offered_with_an_objection_if_the_built_in_checks_found_another_cause(cured, monkeypatch):
+    await cured.fail()
+    examine = diagnosis.examine
+
+    def blame_edge(*arguments, **options):
+        findings, found = examine(*arguments, **options), blaming("bad_config")
+        hypotheses = tuple(cause.updated({"service": "edge"}) for cause in found.hypotheses)
+        return findings.model_copy(update={"diagnosis": found.updated({"hypotheses": hypotheses})})
+
+    monkeypatch.setattr(diagnosis, "examine", blame_edge)
+    assert "The built-in checks found the cause elsewhere" in " ".join((await cured.find_request()).objections)
+
+
+@pytest.mark.parametrize(
+    ("instance", "state", "is_offered"),
+    [("app-2:80", "running", False), ("lb:80", "running", False), ("app-1:80", "running", True), ("", "stopped", True)],
+)
+async def test_a_service_on_two_hosts_gets_it_only_if_a_sign_points_to_the_same_host(
+    cured, monkeypatch, instance, state, is_offered
+):
+    async def observe_both(*_):
+        seen, _ = await cured.observe()
+        return replace(seen, hosts=(*seen.hosts, host("app-2", state="running"))), None
+
+    monkeypatch.setattr(stages.base, "collect_telemetry", observe_both)
+    cured.more = {"state": state}
+    await cured.fail()
+    await cured._save_alert(labels={"instance": instance})
+    assert (await cured.find_request() is not None) == is_offered
+
+
+@pytest.mark.parametrize("status", ["firing", "resolved"])
+async def test_it_is_remembered_only_for_the_alerts_that_it_ended(site, status):
+    await site.fail()
+    await site.ask_model(PATCH)
+    await site._save_alert(status=status)
+    await site._save_alert(fingerprint="other", name="DiskFull")
+    proposed_plan = (await site.record()).standing_investigation.fix.plan
+    async with site.database.write() as unit:
+        await remember_fix(unit, site.incident_id, proposed_plan, site.clock.at)
+    expected = [{(ALERT.name, ALERT.service)}] if status == "resolved" else []
+    assert [fix.alerts for fix in await site.list_remembered()] == expected
+
+
+async def test_no_fix_is_read_for_an_incident_with_other_alerts(cured, monkeypatch):
+    await cured.fail()
+    await cured._save_alert(name="DiskFull")
+    monkeypatch.setattr(recall, "list_remembered_fixes", AsyncMock(side_effect=AssertionError))
+    assert await cured.find_request() is None
+
+
+async def test_it_is_remembered_although_the_server_stopped_just_after_the_model_finished(site, monkeypatch):
+    await site.fail()
+    monkeypatch.setattr(investigations, "note_shared_conclusions", AsyncMock(side_effect=InterruptedError))
+    with pytest.raises(InterruptedError):
+        await site.ask_model(PATCH)
+    site.start()
+    assert await site.answer(await site.find_request()) == "resolved"
+    assert len(await site.list_remembered()) == 1
+
+
+async def test_a_fix_that_cannot_be_remembered_is_still_proposed(site, monkeypatch):
+    await site.fail()
+    monkeypatch.setattr(investigations, "store_candidate", AsyncMock(side_effect=OSError))
+    assert (await site.ask_model(PATCH)).written_fix
+
+
 async def test_a_copy_that_worked_is_offered_once_as_a_copy(site):
     site.allows = ()
     await site.fail()
     await site.ask_model(writing(CONCLUDE, "appctl free"))
+    await site._save_alert(status="resolved")
     reported = plan(SCALED.updated({"arguments": {"written_fix": find_current_copy(await site.record())}}))
     async with site.database.write() as unit:
         await remember_fix(unit, site.incident_id, reported, site.clock.at)
@@ -459,3 +552,13 @@ async def test_a_copy_that_worked_is_offered_once_as_a_copy(site):
         None,
         1,
     )
+
+    assert build_written_fix_view(record, review.fix).warnings == ()
+    await site.ask_model(lambda _: undecided())
+    assert build_written_fix_view(await site.record(), review.fix).warnings == ()
+    elsewhere = (await site.record()).standing_investigation.updated({"suggestions": (cause("edge", "bad_config"),)})
+    async with site.database.write() as unit:
+        finished = elsewhere.model_dump(mode="json")
+        await record_manual_change(unit, site.incident_id, "model.finished", "diagnosis", finished)
+    (warning,) = build_written_fix_view(await site.record(), review.fix).warnings
+    assert warning == "The model has investigated again since, and did not name app as the cause."

@@ -111,7 +111,7 @@ def build_written_fix_view(record: IncidentRecord, digest: Digest | None) -> Wri
         text=fix.text,
         lines=tuple(_split_lines(fix, review)),
         borrowed=tuple(BorrowedRow(quote=quote, explanation=source) for quote, source in dict.fromkeys(quotes)),
-        warnings=review.warnings,
+        warnings=(*_warn_of_other_cause(record, fix, review), *review.warnings),
         rights_warning=_warn_of_rights(fix),
         facts=(*_list_effects(fix, review), *_list_evidence(review)),
         advice=review.advice,
@@ -119,6 +119,14 @@ def build_written_fix_view(record: IncidentRecord, digest: Digest | None) -> Wri
         stale_warning=_STALE if review.number is None else "",
         output=next((receipt.output for receipt in receipts if receipt.action.written_fix == digest), ""),
     )
+
+
+def _warn_of_other_cause(record: IncidentRecord, fix: WrittenFix, review: WrittenFixReview) -> Iterator[str]:
+    """Warn if the model no longer supports a remembered copy. For another fix, its approval request does that."""
+    standing = record.standing_investigation
+    is_revised = standing and standing.is_decided and fix.kind == "copy" and review.number is None
+    if standing and is_revised and all(fix.target not in (fault.service, fault.link_to) for fault in standing.faults):
+        yield f"The model has investigated again since, and did not name {fix.target} as the cause."
 
 
 def _describe_place(fix: WrittenFix) -> str:
