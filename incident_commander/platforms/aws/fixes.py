@@ -46,9 +46,10 @@ class AwsFixes(PlatformFixes):
     def list_places(self, telemetry: Observations) -> Iterator[ServicePlace]:
         for account in telemetry.accounts:
             where = f"in the region {account.region} of the AWS account {account.account}"
-            for resource in (resource for resource in account.resources if resource.service):
-                description = f"It has the {resource.noun} {resource.name} ({resource.id}) {where}."
-                yield ServicePlace(resource.service, description)
+            for resource in account.resources:
+                if resource.service is not None:
+                    description = f"It has the {resource.noun} {resource.name} ({resource.id}) {where}."
+                    yield ServicePlace(resource.service, description)
 
     def list_unreported_changes(self, telemetry: Observations) -> Iterator[Change]:
         for account in telemetry.accounts:

@@ -35,6 +35,7 @@ MAX_VERIFICATION_SECONDS = 1200
 MAX_CLEARING_SECONDS = 300
 """How long after a verified action its alerts may still clear. Alert rules often average over five minutes."""
 MAX_DATA_CHECK_SECONDS = 20
+_ANALYSIS_STAGES = ("detect", "diagnose", "predict", "propose", "deliberate")
 _ENDINGS = ("resolved", "escalated", "closed", "awaiting_approval")
 
 
@@ -194,7 +195,7 @@ class Run:
         timelines = [self._events(incident["id"]) for incident in incidents]
         kinds = [event["kind"] for events in timelines for event in events]
         has_started_model = kinds.count("model.started") > kinds.count("model.finished")
-        is_investigating = has_started_model or any(map(_awaits_first_vote, timelines))
+        is_investigating = has_started_model or any(map(_is_being_analysed, timelines))
         diagnoses, self._diagnoses = self._diagnoses, kinds.count("diagnosis.made")
         if is_investigating or diagnoses != self._diagnoses:  # A new diagnosis may start an investigation.
             self._model_seen_at = max(self._model_seen_at, time.time())
@@ -244,10 +245,10 @@ class Run:
                 return events
 
 
-def _awaits_first_vote(events: list[Json]) -> bool:
-    """Return whether the agents are still on their first analysis, which a busy machine can stretch to minutes."""
-    started = {event["payload"]["stage"] for event in events if event["kind"] == "stage.started"}
-    return bool(started) and started.isdisjoint(("authorise", "communicate"))
+def _is_being_analysed(events: list[Json]) -> bool:
+    """Return whether the agents are at work, which a proposal waits for. A busy machine stretches that to minutes."""
+    started = [event["payload"]["stage"] for event in events if event["kind"] == "stage.started"]
+    return bool(started) and started[-1] in _ANALYSIS_STAGES
 
 
 def follow_attempt(attempt: Attempt, events: list[Json], now: float) -> bool:
