@@ -47,9 +47,7 @@ def find_fix_evidence(candidate: CandidatePlan, facts: ComponentFacts, cited: Se
     """Return the evidence for a candidate. `cited` has the quotations of the conclusion that the fix responds to."""
     action, change = candidate.action, candidate.use.change
     if candidate.use.cited_as:
-        return FixEvidence(
-            facts.list_symptoms() if facts.may_affect_alerts(action.target) else (), CITED_TARGET_WARNING
-        )
+        return _justify_cited_target(action.target, facts)
     responds_to_change = candidate.undoes_change or candidate.use.measured is None
     if change is not None and responds_to_change and facts.is_response(change):
         return FixEvidence()
@@ -82,6 +80,11 @@ def is_change_quoted(change: Change, facts: ComponentFacts, cited: Sequence[Cita
     marks = (change.summary, *change.files, *(line for line in changed if len(line) >= _MIN_QUOTED_LINE_LENGTH))
     quoted = "\n".join(" ".join(citation.line.split()) for citation in cited)
     return any(mark in quoted for mark in marks)
+
+
+def _justify_cited_target(target: str, facts: ComponentFacts) -> FixEvidence:
+    symptoms = facts.list_symptoms() if facts.may_affect_alerts(target) else ()
+    return FixEvidence(symptoms, CITED_TARGET_WARNING)
 
 
 def _justify_mild_fix(target: str, own: list[ComponentFact], facts: ComponentFacts) -> FixEvidence:
