@@ -84,9 +84,9 @@ def _render_dangers(view: WrittenFixView) -> rx.Component:
         return rx.el.p(rx.el.mark(rx.el.code(borrowed.quote)), " ", borrowed.explanation)
 
     planted = render_danger(
-        rx.el.p(rx.el.strong("Somebody may have planted the marked text.")),
+        rx.el.p(rx.el.strong("The highlighted text could come from an attacker.")),
         rx.foreach(view.borrowed, render_borrowed),
-        rx.el.p("Use this fix only if you would have written that part yourself, from the measurements below."),
+        rx.el.p("Use this fix only if the measurements below justify the highlighted text."),
     )
     found = rx.foreach(view.warnings, lambda warning: render_danger(rx.el.p(rx.el.strong(warning))))
     return rx.fragment(rx.cond(view.borrowed, planted), found)

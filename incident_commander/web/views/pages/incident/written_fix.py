@@ -25,7 +25,7 @@ _ANY_ADDRESS = "Not limited. It can connect to any address."
 _BEYOND_LIMITS = (
     "These limits prevent accidents, and are not a sandbox.",
     "It can still change the permissions of its user's other files and, before Linux 6.2, empty them.",
-    "A database or another service that it can reach does whatever it asks, if its user has the right.",
+    "The command can still change data in any database or service that it can access.",
 )
 _NO_LIMITS = "No limits apply when you run it. It has all your rights, and Incident Commander cannot stop or undo it."
 _STALE = "This text was written for an earlier incident. Its IDs and paths may be stale, so check each of them."
