@@ -28,6 +28,8 @@ def determine_final_status(record: IncidentRecord) -> tuple[IncidentStatus, str]
     last_end = record.newest_fix.latest("alert.expired", "alert.resolved")
     if last_end is not None and last_end.kind == "alert.expired":
         return "closed", f"An alert expired without a reported recovery, so this fix is not confirmed: {done}."
+    if tried[-1].proven and record.newest_fix.reopened:
+        return "resolved", f"The alerts came back after this fix had passed its checks, and have cleared again: {done}."
     if tried[-1].proven:
         return "resolved", f"The fix worked: {done}. Its checks passed, and all alerts have cleared."
     if tried[-1].has_failed:

@@ -9,6 +9,7 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Defect, FaultKind
 from incident_commander.core.llm.investigation import Citation
 from incident_commander.core.telemetry import Change
@@ -82,7 +83,7 @@ def is_change_quoted(change: Change, facts: ComponentFacts, cited: Sequence[Cita
     return any(mark in quoted for mark in marks)
 
 
-def _justify_cited_target(target: str, facts: ComponentFacts) -> FixEvidence:
+def _justify_cited_target(target: ServiceName, facts: ComponentFacts) -> FixEvidence:
     symptoms = facts.list_symptoms() if facts.may_affect_alerts(target) else ()
     return FixEvidence(symptoms, CITED_TARGET_WARNING)
 
