@@ -35,7 +35,7 @@ def forwarded_port(host: PrivateHost, port: int) -> Iterator[None]:
 def run_at_terminal(host: PrivateHost, command: str, typed: str) -> str:
     """Run a command with a terminal in which `typed` is entered, and return what the terminal shows."""
     terminal, inside = pty.openpty()
-    words = ["setsid", "--ctty", *host.command("sh", "-c", command)]
+    words = host.command("setsid", "--ctty", "--wait", "sh", "-c", command)
     with subprocess.Popen(words, stdin=inside, stdout=inside, stderr=inside) as process:
         os.close(inside)
         os.write(terminal, typed.encode())
