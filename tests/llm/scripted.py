@@ -96,7 +96,7 @@ def choosing(conclude: Script, action: str, fact: str = "", then: tuple[str, ...
     return script
 
 
-ADVICE = "It repairs the service. It can destroy little. The measured facts explain every step."
+ADVICE = "The measured facts explain every step. It repairs the service. It can destroy little."
 
 
 def writing(conclude: Script, script: str = "", edits: tuple = (), place: str = "", fact: str = "") -> Script:
@@ -108,7 +108,7 @@ def writing(conclude: Script, script: str = "", edits: tuple = (), place: str = 
 
     def write(sent: Sent) -> ToolUse | tuple[ToolUse, ...] | str:
         if sent.is_explaining:
-            effect, damage, unexplained = ADVICE.split(". ")
+            unexplained, effect, damage = ADVICE.split(". ")
             return ToolUse(name=ANSWER, input={"effect": effect, "damage": damage, "unexplained": unexplained})
         if sent.lines("possible actions"):
             return ToolUse(name=ANSWER, input={"reason": "No action ends the fault.", "action": "none"})

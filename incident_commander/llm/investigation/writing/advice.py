@@ -34,7 +34,8 @@ async def ask_for_advice(participants: Participants, fix: WrittenFix, blank: Off
     def accept(form: _AdviceForm, shown: Shown) -> str:
         if not shown.mentions(end):
             raise AnswerRejected("Only a part of the text was shown, so it cannot be explained.")
-        sentences = (" ".join(part.split()) for part in (form.effect, form.damage, form.unexplained))
+        # The verdict comes first, so that a warning is not buried in the description.
+        sentences = (" ".join(part.split()) for part in (form.unexplained, form.effect, form.damage))
         return shown.masks.unmask_contacts(join_sentences(*map(add_full_stop, sentences)))
 
     sections = (
