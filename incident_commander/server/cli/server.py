@@ -6,6 +6,7 @@ imports almost nothing until a worker starts.
 
 import contextlib
 import gc
+import logging
 import multiprocessing
 import os
 import signal
@@ -71,6 +72,9 @@ def serve(host: str, port: int, *, announces: bool = False, checks: bool = False
     with worker_end, parent_end:
         if announces:
             os.write(parent_end.fileno(), b"!")
+        # Two of Granian's threads wait for a worker. On a busy machine, the slower one warns that the worker which has
+        # refused to start had to be killed, although it has already ended.
+        logging.getLogger("_granian").addFilter(lambda _: parent_end.closed or not parent_end.poll())
         check = partial(_check_or_stop_parent, host, port, worker_end, os.getpid()) if checks else None
         server.serve(target_loader=partial(_start_worker, worker_end, parent_end, check), wrap_loader=False)
         if parent_end.poll():
