@@ -33,6 +33,7 @@ class ServicePlace:
         machine: The component of its host, if a host probe watches it. For the host itself, this equals `service`.
         host_names: The name of that host, followed by its other names and its addresses.
         unit: The service's name on that host. It is None for the host itself.
+        is_down: Whether the host reports that this unit does not run.
     """
 
     service: ServiceName
@@ -40,6 +41,7 @@ class ServicePlace:
     machine: ServiceName | None = None
     host_names: tuple[str, ...] = ()
     unit: HostStep | None = None
+    is_down: bool = False
 
 
 class PlatformFixes(ABC):

@@ -42,9 +42,11 @@ class HostFixes(PlatformFixes):
         for host in telemetry.hosts:
             names = (host.name, *host.aliases)
             yield ServicePlace(host.component, f"It is the host {host.name}.", host.component, names)
+            reported = host.report.services if host.report else ()
+            down = {unit.name for unit in reported if unit.state != "running"}
             for unit, service in host.services:
-                description = f"It runs as {unit} on the host {host.name}."
-                yield ServicePlace(service, description, host.component, names, HostStep(host=host.name, unit=unit))
+                description, step = f"It runs as {unit} on the host {host.name}.", HostStep(host=host.name, unit=unit)
+                yield ServicePlace(service, description, host.component, names, step, is_down=unit in down)
 
     def describe_new_targets(self, telemetry: Observations, since: datetime) -> Iterator[str]:
         reports = (host.report for host in telemetry.hosts if host.report)

@@ -178,6 +178,9 @@ async def test_pruning_revokes_accounts_resets_trust_ends_trial_mode_and_removes
     tables = await site.tables()
     assert (tables["accounts"], tables["trust"]["scale_out"]) == ({"ana": {"revoked": True}}, "approve")
     assert set(tables) == {"accounts", "trust", "routes"}
+    assert "apply_patch" not in tables["trust"]
+    with pytest.raises(NotSaved, match="has no trust level"):
+        await site.apply('[trust]\napply_patch = "auto"')
     with pytest.raises(NotSaved, match="this access was revoked"):
         await site.apply('[accounts]\nana.roles = ["admin"]')
 

@@ -10,6 +10,7 @@ from incident_commander.core.fixes.operator import TrustChange
 from incident_commander.core.fixes.plan import TRUST_LEVELS, ActionName
 from incident_commander.core.store import Unit
 from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.fixes.actions.kind import get_named_kind
 from incident_commander.fixes.policy.trust import BeyondTrust
 from incident_commander.oncall.channels import BadChannel
 from incident_commander.oncall.personal.stored import PersonalAddress, PersonalValues
@@ -98,7 +99,7 @@ class TrustPart(OverridablePart):
 
     async def read(self, unit: Unit) -> TableInEffect:
         ladder = self.installation.ladder
-        actions = sorted(get_args(ActionName))
+        actions = sorted(action for action in get_args(ActionName) if not get_named_kind(action).spec.is_written)
         return TableInEffect({action: (await ladder.read_trust(unit, action, "live")).level for action in actions})
 
     def prune(self, before: TableInEffect, written: Content) -> Content:
@@ -106,7 +107,10 @@ class TrustPart(OverridablePart):
         return {action: ladder.get_default_level(action, "live") for action in before.content} | written
 
     def normalise(self, before: TableInEffect, content: Content, draft: ConfigurationDraft) -> Content:
-        return self.validate(content)
+        levels = self.validate(content)
+        for action in levels.keys() - before.content.keys():
+            raise BadContent((self.name, action), "a fix that a model writes has no trust level, so remove this line")
+        return levels
 
     def rank(self, content: Content) -> dict[str, float]:
         return {action: TRUST_LEVELS.index(level) for action, level in content.items()}
