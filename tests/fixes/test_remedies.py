@@ -35,7 +35,8 @@ from incident_commander.platforms.hosts.fixable import FixableHosts
 from incident_commander.platforms.hosts.probe import policy as probe
 from incident_commander.platforms.hosts.probe import warnings
 from incident_commander.platforms.hosts.probe.actions.restore_release import require_switchable
-from incident_commander.platforms.hosts.probe.errors import NotAllowed
+from incident_commander.platforms.hosts.probe.errors import NotAllowed, Refused
+from incident_commander.platforms.hosts.probe.inspecting.requests import answer_inspection
 from incident_commander.platforms.hosts.probe.runaways.files import require_allowed_file
 from incident_commander.platforms.hosts.probe.runaways.owners import ProcessOwners
 from incident_commander.platforms.hosts.probe.versions import LINK
@@ -74,6 +75,7 @@ COVERED = {
     "platforms/hosts/fixable.py",
     "platforms/hosts/probe/actions/release_forms.py",
     "platforms/hosts/probe/actions/restore_release.py",
+    "platforms/hosts/probe/inspecting/requests.py",
     "platforms/hosts/probe/runaways/owners.py",
     "platforms/hosts/probe/warnings.py",
     "platforms/kubernetes/actions/kinds/change_object.py",
@@ -135,6 +137,13 @@ def test_a_host_watches_the_target_of_a_listed_link(follow, tmp_path):
     link.symlink_to(target)
     remedy = warnings._why_content_is_unseen(str(link), {str(link): {"digest": LINK}})
     assert follow(f"[service appd] {remedy}").services_naming(str(target)) == ["appd"]
+
+
+def test_a_host_allows_inspection(follow):
+    with pytest.raises(Refused) as refusal:
+        answer_inspection(follow(), {})
+    ((line, section),) = re.findall(r"Add `(.+)` to (\[\w+\])", str(refusal.value))
+    assert follow(text=f"{section}\n{line}\n").allows_inspection
 
 
 def test_a_host_enables_a_shipped_runbook(follow):

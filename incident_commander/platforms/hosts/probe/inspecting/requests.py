@@ -19,9 +19,7 @@ INSPECTORS = {"file": inspect_file, "folder": inspect_folder, "processes": inspe
 def answer_inspection(policy: Policy, request: Json) -> str:
     """Return the encoded lines from `first_line` on, as many as fit, with the number of all lines."""
     if not policy.allows_inspection:
-        raise Refused(
-            f"This host does not allow inspection. To allow it, set `allow = yes` under [inspect] in {policy.path}."
-        )
+        raise Refused(f"This host does not allow inspection. Add `allow = yes` to [inspect] in {policy.path}.")
     sample = Sample(policy, load_state(policy))  # It is never saved.
     try:
         collect_services(sample)
