@@ -408,7 +408,7 @@ def test_a_service_that_failed_again_after_a_start_is_not_reported_as_running(is
 @pytest.mark.parametrize(
     ("calls", "machine", "has_path"), [((), "web-1", False), ((), "app-1", False), ((("edge", "app"),), "web-1", True)]
 )
-def test_a_stop_at_the_same_time_needs_a_call_to_merge_incidents(calls, machine, has_path):
+def test_a_stop_at_the_same_time_is_only_a_lead_unless_a_call_leads_to_it(calls, machine, has_path):
     services = (
         Service(name="edge", kind="api", runs_on=(machine,)),
         Service(name="app", kind="api", runs_on=("app-1",)),
@@ -416,7 +416,7 @@ def test_a_stop_at_the_same_time_needs_a_call_to_merge_incidents(calls, machine,
     topology = Topology(services=services, calls=calls, machines=(Machine(name="app-1"), Machine(name="web-1")))
     seen = replace(observed(host()), topology=topology.with_unknown_calls())
     found = diagnosis.examine(case_of(seen)).diagnosis
-    assert (found.cause.service, found.has_path) == ("app", has_path)
+    assert (found.hypotheses[0].service, found.cause is not None, found.has_path) == ("app", has_path, has_path)
 
 
 @pytest.mark.parametrize("has_restart_command", [True, False])
