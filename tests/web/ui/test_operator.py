@@ -90,7 +90,9 @@ async def test_signed_in_each_does_what_it_is_for_in_the_operators_name(pages: P
         assert session.problem == "", name
         assert session.notice
     assert pages.operations.acts == [
-        called.approvals.answer("inc-1", PLAN, "approved", "Ada Lovelace", "", "plan", None, shown="", responder=ANY),
+        called.approvals.answer(
+            "inc-1", PLAN, "approved", "Ada Lovelace", "", "plan", None, shown="", responder=ANY, reviewer=ANY
+        ),
         called.approvals.answer("inc-1", PLAN, "denied", "Ada Lovelace", "no"),
         called.trust.throw_kill_switch(True, "Ada Lovelace", "stop"),
         called.trust.put("restart", "live", "approve", "Ada Lovelace", "why", on_raise=ANY),
