@@ -11,6 +11,7 @@ from incident_commander.llm.chat import ToolUse
 from incident_commander.llm.investigation.briefing.overview import build_incident_overview
 from incident_commander.llm.investigation.telemetry_tools import build_telemetry_tools, list_readers
 from incident_commander.platforms.aws.tools.tools import AwsCall, CloudWatchQuery
+from incident_commander.platforms.hosts.tools.inspecting import INSPECTIONS
 from incident_commander.web.views.investigate.citations import cited_item, find_opened_citation
 from incident_commander.web.views.limited import redact_record
 from incident_commander.web.views.model.steps import TOOL_WORDS
@@ -62,7 +63,7 @@ def stored(done):
 
 
 def test_every_built_in_tool_has_plain_words():
-    names = {each.name for each in (*list_readers(), AwsCall, CloudWatchQuery)}
+    names = {each.name for each in (*list_readers(), *INSPECTIONS, AwsCall, CloudWatchQuery)}
     assert set(TOOL_WORDS) == names | {"query_metrics", "search_runbooks"}
 
 
