@@ -136,7 +136,7 @@ class Defect(Value):
     host: str = Field(default="", exclude_if=lambda name: not name)
 
     @property
-    def involved(self) -> tuple[str, ...]:
+    def affected_places(self) -> tuple[str, ...]:
         """The services that it affects, and its host if it has one."""
         return tuple(filter(None, (self.host, *self.affected)))
 

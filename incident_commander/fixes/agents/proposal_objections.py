@@ -40,6 +40,6 @@ def _object_to_other_target(action: Action, diagnosis: Diagnosis) -> Iterator[st
     """Object if the built-in checks have proven a cause that has nothing to do with the target."""
     if (cause := diagnosis.cause) is None:
         return
-    involved = {cause.service, *(cause.defect.involved if cause.defect else ())}
+    involved = {cause.service, *(cause.defect.affected_places if cause.defect else ())}
     if involved.isdisjoint((action.target, *action.host_names)):
         yield f"The built-in checks found the cause elsewhere: {format_diagnosis_title(diagnosis)}."

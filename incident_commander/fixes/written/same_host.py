@@ -24,5 +24,5 @@ def is_fault_on_same_host(case: Case, fix: WrittenFix) -> bool:
     named = {part for value in labels for part in re.split(r"[/:@]", value)}  # It may be a URL or have a port.
     machines = [place.machine for place in own if place.machine]
     for fact in (fact for component in (fix.target, *machines) for fact in facts.about(component)):
-        named.update(fact.defect.involved if fact.defect else ())
+        named.update(fact.defect.affected_places if fact.defect else ())
     return any(place.is_down or not named.isdisjoint((place.machine, *place.host_names)) for place in own)

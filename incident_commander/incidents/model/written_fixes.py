@@ -87,7 +87,7 @@ class IncidentWriting:
         # Any other blank may lack the rights that the fix needs, which only the model can tell.
         as_root = {blank.fix.target for blank in runnable if blank.fix.limits and blank.fix.limits.root_reason}
         copies = [blank for blank in listed if not blank.plan.action and blank.fix.target not in as_root]
-        return *runnable[:MAX_RUNNABLE_BLANKS], *(copies if self._offers_copies() else ())
+        return *runnable[:MAX_RUNNABLE_BLANKS], *(copies if self.environment.offers_copies() else ())
 
     async def prepare_review(
         self, fix: WrittenFix, fault: FaultKind | None, relieved: tuple[ServiceName, ...]
@@ -97,7 +97,7 @@ class IncidentWriting:
         Raises:
             FixRefused: The text must not be proposed. The reason does not quote it.
         """
-        if not await self._may_write() or (fix.kind == "copy" and not self._offers_copies()):
+        if not await self._may_write() or (fix.kind == "copy" and not self.environment.offers_copies()):
             raise FixRefused("No such fix can be offered in this incident.")
         record = await load_record(self.database, fix.incident_id)
         steps = [step for investigation in record.model_investigations for step in investigation.steps]
@@ -123,10 +123,6 @@ class IncidentWriting:
     async def _may_write(self) -> bool:
         async with self.database.read() as unit:
             return self.case.incident.traits.staffed and not await unit.has_earlier_worker("0.6")
-
-    def _offers_copies(self) -> bool:
-        """Return whether commands are offered for a person to copy."""
-        return self.case.incident.traits.staffed and self.environment.offers_copies()
 
     async def _find_allowed_plan(self, plan: Plan) -> Plan | None:
         """Return a plan for the resources that its target has, unless the policy or `live` does not allow it."""
