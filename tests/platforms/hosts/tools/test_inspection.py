@@ -155,5 +155,5 @@ def test_without_consent_no_tool_is_offered_and_the_probe_refuses():
     with private_host() as host:
         host.install_probe()
         assert build_tools(host) == {}
-        with pytest.raises(ProbeFailed, match=r"set `allow = yes` under \[inspect\]"):
+        with pytest.raises(ProbeFailed, match=r"Add `allow = yes` to \[inspect\]"):
             asyncio.run(host.client().inspect({"operation": "processes"}))
