@@ -11,7 +11,7 @@ SentenceKind = Literal[
     "continuing", "restatement", "no_resource_metrics", "missing_file", "unknown_file", "summary_failed", "outdated",
     "no_log_lines",
     # The work of a model
-    "draft", "nothing_found", "left_out", "too_large", "requests_differ",
+    "draft", "nothing_found", "left_out", "too_large", "requests_differ", "writing_question", "fix_written",
     # System health
     "reaches_nobody",
 ]  # fmt: skip

@@ -255,9 +255,9 @@ TOOL_UNAVAILABLE = "A runbook or tool is not available"
 ALL_FIXES_DECLINED = mark_text("fixes_declined", "The model chose none of the possible actions.")
 """Ends `ModelInvestigation.ended` if the model wanted no fix. Workers of version 0.5 would reject a field for that."""
 INTERRUPTED = "The investigation was interrupted by a restart."
-WRITING_QUESTION = "Which patch or command would end the fault?"
+WRITING_QUESTION = mark_text("writing_question", "Which patch or command would end the fault?")
 """The title of the `question` step in which a model may write a fix that can run."""
-FIX_WRITTEN = "The model wrote a fix."
+FIX_WRITTEN = mark_text("fix_written", "The model wrote a fix.")
 """The title of the `answer` step that has the model's reason, the place and the text of a written fix."""
 _BLOCK = re.compile(r'<data name="([^"]*)">\n(.*?)\n</data>', re.DOTALL)
 

@@ -18,14 +18,10 @@ from incident_commander.core.event import EventKind, NewEvent
 from incident_commander.core.fixes.plan import Plan, is_same_fix
 from incident_commander.core.fixes.possible_fixes import ChosenValues, PossibleFixes
 from incident_commander.core.incident import Incident
-from incident_commander.core.llm.investigation import (
-    WRITING_QUESTION,
-    ConversationStep,
-    ModelInvestigation,
-    SuggestedCause,
-)
+from incident_commander.core.llm.investigation import ConversationStep, ModelInvestigation, SuggestedCause
 from incident_commander.core.llm.requests import Asked
 from incident_commander.core.llm.usage import Usage
+from incident_commander.core.marks import has_kind
 from incident_commander.core.ports import Clock, Environment
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
@@ -86,7 +82,8 @@ class ModelInvestigations:
         possible = await writing.list_actions(done.confident_faults, self.is_sender_authenticated)
         if any(not any(is_same_fix(action, seen) for seen in done.possible_fixes) for action in possible.actions):
             return True
-        if not writing.has_consent or any(step.title == WRITING_QUESTION for step in done.steps):
+        questions = (step.title for step in done.steps if step.kind == "question")
+        if not writing.has_consent or any(has_kind(title, "writing_question") for title in questions):
             return False
         return any(blank.plan.action for blank in await writing.list_blanks(done.confident_faults))
 

@@ -9,7 +9,8 @@ from dataclasses import dataclass, replace
 from itertools import takewhile
 
 from incident_commander.core.base import JsonObject
-from incident_commander.core.llm.investigation import FIX_WRITTEN, TOOL_UNAVAILABLE, ModelInvestigation, SuggestedCause
+from incident_commander.core.llm.investigation import TOOL_UNAVAILABLE, ModelInvestigation, SuggestedCause
+from incident_commander.core.marks import has_kind
 from incident_commander.core.texts.wording import describe_plan
 
 _LEFT_OUT = "[The data of this question was left out, to save space.]"
@@ -78,7 +79,8 @@ def _answer_text(done: ModelInvestigation) -> str:
         lines.append(f"My conclusion is {done.conclusion.outcome}. {done.conclusion.explanation}")
     if done.fix is not None:
         lines.append(f"I chose this fix: {describe_plan(done.fix.plan)}.")
-    lines += (f"I wrote a fix. {step.text}" for step in done.steps if step.title == FIX_WRITTEN)
+    answers = (step for step in done.steps if step.kind == "answer")
+    lines += (f"I wrote a fix. {step.text}" for step in answers if has_kind(step.title, "fix_written"))
     return "\n".join(lines) or "I reached no conclusion."
 
 
