@@ -7,7 +7,7 @@ from typing import Literal, NamedTuple
 import numpy as np
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.telemetry import FloatArray, LogRecord, MetricSeries, Observations
+from incident_commander.core.telemetry import FloatArray, MetricSeries, Observations
 
 from ..meaning.metric_kinds import infer_metric_meaning
 
@@ -99,7 +99,8 @@ def _measure_in_access_log(
 ) -> ServedRequests | None:
     own = [record for record in telemetry.logs if record.service == service]
     records = [record for record in own if start <= record.at.timestamp() <= end]
-    statuses = np.array([status for record in records if (status := _parse_status(record)) is not None])
+    parsed = (parse_request_status(record.message, record.attributes) for record in records)
+    statuses = np.array([status for status in parsed if status is not None])
     if not statuses.size:
         return None
     # The lines that were read may begin later than the period does.
@@ -114,13 +115,13 @@ def _measure_in_access_log(
     )
 
 
-def _parse_status(record: LogRecord) -> int | None:
+def parse_request_status(message: str, attributes: Sequence[tuple[str, str]] = ()) -> int | None:
     """Return the status of the request that a line reports, or None if it reports none or one of the monitoring."""
-    line = record.message[:MAX_CHARACTERS_SEARCHED]
+    line = message[:MAX_CHARACTERS_SEARCHED]
     request = _REQUEST.search(line)
     if request is None or _MONITORING_PATH.search(request["path"]) or _MONITORING_AGENT.search(line):
         return None
     if match := _STATUS_AFTER_REQUEST.match(line, request.end()) or _STATUS_AFTER_TIMERS.search(line):
         return int(match["status"])
-    fields = (value for name, value in record.attributes if _STATUS_FIELD.fullmatch(name))
+    fields = (value for name, value in attributes if _STATUS_FIELD.fullmatch(name))
     return next((int(value) for value in fields if re.fullmatch(r"[1-5]\d\d", value)), None)

@@ -5,14 +5,17 @@ before it, and a later one merely has to show the same signs.
 """
 
 import re
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from datetime import datetime, timedelta
 
 from incident_commander.core.base import ServiceName, Value
 from incident_commander.core.fixes.possible_fixes import MeasuredFact
 from incident_commander.core.llm.investigation import SuggestedCause
+from incident_commander.core.telemetry import LogRecord
+from incident_commander.core.utilities.grouping import group_by
 from incident_commander.diagnosis.logs.templates import mine_templates
 from incident_commander.diagnosis.observations.logs.groups import MessageGroup, group_log_messages
+from incident_commander.diagnosis.observations.served_requests import parse_request_status
 
 from ..actions.platform_fixes import list_service_places
 from ..agents.case import Case
@@ -33,7 +36,7 @@ class FaultSignature(Value):
     Attributes:
         services: The services that were blamed or fixed.
         decisive: The new log lines of those services that the model cited as its evidence.
-        signs: All new lines that it cited, and the new errors and the defects of those services.
+        signs: All new lines that it cited, and the lasting new errors and the defects of those services.
         familiar: Every error and problem that those services had, including the routine ones.
     """
 
@@ -47,12 +50,14 @@ def build_signature(case: Case, faults: Sequence[SuggestedCause], targets: Colle
     """Return the signature of the faults that a model has found. This runs in a worker process."""
     facts = ComponentFacts(case.observations, find_first_alert_times(case))
     services = {*targets, *(name for fault in faults for name in (fault.service, fault.link_to) if name)}
-    groups = sorted(group_log_messages(case.observations.logs), key=lambda group: -len(group.messages))
+    groups = sorted(_group_lines(case.observations.logs), key=lambda group: -len(group.messages))
     begins = min((group.messages[0].at for group in groups), default=0.0)
     new = [group for group in groups if _has_risen(group, begins, facts)]
     cited = [sign for sign in map(_describe_lines, new) if _is_cited(sign, faults)]
     errors = [_describe_lines(group) for group in new if not group.is_routine]
-    own_errors = [sign for sign in errors if sign.service in services]
+    # An error that had ended before the alert, such as one during a restart, need not come back with the fault.
+    ended = [_describe_lines(group) for group in new if group.messages[-1].at < facts.reading.period.first_alert]
+    own_errors = [sign for sign in errors if sign.service in services and sign not in ended]
     # Whether a metric is abnormal depends on its baseline, so only a state is certain to show again.
     states = [_describe_problem(fact) for fact in _list_problems(services, facts) if fact.series is None]
     signs = [*cited, *own_errors[:MAX_UNCITED_ERRORS], *states] or errors[:MAX_UNCITED_ERRORS]
@@ -67,31 +72,48 @@ def build_signature(case: Case, faults: Sequence[SuggestedCause], targets: Colle
     )
 
 
-def has_signature(case: Case, signature: FaultSignature, recovered_at: datetime) -> bool:
+def has_signature(
+    case: Case, signature: FaultSignature, faults: Collection[SuggestedCause], recovered_at: datetime
+) -> bool:
     """Return whether a fault has shown again since a recovery. This runs in a worker process.
 
-    That is so if all its decisive lines were logged again. Otherwise, most of its signs must be present, and its
+    That is so if all its decisive lines were logged again. If it has none, it is enough that an error returns which the
+    model found with its tools and cited for one of the `faults`. Otherwise, most of its signs must be present, and its
     services must have had no other error or problem before the alert, because that would suggest another cause.
     """
     facts = ComponentFacts(case.observations, find_first_alert_times(case))
     alerted_at = facts.reading.period.first_alert
     since = max(recovered_at.timestamp(), alerted_at - MAX_TIME_BEFORE_ALERT.total_seconds())
-    groups = list(group_log_messages(tuple(line for line in case.observations.logs if line.at.timestamp() > since)))
+    groups = _group_lines(line for line in case.observations.logs if line.at.timestamp() > since)
     problems = _list_problems(signature.services, facts)
     present = [*map(_describe_lines, groups), *map(_describe_problem, problems)]
     # Signs are of one kind if they differ only in their variable parts, such as IDs and times.
     signs = [*signature.signs, *signature.familiar, *present]
     hosts = frozenset(place.host_names[0] for place in list_service_places(case.observations) if place.host_names)
     templates = mine_templates((sign.text for sign in signs), hosts)
-    kinds = {sign: (sign.service, template) for sign, template in zip(signs, templates, strict=True)}
+    kinds = {
+        sign: (sign.service, template, parse_request_status(sign.text))
+        for sign, template in zip(signs, templates, strict=True)
+    }
     seen = {kinds[sign] for sign in present}
     if signature.decisive and all(kinds[sign] in seen for sign in signature.decisive):
+        return True
+    known = {kinds[sign] for sign in (*signature.signs, *signature.familiar)}
+    new = (_describe_lines(group) for group in groups if not group.is_routine and _has_risen(group, since, facts))
+    blamed = {fault.service for fault in faults}
+    unknown = (sign for sign in new if sign.service in blamed and kinds[sign] not in known)
+    if not signature.decisive and any(_is_cited(sign, faults) for sign in unknown):
         return True
     has_most = not signature.signs or 2 * sum(kinds[sign] in seen for sign in signature.signs) > len(signature.signs)
     early = [_describe_lines(group) for group in groups if not group.is_routine and group.messages[0].at <= alerted_at]
     early += (_describe_problem(fact) for fact in problems if since < fact.since <= alerted_at)
-    known = {kinds[sign] for sign in (*signature.signs, *signature.familiar)}
     return has_most and all(kinds[sign] in known for sign in early if sign.service in signature.services)
+
+
+def _group_lines(lines: Iterable[LogRecord]) -> list[MessageGroup]:
+    """Group similar lines. Requests with different statuses stay apart, although their lines share a template."""
+    by_status = group_by(lines, lambda line: parse_request_status(line.message))
+    return [group for alike in by_status.values() for group in group_log_messages(tuple(alike))]
 
 
 def _has_risen(group: MessageGroup, begins: float, facts: ComponentFacts) -> bool:
@@ -101,7 +123,7 @@ def _has_risen(group: MessageGroup, begins: float, facts: ComponentFacts) -> boo
     return rate_since > MIN_RISE_FACTOR * before / max(split - begins, 1.0)
 
 
-def _is_cited(sign: MeasuredFact, faults: Sequence[SuggestedCause]) -> bool:
+def _is_cited(sign: MeasuredFact, faults: Collection[SuggestedCause]) -> bool:
     words = set(_WORD.findall(sign.text))
     lines = (cited.line for fault in faults for cited in fault.citations if cited.service in (None, sign.service))
     return any(len(words.intersection(_WORD.findall(line))) > MIN_CITED_SHARE * len(words) for line in lines)

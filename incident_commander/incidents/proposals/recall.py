@@ -72,7 +72,7 @@ class FixRecall:
         ]
         for fix in fixes:
             matched = await stages.analysts.examine(
-                has_signature, case, fix.signature, max([fix.recovered_at, *endings])
+                has_signature, case, fix.signature, [*fix.faults.values()], max([fix.recovered_at, *endings])
             )
             try:
                 if matched.value:
