@@ -22,7 +22,7 @@ ROUND_WORDS = {
     "first": "fixes were proposed",
     "disagreement": "the agents disagreed, so they share their evidence",
     "edited": "a person changed the fix",
-    "stale": "the votes had expired",
+    "stale": "the votes were out of date",
     "renewed": "the incident continues, so it is investigated again",
 }
 _STAGES = {

@@ -1,6 +1,6 @@
 """Decides which fix runs: by the agents' vote or a person's order, then by the policy and an approver."""
 
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from typing import Literal
 
 from incident_commander.core.base import Digest
@@ -36,6 +36,8 @@ from .base import BaseStages, escalate_incident, get_certified_plan, get_decided
 
 MAX_VOTING_ROUNDS = 8
 """The number of rounds of voting after which the incident is escalated to a person."""
+MAX_VOTE_AGE_AT_APPROVAL = BALLOT_LIFE - timedelta(minutes=3)
+"""The age at which a vote is repeated. The rest of its life is for reading the checks and starting each step."""
 
 
 class DecisionStages(BaseStages):
@@ -184,7 +186,7 @@ class DecisionStages(BaseStages):
         return await self.answered(context, answer.updated({"despite": decided.disagreement}))
 
     async def answered(self, context: StageContext, answer: ApprovalAnswer) -> Next:
-        """Record a person's answer and act on it. Vote again if the arguments changed or the votes expired."""
+        """Record a person's answer and act on it. Vote again if the arguments changed or the votes are old."""
         (plan, certificate), now = get_certified_plan(context), await context.environment.clock.now()
         given_at = answer.answered_at if context.environment.clock.kind == "wall" else now
         answer = bind_answer_to_plan(answer, plan, given_at, self.catalogue)
@@ -215,10 +217,10 @@ class DecisionStages(BaseStages):
         ):
             return await _open_round(context, "stale", reason, None)
         age = now - certificate.issued_at
-        if age >= BALLOT_LIFE:
+        if age >= MAX_VOTE_AGE_AT_APPROVAL:
             reason = (
                 f"The approval came {text.format_duration(age.total_seconds())} after the vote, "
-                "so the vote has expired."
+                "so the vote is too old to act on."
             )
             return await _open_round(context, "stale", reason, None)
         return "go_on"

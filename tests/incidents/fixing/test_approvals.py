@@ -148,11 +148,10 @@ async def test_a_class_approved_for_an_incident_needs_no_other_answer_for_its_ne
     assert find_earlier_approval(record, other_class, NOW) is None
 
 
-async def test_votes_that_had_grown_old_when_the_approval_came_are_held_again(
-    tmp_path: Path,
-) -> None:
+@pytest.mark.parametrize("seconds", [570, pytest.param(660, marks=pytest.mark.full)])
+async def test_votes_that_expire_before_or_soon_after_the_approval_are_held_again(tmp_path: Path, seconds) -> None:
     async with asked(sqlite_home(tmp_path)) as (serving, about):
-        await serving.company.let_pass(await _run(serving, about.incident_id), 660)
+        await serving.company.let_pass(await _run(serving, about.incident_id), seconds)
         await answer(serving, about, "approved")
         record = await ended(serving, about.incident_id)
     assert [each.why for each in record.rounds] == ["first", "stale"]
