@@ -382,6 +382,19 @@ def test_every_current_text_file_in_a_services_log_folder_is_a_log(host):
     assert lines_of(host, "/var/log/pbx/messages") == ["Ready"]
 
 
+def test_a_closed_log_that_a_listed_file_names_belongs_to_its_service(host):
+    host.write(probe.POLICY_FILE, "[service pool]\nfiles = /etc/pool.conf\n[service pbx]\n")
+    others = ("/var/log/pbx.log", "/var/log/auth.log", "/var/log/../lib/private", "/var/log/missing")
+    settings = ["value[error_log] = /var/log/php/errors", "; log = /var/log/unused", *(f"log {log}" for log in others)]
+    host.write("/etc/pool.conf", "\n".join(settings))
+    for path in ("/var/log/php/errors", "/var/log/unused", *others[:-1]):
+        host.write(os.path.normpath(path), "Permission denied\n")
+    host.run(f"{PROBE} sample")
+    logs = [(log.name, log.service) for log in report_of(host).logs if log.service in ("pool", "pbx")]
+    assert logs == [("/var/log/pbx.log", "pbx"), ("/var/log/php/errors", "pool")]
+    assert lines_of(host, "/var/log/php/errors") == ["Permission denied"]
+
+
 @pytest.mark.full
 def test_it_reports_the_client_of_a_short_connection_that_the_server_closed_first(host):
     host.run("ip address add 10.9.0.1/32 dev lo")

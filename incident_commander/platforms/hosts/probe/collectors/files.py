@@ -21,6 +21,7 @@ from ..limits import (
     MAX_COMPARING_SECONDS,
     MAX_DATA_FILES,
     MAX_FILES_PER_FOLDER,
+    MAX_LOGS,
     MAX_NAME_CHARACTERS,
     MAX_RESTORE_DIFF_LINES,
     MAX_STORED_BYTES,
@@ -57,6 +58,7 @@ CERTIFICATE_LINE = re.compile(rb"(?im)^(?=.*?(?:cert|crt|ssl|tls|\.pem)).*")
 AUTHORITY_SETTING = re.compile(rb"(?i)(?:(?<![a-z])ca(?![a-z])|ca(?:path|dir|cert)|trust|verify)[^/\n]{0,40}/\S*")
 """Matches a setting that names trusted authorities. A folder of those always has some that have expired."""
 FOLDER_PATH = re.compile(rb"(?<![\w./:-])/[\w.@-]{1,100}(?:/[\w.@-]{1,100}){1,8}")
+LOG_SETTING = re.compile(rb"(?i)log[^/\n]{0,40}" + b"(" + FOLDER_PATH.pattern + b")")
 MANAGER_MARK = re.compile(rb"(?i)\b(ansible|puppet|chef|salt|cloud-init|cfengine|consul-template|confd|terraform)")
 MANAGED_MARK = re.compile(rb"(?im)^\W*.{0,80}(?:managed|generated|do not (?:edit|modify)).{0,80}")
 COMMENT_LINE = re.compile(rb"(?m)^[ \t]*(?:[#;]|//).*")
@@ -67,11 +69,9 @@ def collect_files(sample: Sample) -> None:
     known, seen = sample.part("files"), set()
     named = compile_patterns(tuple(_named_patterns(sample.policy)))
     deadline = time.process_time() + MAX_COMPARING_SECONDS
-    if not sample.state.get(
-        "finds_certificate_folders"
-    ):  # An earlier probe took less from each file, so read them again.
+    if not sample.state.get("finds_logs_in_settings"):  # An earlier probe took less from each file, so read them again.
         known.update({path: {**version, "id": ""} for path, version in known.items()})
-        sample.state["finds_certificate_folders"] = True
+        sample.state["finds_logs_in_settings"] = True
     for path, status in _watched_files(sample):
         seen.add(path)
         old, is_named = known.get(path), named.match(path) is not None
@@ -141,9 +141,11 @@ def _compare_file(sample: Sample, path: str, status: os.stat_result, is_named: b
     old = sample.part("files").get(path)
     # A file that not every user may read can hold a secret, whatever its name is.
     new, content = read_version(path, status, may_read=is_named or bool(status.st_mode & stat.S_IROTH))
-    if certificates := _find_certificate_paths(COMMENT_LINE.sub(b"", content or b"")):
+    settings = COMMENT_LINE.sub(b"", content or b"")
+    if certificates := _find_certificate_paths(settings):
         new["certificates"] = certificates
     if is_named:
+        new["logs"] = sorted({log.decode() for log in LOG_SETTING.findall(settings)})[:MAX_LOGS]
         new["is_named"] = content is None or _store_content(sample, path, new, content)  # If not, it is tried again.
         _remember_version(sample, path, new)
     sample.part("files")[path] = new

@@ -12,14 +12,16 @@ import re
 import time
 import zlib
 from collections.abc import Collection, Iterator, Sequence
+from itertools import chain
 from typing import NamedTuple
 
 from ..history import Sample
 from ..limits import DETAILED_HISTORY_SECONDS, HOUR, MAX_LOGS, Json
-from ..managers.mounts import is_file_of_host
+from ..managers.mounts import find_host_path, get_mounts, is_file_of_host
 from ..policy import Policy
 from ..protocol import is_name
 from ..system import NEVER_READ, expand_patterns, has_systemd, is_inside, matches_pattern, open_safely
+from .files import find_file_services
 from .network import keep_only
 from .units import get_unit_name
 
@@ -66,7 +68,10 @@ class Mark(NamedTuple):
 
 def collect_logs(sample: Sample) -> None:
     policy, known = sample.policy, sample.part("logs")
-    for path, service in {**dict(_open_logs(sample)), **dict(_named_logs(sample)), **_managed_logs(sample)}.items():
+    # If several of these find a log, the last one knows its service best.
+    for path, service in chain(
+        _configured_logs(sample), _open_logs(sample), _named_logs(sample), _managed_logs(sample)
+    ):
         if is_name(path) and not matches_pattern(path.lower(), NOT_LOG_NAMES + NEVER_READ):
             known.setdefault(path, {"last_seen": sample.now, "history": []}).update(service=service)
     for path, log in known.items():
@@ -113,10 +118,21 @@ def _open_logs(sample: Sample) -> Iterator[tuple[str, str]]:
             yield path, service
 
 
-def _managed_logs(sample: Sample) -> dict[str, str]:
-    """Return the service of each log that a manager writes."""
-    services = sample.part("services")
-    return {path: name for name, service in services.items() for path in service.get("managed", {}).get("logs", ())}
+def _configured_logs(sample: Sample) -> Iterator[tuple[str, str]]:
+    """Yield the logs that the listed files of a service name, if they have no service yet. It may only read them."""
+    for file, version in sample.part("files").items():
+        services = find_file_services(sample.policy, sample.state, file) if version.get("logs") else ()
+        for service in (name for name in services if not matches_pattern(name, UNITS_THAT_LOG_COMMANDS)):
+            mounts = get_mounts(sample.part("services").get(service, {}))
+            for path in (find_host_path(mounts, os.path.normpath(log)) for log in version["logs"]):
+                if path not in sample.part("logs") and may_read_log(sample.policy, path) and _is_current_text(path, ()):
+                    yield path, service
+
+
+def _managed_logs(sample: Sample) -> Iterator[tuple[str, str]]:
+    """Yield each log that a manager writes, with its service."""
+    for name, service in sample.part("services").items():
+        yield from ((path, name) for path in service.get("managed", {}).get("logs", ()))
 
 
 def _named_logs(sample: Sample) -> Iterator[tuple[str, str]]:
