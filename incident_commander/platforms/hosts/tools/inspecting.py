@@ -92,6 +92,8 @@ class _Inspector:
     async def run(self, given: HostInspection) -> Section:
         host, service, others = self._choose_host(given)
         listed = (await self.source.list_hosts([])).get(host.name)
+        if host.report is None:
+            raise ToolError(f"{host.name} was not read, because {host.failure}.")
         if listed is None or not host.allows_inspection:
             raise ToolError(f"{host.name} does not allow inspection, or its probe is too old. Use `read_host`.")
         try:

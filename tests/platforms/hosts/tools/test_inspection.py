@@ -5,6 +5,7 @@ import html
 import random
 import re
 from types import SimpleNamespace
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -85,6 +86,13 @@ def test_a_file_reaches_the_model_line_for_line_without_its_secrets_and_can_be_c
     assert [cited.service for cited in shown.check(["2| workers = 4"], "").evidence] == ["shop"]
     assert "Nothing was found" in look(tools["read_host_file"], path="/etc/app/site.conf", containing="ada@")
     assert "/etc/app/site.conf -rw-r--r-- root:root" in look(tools["read_host_file"], component="shop")
+
+
+def test_a_host_without_a_report_is_not_said_to_forbid_inspection(host):
+    states = [HostState(name="web-1", report=report_of(host)), HostState(name="web-2", failure="it timed out")]
+    source = SimpleNamespace(list_hosts=AsyncMock(return_value={}))
+    with pytest.raises(ToolError, match="web-2 was not read, because it timed out"):
+        look(build_inspection_tools(states, source)[-1], host="web-2")
 
 
 def test_a_file_that_is_too_long_for_one_answer_is_searched_and_read_in_parts(tools):
