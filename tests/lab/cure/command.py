@@ -21,10 +21,10 @@ from .model_endpoint import endpoint_of, model_settings, relay_outside
 from .results import FAULT_MARK, OUTCOME, RELEASE_MARK, FirstResults, hold_lock, write_json
 from .totals import as_text, totals_of
 
-MAX_RUNS_WITH_MODEL = 6
+MAX_RUNS_WITH_MODEL = 4
 """How many runs may use a model at the same time, in all commands on this machine together.
 
-A run needs up to a third of a core, so this is what two cores can carry.
+A run needs up to half a core, so this is what two cores can carry.
 """
 PACKAGES = ("openssh-server", "openssh-client", "logrotate", "nftables")
 
