@@ -3,7 +3,8 @@
 import pytest
 
 from incident_commander.web.ui.transparency.address import TABS as RECORDING_TABS
-from incident_commander.web.views.pages.address import INCIDENT_VIEWS, PATHS, TABS
+from incident_commander.web.views.pages.address import PATHS, TABS
+from tests.web.views.addresses import INCIDENT_VIEWS
 
 pytestmark = pytest.mark.e2e
 

@@ -14,7 +14,7 @@ import pytest
 from incident_commander.core.access.overview import ACCOUNT_PATH, CHECKLIST_PATH
 from incident_commander.web.ui.on_call.loading import TABS as ON_CALL_TABS
 from incident_commander.web.ui.transparency.address import TABS as RECORDING_TABS
-from incident_commander.web.views.pages.address import INCIDENT_VIEWS, PATHS, TABS
+from incident_commander.web.views.pages.address import PATHS, TABS
 from tests.e2e.conftest import Server
 from tests.e2e.controls import Presser, load_page
 from tests.e2e.test_approvals import SCENARIO, SEED, waiting
@@ -26,6 +26,7 @@ from tests.oncall.duty.rotations import routes
 from tests.running import wait_until
 from tests.telemetry.json_server import Reply, json_server
 from tests.web.api.acting import TOKEN
+from tests.web.views.addresses import INCIDENT_VIEWS
 
 pytestmark = pytest.mark.e2e
 

@@ -22,7 +22,7 @@ from incident_commander.incidents.summaries.storage import store_summary
 from incident_commander.web.ui.live import Broadcaster
 from incident_commander.web.ui.operator import CALLER, build_allowed_address
 from incident_commander.web.views.incident.conversations import Asker
-from incident_commander.web.views.pages.address import INCIDENT_VIEWS, INCIDENTS, PATHS, TABS
+from incident_commander.web.views.pages.address import INCIDENTS, PATHS, TABS
 from incident_commander.web.views.pages.loading import Pages
 from incident_commander.web.views.recording.folder import RecordingsFolder
 from tests.incidents import serving
@@ -33,6 +33,7 @@ from tests.llm.scripted import answer
 from tests.loopback.account.test_mcp import over_http
 from tests.web.api.acting import TOKEN
 from tests.web.ui.doubles import RecordedSockets
+from tests.web.views.addresses import INCIDENT_VIEWS
 from tests.web.views.test_defects import SELECTOR
 
 from ..store.databases import sqlite_home

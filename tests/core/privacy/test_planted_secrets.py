@@ -21,7 +21,7 @@ from incident_commander.incidents.stage_context import load_record
 from incident_commander.incidents.summaries.storage import load_summary
 from incident_commander.llm.chat import ToolUse
 from incident_commander.server.operating.backup import write_backup
-from incident_commander.web.views.pages.address import INCIDENT_VIEWS, PageAddress
+from incident_commander.web.views.pages.address import PageAddress
 from incident_commander.web.views.pages.loading import Pages
 from tests.incidents.model.test_model_investigations import investigated
 from tests.incidents.serving import commander, first, handed_over
@@ -29,6 +29,7 @@ from tests.llm.model_server import model_server
 from tests.llm.scripted import undecided
 from tests.loopback.receiver import receiving
 from tests.web.api.acting import ACTING, TOKEN
+from tests.web.views.addresses import INCIDENT_VIEWS
 
 from ..store.databases import sqlite_home
 from .planting import SOURCES, Fleet, load_services

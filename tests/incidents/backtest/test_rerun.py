@@ -19,10 +19,10 @@ from incident_commander.incidents.backtest.past import BacktestStopped
 from incident_commander.incidents.backtest.service import import_outcome_sheet, load_backtest_report
 from incident_commander.incidents.backtest.teaching import create_backtest_labels
 from incident_commander.incidents.learning.service import Learning
-from incident_commander.web.views.pages.address import INCIDENT_VIEWS
 from incident_commander.web.views.pages.incident.data import IncidentData
 from incident_commander.web.views.pages.incident.page import build_incident_header, build_incident_tab
 from tests.core.store.databases import opened
+from tests.web.views.addresses import INCIDENT_VIEWS
 
 from .pasts import Shop, at, backtested, firing, new_folder
 

@@ -28,11 +28,11 @@ from incident_commander.llm.services import list_ai_service_states
 from incident_commander.web.views.ai import AiState, build_ai_view
 from incident_commander.web.views.board import build_agent_statistics_row, build_figure_row
 from incident_commander.web.views.ops import OpsView
-from incident_commander.web.views.pages.address import INCIDENT_VIEWS
 from incident_commander.web.views.pages.incident.data import IncidentData
 from incident_commander.web.views.pages.incident.page import build_incident_header, build_incident_tab
 from incident_commander.web.views.results import TrendRow
 from tests.web.api.used import asked_for, called, reported
+from tests.web.views.addresses import INCIDENT_VIEWS
 
 BEGAN = datetime(2026, 1, 2, 14, 0, tzinfo=UTC)
 ID = IncidentId("inc-1")

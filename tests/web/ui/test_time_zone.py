@@ -16,13 +16,14 @@ from incident_commander.web.ui.live import Broadcaster
 from incident_commander.web.ui.on_call.times import localise_shift_times
 from incident_commander.web.ui.operator import run_control
 from incident_commander.web.views.local_times import localise_view_times
-from incident_commander.web.views.pages.address import INCIDENT_VIEWS, PageAddress
+from incident_commander.web.views.pages.address import PageAddress
 from incident_commander.web.views.pages.loading import Pages
 from tests.core.access.team import team_in
 from tests.running import REPOSITORY
 from tests.web.ui.doubles import RecordedSockets
 from tests.web.ui.test_confirmations import run, signed_in
 from tests.web.ui.test_operator import Session
+from tests.web.views.addresses import INCIDENT_VIEWS
 from tests.web.views.pages.test_handling import alert, fire
 
 pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")

@@ -16,7 +16,7 @@ from incident_commander.web.views.limited import redact_record
 from incident_commander.web.views.model.progress import describe_recent_steps
 from incident_commander.web.views.model.suggestions import build_suggestions_view
 from incident_commander.web.views.model.trace import build_model_trace_rows, explain_missing_model_trace
-from incident_commander.web.views.pages.address import INCIDENT_VIEWS, PageAddress
+from incident_commander.web.views.pages.address import PageAddress
 from incident_commander.web.views.pages.loading import Pages
 from incident_commander.web.views.reports.public_postmortem import draft_public_postmortem
 from tests.conclusions import (
@@ -34,6 +34,7 @@ from tests.conclusions import (
 )
 from tests.core.access.team import team_in
 from tests.web.ui import story
+from tests.web.views.addresses import INCIDENT_VIEWS
 
 from .test_model_investigation import CAUSE, NOW, ROLLBACK, diagnosed, diagnosis_card, investigation, offers, record
 

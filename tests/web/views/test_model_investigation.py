@@ -31,12 +31,13 @@ from incident_commander.web.views.limited import redact_record
 from incident_commander.web.views.model.progress import INCIDENT_ENDED, SILENT
 from incident_commander.web.views.model.suggestions import build_suggestions_view
 from incident_commander.web.views.model.trace import build_model_trace_rows, explain_missing_model_trace
-from incident_commander.web.views.pages.address import INCIDENT_VIEWS, PageAddress
+from incident_commander.web.views.pages.address import PageAddress
 from incident_commander.web.views.pages.loading import Pages
 from incident_commander.web.views.recording.services import build_ai_services_view
 from tests.core.access.team import team_in
 from tests.web.ui import story
 from tests.web.ui.recorded import kept
+from tests.web.views.addresses import INCIDENT_VIEWS
 
 NOW = story.at(100)
 SECRET = "card 4111 was declined"

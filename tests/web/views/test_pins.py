@@ -16,9 +16,10 @@ from incident_commander.core.texts.reader_zone import use_reader_zone
 from incident_commander.incidents.people.pins import MAX_PINS
 from incident_commander.incidents.summaries.storage import expire_summaries, load_summary, store_summary
 from incident_commander.web.ui.ops.incident.commands import run_incident_command
-from incident_commander.web.views.pages.address import INCIDENT_VIEWS, PageAddress
+from incident_commander.web.views.pages.address import PageAddress
 from incident_commander.web.views.pages.loading import Pages
 from tests.core.access.team import team_in
+from tests.web.views.addresses import INCIDENT_VIEWS
 
 pytestmark = pytest.mark.usefixtures("long_computation")
 

@@ -35,8 +35,6 @@ TABS: dict[Page, dict[str, str]] = {
         "trust": "Allowed fixes", "dry-runs": "Dry runs", "agents": "Agents", "memory": "Memory", "ai": "AI services",
     },
 }  # fmt: skip
-INCIDENT_VIEWS = (*TABS["incident"], "why")
-"""Everything that an incident's page can show. "Why?" is reached by a link, and has no place among the tabs."""
 WHY_PARTS = ("evidence", "model", "decision", "what-if")
 """The values of `tab` that open "Why?" at one of its parts. The browser scrolls there, so all share one address."""
 PERIODS = {"hour": timedelta(hours=1), "day": timedelta(1), "week": timedelta(7), "month": timedelta(30)}

@@ -10,11 +10,12 @@ from pydantic import BaseModel
 from incident_commander.core.base import get_utc_now
 from incident_commander.core.texts.reader_zone import use_reader_zone
 from incident_commander.web.views.local_times import VERBATIM, localise_view_times
-from incident_commander.web.views.pages.address import INCIDENT_VIEWS, PATHS, RECORDING, TABS, PageAddress
+from incident_commander.web.views.pages.address import PATHS, RECORDING, TABS, PageAddress
 from incident_commander.web.views.pages.loading import Pages
 from incident_commander.web.views.recording.folder import RecordingsFolder
 from tests.core.access.team import team_in
 from tests.running import REPOSITORY
+from tests.web.views.addresses import INCIDENT_VIEWS
 
 pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
 
