@@ -89,11 +89,10 @@ def _justify_cited_target(target: ServiceName, facts: ComponentFacts) -> FixEvid
 
 
 def _justify_mild_fix(target: str, own: list[ComponentFact], facts: ComponentFacts) -> FixEvidence:
-    if own:
-        return FixEvidence(tuple(own))
+    # The symptoms are always listed, because the target's measured problems can have nothing to do with the fault.
     symptoms = facts.list_symptoms()
-    if any(symptom.service == target for symptom in symptoms):
-        return FixEvidence(symptoms)
+    if own or any(symptom.service == target for symptom in symptoms):
+        return FixEvidence(tuple(dict.fromkeys((*own, *symptoms))))
     warning = f"No measurement shows a problem in {target}. Only log lines or other text point to it."
     return FixEvidence(symptoms, warning)
 

@@ -113,6 +113,11 @@ def test_a_mild_fix_needs_no_measurement_of_its_target_and_its_approval_then_say
     assert not any(fix.plan.warnings for fix in listed(case_of(), CHECKOUT))
 
 
+def test_a_mild_fix_can_rest_on_the_symptoms_although_its_target_has_a_measured_problem_too():
+    restart, _ = listed(case_of(), CHECKOUT)
+    assert {fact.service for fact in restart.support} == {CHECKOUT, GATEWAY}
+
+
 def test_a_mild_fix_needs_a_target_that_is_connected_to_the_alert():
     case = only_gateway_fails()
     topology = case.observations.topology.updated({"calls": ((GATEWAY, SEARCH), (CHECKOUT, DATABASE))})
