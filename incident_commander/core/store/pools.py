@@ -19,9 +19,6 @@ MAX_ENGINE_CONNECTIONS = 4
 MAX_DISPATCHER_CONNECTIONS = 2
 """The connections with which the leader hands work to the followers."""
 
-_SINGLE_CONNECTIONS = ("writing", "the leader's lock", "messages to workflows", "verifying the ledger")
-MAX_WORKER_CONNECTIONS = MAX_URGENT_READERS + MAX_READERS + MAX_ENGINE_CONNECTIONS + len(_SINGLE_CONNECTIONS)
-
 MAX_IDLE_SECONDS = 30.0
 """How long a spare connection stays open. Closing it at once would make a busy worker reconnect all the time."""
 

@@ -14,8 +14,11 @@ from incident_commander.incidents.workflows.engine import create_workflow_pool
 from ...running import REPOSITORY, wait_until
 from .databases import Home, opened
 
+SINGLE_CONNECTIONS = ("writing", "the leader's lock", "messages to workflows", "verifying the ledger")
+POOLS = (pools.MAX_URGENT_READERS, pools.MAX_READERS, pools.MAX_ENGINE_CONNECTIONS)
+MAX_WORKER_CONNECTIONS = sum(POOLS) + len(SINGLE_CONNECTIONS)
 # The last connection archives incidents.
-MAX_LEADER_CONNECTIONS = pools.MAX_WORKER_CONNECTIONS + pools.MAX_DISPATCHER_CONNECTIONS + 1
+MAX_LEADER_CONNECTIONS = MAX_WORKER_CONNECTIONS + pools.MAX_DISPATCHER_CONNECTIONS + 1
 
 
 def count_sessions(url: str) -> int:
@@ -64,11 +67,11 @@ def test_three_busy_workers_stay_within_their_limits_and_finish_every_investigat
     assert counts.investigations == 48
     for sample in counts.busy:
         assert 0 < sample["leader"] <= MAX_LEADER_CONNECTIONS
-        assert 0 < sample["first_follower"] <= pools.MAX_WORKER_CONNECTIONS
-        assert 0 < sample["second_follower"] <= pools.MAX_WORKER_CONNECTIONS
+        assert 0 < sample["first_follower"] <= MAX_WORKER_CONNECTIONS
+        assert 0 < sample["second_follower"] <= MAX_WORKER_CONNECTIONS
 
 
 def test_the_manual_states_the_limits():
     page = " ".join((REPOSITORY / "docs/running/hosting.md").read_text().split())
-    limits = f"at most {pools.MAX_WORKER_CONNECTIONS} connections, and the leader {MAX_LEADER_CONNECTIONS}"
+    limits = f"at most {MAX_WORKER_CONNECTIONS} connections, and the leader {MAX_LEADER_CONNECTIONS}"
     assert limits in page
