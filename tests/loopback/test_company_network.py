@@ -151,6 +151,10 @@ async def test_a_failure_names_the_proxy_or_the_certificate(network, write_env_f
     with pytest.raises(Exception, match=r"not trusted \(unable to get local issuer certificate\).*SSL_CERT_FILE"):
         await client(network.url)
 
+    write_env_file(HTTPS_PROXY=network.proxy)
+    with pytest.raises(Exception, match=f"received through the proxy http://{network.address}, is not trusted"):
+        await client(network.url)
+
     write_env_file(HTTPS_PROXY=network.proxy.replace("ana", "ben"), SSL_CERT_FILE=network.authority)
     with pytest.raises(Exception, match=f"the proxy http://{network.address} failed with status 40[17]") as failure:
         await client(network.url)

@@ -111,7 +111,8 @@ def walk_causes(error: BaseException | None) -> Iterator[BaseException]:
     """Yield an error, and then each error that led to it."""
     while error is not None:
         yield error
-        error = error.__cause__ or error.__context__
+        wrapped = (argument for argument in error.args if isinstance(argument, BaseException))  # as urllib3 does
+        error = error.__cause__ or error.__context__ or next(wrapped, None)
 
 
 def describe_network() -> dict[str, str]:
