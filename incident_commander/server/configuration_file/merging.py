@@ -187,7 +187,9 @@ def _identify(entry: Content, keys: tuple[str, ...]) -> str:
         return repr(_normalise(entry))
     if len(keys) == 1 and keys[0] not in entry:
         return ""
-    return repr([_normalise(entry.get(key) or None) for key in keys])
+    # The order of a route's services, or of any other list that identifies an entry, has no meaning.
+    values = (_normalise(entry.get(key) or None) for key in keys)
+    return repr([sorted(value, key=repr) if isinstance(value, list) else value for value in values])
 
 
 def _normalise(content: Content) -> Content:

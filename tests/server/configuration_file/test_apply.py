@@ -56,6 +56,13 @@ async def test_a_file_with_only_routes_leaves_people_and_rotations_alone_even_if
     assert await site.tables() == before | {"routes": before["routes"] | {"routes": [web, everything]}}
 
 
+async def test_a_route_is_recognised_whatever_the_order_of_its_services(site):
+    await site.apply('[[routes.routes]]\nservices = ["pay-*", "checkout"]\nnotify = "ana"')
+    await site.apply('[[routes.routes]]\nservices = ["checkout", "pay-*"]\nnotify = "ben"')
+    routes = (await site.tables())["routes"]["routes"]
+    assert [route["notify"] for route in routes if "checkout" in route.get("services", ())] == [["ben"]]
+
+
 async def test_a_change_is_one_event_and_is_announced_only_if_it_widens_access(site):
     async def list_announcements():
         async with site.database.read() as unit:
