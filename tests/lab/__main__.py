@@ -41,7 +41,7 @@ def main() -> None:
     if asked.command == "cures":
         from .cure.command import total_first_results
 
-        return total_first_results([systems.named(name) for name in asked.systems], asked.json)
+        return total_first_results([systems.named(name) for name in asked.systems], asked.json, asked.second)
     system = systems.named(asked.system)
     if os.geteuid():
         raise SystemExit("The lab needs root, to install packages and to give each system a private host.")
@@ -108,6 +108,7 @@ def _parser() -> argparse.ArgumentParser:
     cure.add_argument("--first-contact", action="store_true", help="run and store the faults without a result")
     cures = commands.add_parser("cures", help="add up the stored first-contact results of `cure`")
     cures.add_argument("systems", nargs="+", metavar="system")
+    cures.add_argument("--second", action="store_true", help="add up the second runs, in which the model answered")
     command("check", "try a system's chores, runbooks and check of its data, without a server")
     for copying, usual in ((record, 4), (cure, 3)):
         copying.add_argument("--at-once", type=int, default=usual, help=f"copies at the same time; default: {usual}")

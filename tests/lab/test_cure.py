@@ -106,6 +106,12 @@ def test_earlier_results_of_several_systems_can_be_added_up(capsys: pytest.Captu
     assert re.search(r"at most two approvals +10 of 20", capsys.readouterr().out)
 
 
+@pytest.mark.parametrize(("is_second", "cured"), [(False, 6), (True, 16)])
+def test_a_second_attempt_is_added_up_apart_from_the_first(capsys, is_second, cured) -> None:
+    total_first_results([systems.named("bikeshare"), systems.named("library")], as_json=False, is_second=is_second)
+    assert re.search(rf"at most two approvals +{cured} of 20", capsys.readouterr().out)
+
+
 def test_an_attempt_ends_with_the_verdict_on_its_own_action() -> None:
     def status(to: str) -> Json:
         return {"kind": "incident.status_changed", "payload": {"to": to, "reason": to}}

@@ -18,7 +18,7 @@ from ..installation import install
 from ..isolation import PROJECT
 from ..recording import Json
 from .model_endpoint import endpoint_of, model_settings, relay_outside
-from .results import FAULT_MARK, OUTCOME, RELEASE_MARK, FirstResults, hold_lock, write_json
+from .results import FAULT_MARK, FIRST_CURE, OUTCOME, RELEASE_MARK, SECOND_CURE, FirstResults, hold_lock, write_json
 from .totals import as_text, totals_of
 
 MAX_RUNS_WITH_MODEL = 4
@@ -51,11 +51,11 @@ def cure(system: System, faults: list[str], asked: argparse.Namespace) -> bool:
     return set(faults).isdisjoint(result["pending"])
 
 
-def total_first_results(chosen: Sequence[System], as_json: bool) -> None:
+def total_first_results(chosen: Sequence[System], as_json: bool, is_second: bool = False) -> None:
     """Print the totals of the stored first-contact results of several systems together."""
     result: Json = {"faults": [], "pending": [], "interrupted": []}
     for system in chosen:
-        stored = FirstResults(system).read()
+        stored = FirstResults(system, SECOND_CURE if is_second else FIRST_CURE).read()
         if "pending" not in stored:
             raise SystemExit(f"The results of {system.name} have an earlier format, which cannot be added to others.")
         result["faults"] += [outcome | {"fault": f"{system.name}/{outcome['fault']}"} for outcome in stored["faults"]]

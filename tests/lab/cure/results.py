@@ -13,6 +13,8 @@ from ..scoring import NotScored
 from .totals import totals_of
 
 FIRST_CURE = "first-cure.json"
+SECOND_CURE = "second-cure.json"
+"""The file with a second run of the same faults on the same commit, if the model did not answer in the first."""
 OUTCOME = "outcome.json"
 FAULT_MARK = "fault-began"
 """The file in a run's folder which shows that the server may have seen the fault."""
@@ -25,8 +27,8 @@ RELEASE_MARK = "model-released"
 class FirstResults:
     """The file with a system's first-contact results. Several commands can add to it at the same time."""
 
-    def __init__(self, system: System) -> None:
-        self._system, self._file = system, system.folder / FIRST_CURE
+    def __init__(self, system: System, file_name: str = FIRST_CURE) -> None:
+        self._system, self._file = system, system.folder / file_name
 
     def read(self) -> Json:
         if self._file.exists():
