@@ -87,27 +87,37 @@ def has_signature(
     groups = _group_lines(line for line in case.observations.logs if line.at.timestamp() > since)
     problems = _list_problems(signature.services, facts)
     present = [*map(_describe_lines, groups), *map(_describe_problem, problems)]
-    # Signs are of one kind if they differ only in their variable parts, such as IDs and times.
-    signs = [*signature.signs, *signature.familiar, *present]
-    hosts = frozenset(place.host_names[0] for place in list_service_places(case.observations) if place.host_names)
-    templates = mine_templates((sign.text for sign in signs), hosts)
-    kinds = {
-        sign: (sign.service, template, parse_request_status(sign.text))
-        for sign, template in zip(signs, templates, strict=True)
-    }
+    kinds = _classify_signs([*signature.signs, *signature.familiar, *present], case)
     seen = {kinds[sign] for sign in present}
     if signature.decisive and all(kinds[sign] in seen for sign in signature.decisive):
         return True
     known = {kinds[sign] for sign in (*signature.signs, *signature.familiar)}
-    new = (_describe_lines(group) for group in groups if not group.is_routine and _has_risen(group, since, facts))
-    blamed = {fault.service for fault in faults}
-    unknown = (sign for sign in new if sign.service in blamed and kinds[sign] not in known)
-    if not signature.decisive and any(_is_cited(sign, faults) for sign in unknown):
+    unknown = [group for group in groups if kinds[_describe_lines(group)] not in known]
+    if not signature.decisive and any(_is_cited_new_error(group, faults, since, facts) for group in unknown):
         return True
     has_most = not signature.signs or 2 * sum(kinds[sign] in seen for sign in signature.signs) > len(signature.signs)
     early = [_describe_lines(group) for group in groups if not group.is_routine and group.messages[0].at <= alerted_at]
     early += (_describe_problem(fact) for fact in problems if since < fact.since <= alerted_at)
     return has_most and all(kinds[sign] in known for sign in early if sign.service in signature.services)
+
+
+def _classify_signs(signs: Sequence[MeasuredFact], case: Case) -> dict[MeasuredFact, object]:
+    """Return each sign's kind. Signs are of one kind if they differ only in variable parts, such as IDs and times."""
+    hosts = frozenset(place.host_names[0] for place in list_service_places(case.observations) if place.host_names)
+    templates = mine_templates((sign.text for sign in signs), hosts)
+    return {
+        sign: (sign.service, template, parse_request_status(sign.text))
+        for sign, template in zip(signs, templates, strict=True)
+    }
+
+
+def _is_cited_new_error(
+    group: MessageGroup, faults: Collection[SuggestedCause], since: float, facts: ComponentFacts
+) -> bool:
+    """Return whether these lines are an error of a blamed service that has risen, and that the model cited."""
+    if group.is_routine or group.service not in {fault.service for fault in faults}:
+        return False
+    return _has_risen(group, since, facts) and _is_cited(_describe_lines(group), faults)
 
 
 def _group_lines(lines: Iterable[LogRecord]) -> list[MessageGroup]:

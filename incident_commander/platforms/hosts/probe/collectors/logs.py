@@ -119,7 +119,7 @@ def _open_logs(sample: Sample) -> Iterator[tuple[str, str]]:
 
 
 def _configured_logs(sample: Sample) -> Iterator[tuple[str, str]]:
-    """Yield the logs that the listed files of a service name, if they have no service yet. It may only read them."""
+    """Yield the logs that a service's listed files name. A known log keeps its service: this one may only read it."""
     for file, version in sample.part("files").items():
         services = find_file_services(sample.policy, sample.state, file) if version.get("logs") else ()
         for service in (name for name in services if not matches_pattern(name, UNITS_THAT_LOG_COMMANDS)):
