@@ -12,6 +12,7 @@ import pytest
 from incident_commander.platforms.hosts import probe
 from incident_commander.platforms.hosts.probe.reports import LISTS_WERE_CUT
 
+from .command_host import SHOP, start_shop
 from .private_host import APP, APP_CONFIGURATION, APP_LOG, APP_POLICY, PROBE, private_host, require_programs, wait_until
 from .probe_requests import SSM_CHARACTERS, last_change, lines_of, logs_of, perform, report_of, restoring, service_in
 
@@ -382,17 +383,18 @@ def test_every_current_text_file_in_a_services_log_folder_is_a_log(host):
     assert lines_of(host, "/var/log/pbx/messages") == ["Ready"]
 
 
-def test_a_closed_log_that_a_listed_file_names_belongs_to_its_service(host):
-    host.write(probe.POLICY_FILE, "[service pool]\nfiles = /etc/pool.conf\n[service pbx]\n")
-    others = ("/var/log/pbx.log", "/var/log/auth.log", "/var/log/../lib/private", "/var/log/missing")
+@pytest.mark.parametrize("user", ["app", "root"])
+def test_a_closed_log_that_a_listed_file_names_belongs_to_its_service_if_its_own_user_has_written_it(host, user):
+    start_shop(host, f"{SHOP}files = /etc/shop.conf\n[service pbx]\n", user)
+    others = ("/var/log/pbx.log", "/var/log/auth.log", "/var/log/../lib/private", "/var/log/syslog", "/var/log/missing")
     settings = ["value[error_log] = /var/log/php/errors", "; log = /var/log/unused", *(f"log {log}" for log in others)]
-    host.write("/etc/pool.conf", "\n".join(settings))
+    host.write("/etc/shop.conf", "\n".join(settings))
     for path in ("/var/log/php/errors", "/var/log/unused", *others[:-1]):
         host.write(os.path.normpath(path), "Permission denied\n")
-    host.run(f"{PROBE} sample")
-    logs = [(log.name, log.service) for log in report_of(host).logs if log.service in ("pool", "pbx")]
-    assert logs == [("/var/log/pbx.log", "pbx"), ("/var/log/php/errors", "pool")]
-    assert lines_of(host, "/var/log/php/errors") == ["Permission denied"]
+    host.run(f"chown {user} /var/log/php/errors /var/log/unused {' '.join(others[:3])}")
+    logs = [(log.name, log.service) for log in report_of(host).logs if log.service in ("shop", "pbx")]
+    own = [] if user == "root" else [("/var/log/php/errors", "shop")]
+    assert logs == [("/var/log/pbx.log", "pbx"), *own]
 
 
 @pytest.mark.full

@@ -62,7 +62,7 @@ NEVER_READ = (
     "*secrets", "*/secrets/*", "*[./_-]token", "*.cookie",
     # Logs that hold command lines and mistyped passwords
     "*/auth.log*", "*/log/secure*", "*/log/audit/*", "*/log/sudo*", "*/log/[bw]tmp*", "*/log/amazon/ssm/*",
-    "*/log/cloud-init*", "*/log/incident-commander-probe.log*",
+    "*/log/authlog*", "*/log/cloud-init*", "*/log/incident-commander-probe.log*",
     # The kernel's files, which include command lines and environments
     "/proc/*", "/sys/*", "/dev/*",
 )  # fmt: skip

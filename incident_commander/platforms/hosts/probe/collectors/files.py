@@ -21,7 +21,7 @@ from ..limits import (
     MAX_COMPARING_SECONDS,
     MAX_DATA_FILES,
     MAX_FILES_PER_FOLDER,
-    MAX_LOGS,
+    MAX_LOGS_PER_SERVICE,
     MAX_NAME_CHARACTERS,
     MAX_RESTORE_DIFF_LINES,
     MAX_STORED_BYTES,
@@ -145,7 +145,7 @@ def _compare_file(sample: Sample, path: str, status: os.stat_result, is_named: b
     if certificates := _find_certificate_paths(settings):
         new["certificates"] = certificates
     if is_named:
-        new["logs"] = sorted({log.decode() for log in LOG_SETTING.findall(settings)})[:MAX_LOGS]
+        new["logs"] = sorted({log.decode() for log in LOG_SETTING.findall(settings)})[:MAX_LOGS_PER_SERVICE]
         new["is_named"] = content is None or _store_content(sample, path, new, content)  # If not, it is tried again.
         _remember_version(sample, path, new)
     sample.part("files")[path] = new

@@ -121,12 +121,22 @@ def _open_logs(sample: Sample) -> Iterator[tuple[str, str]]:
 def _configured_logs(sample: Sample) -> Iterator[tuple[str, str]]:
     """Yield the logs that a service's listed files name. A known log keeps its service: this one may only read it."""
     for file, version in sample.part("files").items():
-        services = find_file_services(sample.policy, sample.state, file) if version.get("logs") else ()
-        for service in (name for name in services if not matches_pattern(name, UNITS_THAT_LOG_COMMANDS)):
-            mounts = get_mounts(sample.part("services").get(service, {}))
-            for path in (find_host_path(mounts, os.path.normpath(log)) for log in version["logs"]):
-                if path not in sample.part("logs") and may_read_log(sample.policy, path) and _is_current_text(path, ()):
-                    yield path, service
+        names = find_file_services(sample.policy, sample.state, file) if version.get("logs") else ()
+        for name in (name for name in names if not matches_pattern(name, UNITS_THAT_LOG_COMMANDS)):
+            service = sample.part("services").get(name, {})
+            for path in (find_host_path(get_mounts(service), os.path.normpath(log)) for log in version["logs"]):
+                is_free = path not in sample.part("logs") and may_read_log(sample.policy, path)
+                if is_free and _is_owned_by_service(path, service) and _is_current_text(path, version["logs"]):
+                    yield path, name
+
+
+def _is_owned_by_service(path: str, service: Json) -> bool:
+    """Return whether a file belongs to a service's own user. Root proves nothing, because it owns most logs."""
+    user = service.get("account", {}).get("user")
+    try:
+        return user != 0 and os.lstat(path).st_uid == user
+    except OSError:  # Nothing has been logged yet.
+        return False
 
 
 def _managed_logs(sample: Sample) -> Iterator[tuple[str, str]]:
