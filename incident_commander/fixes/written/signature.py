@@ -10,10 +10,11 @@ from datetime import datetime, timedelta
 
 from incident_commander.core.base import ServiceName, Value
 from incident_commander.core.fixes.possible_fixes import MeasuredFact
-from incident_commander.core.llm.investigation import SuggestedCause
+from incident_commander.core.llm.investigation import Citation, SuggestedCause
 from incident_commander.core.telemetry import LogRecord
 from incident_commander.core.utilities.grouping import group_by
 from incident_commander.diagnosis.logs.templates import mine_templates
+from incident_commander.diagnosis.meaning.observation_kinds import STOPPED
 from incident_commander.diagnosis.observations.logs.groups import MessageGroup, group_log_messages
 from incident_commander.diagnosis.observations.served_requests import parse_request_status
 
@@ -24,6 +25,7 @@ from ..from_model.facts import ComponentFact, ComponentFacts
 
 MIN_RISE_FACTOR = 4.0  # How much more frequent than in the baseline a log line must be to belong to a fault.
 MIN_CITED_SHARE = 0.7  # Of a line's words. The model saw another example of the line, which may have been cut.
+MIN_QUOTED_SHARE = 0.5  # Of a quote's words. A quote can include the summary's own words, such as a line's count.
 MAX_UNCITED_ERRORS = 3  # The rarer ones among the new errors are often coincidences.
 MAX_FAMILIAR_ERRORS = 50
 MAX_TIME_BEFORE_ALERT = timedelta(minutes=15)  # Older lines belong to another fault.
@@ -55,8 +57,7 @@ def build_signature(case: Case, faults: Sequence[SuggestedCause], targets: Colle
     new = [group for group in groups if _has_risen(group, begins, facts)]
     cited = [sign for sign in map(_describe_lines, new) if _is_cited(sign, faults)]
     errors = [_describe_lines(group) for group in new if not group.is_routine]
-    # An error that had ended before the alert, such as one during a restart, need not come back with the fault.
-    ended = [_describe_lines(group) for group in new if group.messages[-1].at < facts.reading.period.first_alert]
+    ended = [_describe_lines(group) for group in new if _has_passed(group, facts)]
     own_errors = [sign for sign in errors if sign.service in services and sign not in ended]
     # Whether a metric is abnormal depends on its baseline, so only a state is certain to show again.
     states = [_describe_problem(fact) for fact in _list_problems(services, facts) if fact.series is None]
@@ -133,10 +134,25 @@ def _has_risen(group: MessageGroup, begins: float, facts: ComponentFacts) -> boo
     return rate_since > MIN_RISE_FACTOR * before / max(split - begins, 1.0)
 
 
+def _has_passed(group: MessageGroup, facts: ComponentFacts) -> bool:
+    """Return whether an error ended before the alert, as in a restart. A stopped service's errors give its cause."""
+    is_stopped = any(fact.sign in STOPPED for fact in facts.about(group.service))
+    return group.messages[-1].at < facts.reading.period.first_alert and not is_stopped
+
+
 def _is_cited(sign: MeasuredFact, faults: Collection[SuggestedCause]) -> bool:
-    words = set(_WORD.findall(sign.text))
-    lines = (cited.line for fault in faults for cited in fault.citations if cited.service in (None, sign.service))
-    return any(len(words.intersection(_WORD.findall(line))) > MIN_CITED_SHARE * len(words) for line in lines)
+    citations = (cited for fault in faults for cited in fault.citations if cited.service in (None, sign.service))
+    return any(_is_same_line(sign.text, cited) for cited in citations)
+
+
+def _is_same_line(line: str, cited: Citation) -> bool:
+    """Return whether a citation is of this line. A short line is not, if it merely shares its words with the quote."""
+    words, quoted = set(_WORD.findall(line)), set(_WORD.findall(cited.quote))
+    return (
+        len(words.intersection(_WORD.findall(cited.line))) > MIN_CITED_SHARE * len(words)
+        and len(words & quoted) >= MIN_QUOTED_SHARE * len(quoted)
+        and parse_request_status(cited.line) in (None, parse_request_status(line))
+    )
 
 
 def _list_problems(services: Collection[ServiceName], facts: ComponentFacts) -> list[ComponentFact]:
