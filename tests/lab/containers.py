@@ -23,7 +23,7 @@ STORAGE = "/var/lib/containers"
 MAX_STOP_SECONDS = 5
 MAX_CGROUP_REMOVAL_SECONDS = 5
 _FOLDER = Path("/run/lab-containers")
-"""Holds the name of the containers' cgroup, and the image that was last released for each program."""
+"""Holds the name of the containers' cgroup, each image's ID, and the image last released for each program."""
 _CGROUP_FILE = _FOLDER / ".cgroup"
 _FROM_HOST = (
     "/usr", str(PREFIX), "/etc/alternatives", "/etc/group", "/etc/hosts", "/etc/ld.so.cache", "/etc/nsswitch.conf",
@@ -56,10 +56,16 @@ def prepare_podman(folder: Path) -> None:
 
 
 def choose_image(system: System, name: str, image: str) -> None:
-    """Make an image the one that a program's container is created from. Build it if it is new."""
-    tag = f"localhost/{image}"
-    if subprocess.run([PODMAN, "image", "exists", tag], check=False).returncode:
+    """Make an image the one that a program's container is created from. Build it if it is new.
+
+    As a pull would, this points the tag at its own image again, if a rollback has moved it.
+    """
+    tag, id_file = f"localhost/{image}", _FOLDER / f".image-{image}"
+    if id_file.exists():
+        _run_podman("tag", id_file.read_text(), tag)
+    else:
         _build_image(system.folder / "images" / image.replace(":", "/"), tag)
+        id_file.write_text(_run_podman("image", "inspect", "--format={{.Id}}", tag).strip())
     (_FOLDER / name).write_text(tag)
 
 
@@ -126,8 +132,9 @@ def _build_image(files: Path, tag: str) -> None:
         _run_podman("import", "--quiet", shutil.make_archive(str(root), "tar", root), tag)
 
 
-def _run_podman(*arguments: str) -> None:
+def _run_podman(*arguments: str) -> str:
     environment = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/var/tmp"}
     done = subprocess.run([PODMAN, *arguments], capture_output=True, text=True, env=environment, cwd="/", check=False)
     if done.returncode:
         raise RuntimeError(f"podman {arguments[0]} failed with status {done.returncode}:\n{done.stderr}")
+    return done.stdout
