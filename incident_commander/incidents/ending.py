@@ -28,10 +28,16 @@ def determine_final_status(record: IncidentRecord) -> tuple[IncidentStatus, str]
     last_end = record.newest_fix.latest("alert.expired", "alert.resolved")
     if last_end is not None and last_end.kind == "alert.expired":
         return "closed", f"An alert expired without a reported recovery, so this fix is not confirmed: {done}."
-    if tried[-1].proven and record.newest_fix.reopened:
+    if tried[-1].proven and _has_reopened_since_last_fix(record):
         return "resolved", f"The alerts came back after this fix had passed its checks, and have cleared again: {done}."
     if tried[-1].proven:
         return "resolved", f"The fix worked: {done}. Its checks passed, and all alerts have cleared."
     if tried[-1].has_failed:
         return "closed", f"All alerts have cleared, although this fix had failed: {done}."
     return "closed", f"All alerts have cleared, but it is not confirmed that this action was the reason: {done}."
+
+
+def _has_reopened_since_last_fix(record: IncidentRecord) -> bool:
+    """Return whether the incident came back after the last applied action. A later fix may have been refused."""
+    applied = (event for event in record.of_kind("action.received") if event.payload["applied"])
+    return record.reopened is not None and all(event.sequence < record.reopened.sequence for event in applied)
