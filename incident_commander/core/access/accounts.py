@@ -57,6 +57,11 @@ class Accounts:
         async with self.database.read(urgent=True) as unit:
             return list_approvers(await unit.accounts.all(), service, named_by_policy, self.teams, self.group_roles)
 
+    async def list_limited_readers(self) -> list[str]:
+        """Return the names of the accounts that may not read all services, and so cannot review a written fix."""
+        async with self.database.read(urgent=True) as unit:
+            return [each.name for each in await unit.accounts.all() if not self.rights_of(each).has("read")]
+
     async def invite(self, name: str, roles: str, by: str, *, is_confirmed: bool = True) -> str:
         """Create an account and return the invitation secret.
 

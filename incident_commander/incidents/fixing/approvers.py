@@ -48,9 +48,10 @@ async def list_option_approvers(accounts: Accounts, who: Operator, incident_id: 
     for option in list_shown_options(record):
         if targets := option.plan.listed_targets:
             names = await list_fix_approvers(accounts, targets, option.approvers)
+            limited = await accounts.list_limited_readers() if option.plan.written_fix else ()
             may_read = option.plan.written_fix is None or who.may_review_written_fixes
             may_answer = may_read and may_approve(who, targets, option.approvers)
-            found.append(Approvers(option.plan.digest, names, may_answer))
+            found.append(Approvers(option.plan.digest, [name for name in names if name not in limited], may_answer))
     return tuple(found)
 
 

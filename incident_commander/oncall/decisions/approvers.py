@@ -38,7 +38,8 @@ def find_approvers_to_page(
 def _approvers(record: IncidentRecord, routing: Routing) -> list[Recipient]:
     """Return the reachable people who may answer the newest option, which is the one that the message announces.
 
-    Their role must allow the action, and the policy must name them if it names anybody.
+    Their role must allow the action, and the policy must name them if it names anybody. For a written fix, their
+    role must also let them read all services.
     """
     options = list_shown_options(record)
     if not options or not (targets := options[-1].plan.listed_targets):
@@ -47,7 +48,9 @@ def _approvers(record: IncidentRecord, routing: Routing) -> list[Recipient]:
     names = [
         account.name
         for account in directory.accounts()
-        if account.has_joined and all(account.rights.has("approve", [target]) for target in targets)
+        if account.has_joined
+        and all(account.rights.has("approve", [target]) for target in targets)
+        and (options[-1].plan.written_fix is None or account.rights.has("read"))
     ]
     if named := options[-1].approvers:
         # Somebody without an account answers in Slack, or with the operator token.

@@ -6,9 +6,11 @@ from unittest.mock import AsyncMock
 import pytest
 from starlette.requests import HTTPConnection
 
+from incident_commander.core.access import Operator
 from incident_commander.core.base import get_utc_now
 from incident_commander.core.texts.proposal_texts import NEEDS_REVIEW
 from incident_commander.incidents.fixing.approvals import NotPermitted, Reviewer, require_review
+from incident_commander.incidents.fixing.approvers import list_option_approvers
 from incident_commander.incidents.slack.questions import SlackAsking
 from incident_commander.incidents.stage_context import load_record
 from incident_commander.oncall.incident_text import load_recent_record
@@ -117,3 +119,11 @@ async def test_no_route_or_tool_shows_the_text_to_a_visitor_or_a_limited_role(si
     assert await list_places((await site.sign_in("approver", "Grace"))[0])
     assert await list_places({}) == []
     assert await list_places((await site.sign_in("approver:app", "Lim"))[0]) == []
+
+
+async def test_only_those_who_may_review_a_written_fix_are_named_as_its_approvers(site):
+    await site.team.member("approver", "Cy")
+    await site.team.member("approver:app", "Sam")
+    accounts = site.team.commander.permission.identity.accounts
+    (option,) = await list_option_approvers(accounts, Operator("Rita", ""), site.incident)
+    assert option.names == ["Cy"]

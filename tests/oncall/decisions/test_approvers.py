@@ -7,6 +7,7 @@ import pytest
 from incident_commander.core.fixes.plan import ApprovalRequest
 from incident_commander.core.store.manual_changes import record_manual_change
 
+from ...web.views.pages.written_fixes import offer_fix, write_fix
 from ..duty.away import AwayTeam
 from ..outage import SCALE
 from ..team import team
@@ -73,3 +74,11 @@ async def test_an_approver_is_asked_when_the_first_step_stops_waiting(tmp_path, 
         assert asked("cy") not in await request_approval(shop)
         assert asked("cy") in await shop.wait(1800)
         assert asked("cy") not in await shop.wait(600)
+
+
+async def test_a_written_fix_is_sent_to_an_approver_who_may_read_all_of_it(tmp_path):
+    async with team(tmp_path, ROUTES) as shop:
+        await shop.give_roles(ana="approver:app, responder:checkout", ben="approver:app", cy="approver")
+        await shop.fire("Errors")
+        await offer_fix(shop.database, *write_fix((await shop.incident("Errors")).id, "rm /var/lib/app/lock"))
+        assert await shop.settle() == [WAITING, asked("cy")]
