@@ -7,6 +7,7 @@ import pytest
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.llm.investigation import Citation, ModelFix
 from incident_commander.core.store.manual_changes import record_manual_change
+from incident_commander.core.store.written_fixes import store_written_fix
 from incident_commander.oncall.incident_text.loading import MAX_EVENTS
 
 from ..conclusions import (
@@ -22,6 +23,7 @@ from ..conclusions import (
 )
 from ..incidents.scripted import plan, vote_for
 from ..web.ui import story
+from ..web.views.pages.written_fixes import write_fix
 from .team import team
 from .test_paging import ANA, BEN, CHAIN, CY, DATABASES, STEPS
 
@@ -223,3 +225,20 @@ async def test_a_page_goes_out_even_if_the_story_cannot_be_built(tmp_path, monke
         assert await shop.fire("Errors") == ANA
         assert "Open the incident to see its cause and its fix." in shop.attempts[-1].message.body
     assert "the story could not be built" in caplog.text
+
+
+@pytest.mark.parametrize("is_remembered", [False, True])
+async def test_a_command_to_copy_is_announced_once_although_the_cause_is_no_news(tmp_path, is_remembered):
+    async with team(tmp_path, CHAIN) as shop:
+        await diagnose(shop.database, incident := await shop.post("Errors"), story.DIAGNOSIS)
+        await shop.settle()
+        await shop.wait(30)
+        written = write_fix(incident, "rm /run/queue.lock", limits=None, number=None if is_remembered else 1)
+        await store_written_fix(shop.database, *written)
+        sent = await shop.settle(), await concludes(shop, cause(story.DATABASE, "disk_full"))
+        announced = ["ana: CRITICAL, a command is ready for review"]
+        assert sent == ((announced, []) if is_remembered else ([], announced))
+        assert "A command is ready for review on the incident's page." in shop.attempts[-1].message.body
+        assert "queue.lock" not in str(shop.attempts)
+        shop.start()
+        assert await shop.settle() == []

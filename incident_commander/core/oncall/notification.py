@@ -118,7 +118,7 @@ class NotifiedState(Value):
         acknowledged: The sequence number of the last `incident.taken` event that was forwarded to PagerDuty.
         assigned: The sequence number of the last handover or assignment about which the new holder was notified.
         repeating: The channels, such as Pushover, that repeat a message about the incident until they are told to stop.
-        conclusions: The keys of the model's conclusions that were reported.
+        conclusions: The keys of the model's conclusions and commands to copy that were reported.
         paged: The incident's escalations. None if an earlier version of Incident Commander stored this state.
     """
 

@@ -170,19 +170,19 @@ def add_approver_envelopes(
     return [*(replace(envelope, approvers=names) for envelope in addressed), request]
 
 
-def build_conclusion_envelopes(
-    paging: PagingPlan, known: NotifiedState, addressed: Sequence[Envelope], routing: Routing
+def build_model_envelopes(
+    change: Change, paging: PagingPlan, known: NotifiedState, addressed: Sequence[Envelope], routing: Routing
 ) -> list[Envelope]:
-    """Return the non-urgent update that reports a model's conclusion to the channels that were notified earlier.
+    """Return the non-urgent update that reports a model's conclusion or command to the channels notified earlier.
 
-    Channels of silenced routes are left out. So are the channels in `addressed`, whose messages include the conclusion.
+    Channels of silenced routes are left out. So are the channels in `addressed`, whose messages include the news.
     """
     escalations = (
         escalation for key, escalation in paging.paged.escalations.items() if not key.startswith(NAMED_PREFIX)
     )
     waiting = {*paging.audience, *routing.always, *list_channels(escalations)}.difference(list_channels(addressed))
     names = [name for name in known.channels if name in waiting and name in routing.channels]
-    return [Envelope("model", known.severity, False, {name: [] for name in names})] if names else []
+    return [Envelope(change, known.severity, False, {name: [] for name in names})] if names else []
 
 
 def move_updates_to_ordinary_rules(addressed: Sequence[Envelope], routing: Routing) -> list[Envelope]:

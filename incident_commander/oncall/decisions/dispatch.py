@@ -1,6 +1,6 @@
 """Turns the paging decisions about an incident into messages in the outbox and changes to the incident."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
@@ -26,8 +26,8 @@ from .acknowledging import build_acknowledgement_message
 from .addressing import (
     Envelope,
     add_approver_envelopes,
-    build_conclusion_envelopes,
     build_envelopes,
+    build_model_envelopes,
     mark_model_quotations,
     move_updates_to_ordinary_rules,
     write_notifications,
@@ -40,7 +40,7 @@ from .paging_plan import PagingPlan
 from .readers import split_by_log_access
 from .responsibility import Assignment
 from .setbacks import announce_setback
-from .updates import ENDED, UpdateDecision, build_notified_state, decide_on_update
+from .updates import ENDED, Change, UpdateDecision, build_notified_state, decide_on_update
 
 
 @dataclass(slots=True)
@@ -119,8 +119,9 @@ async def prepare_dispatch(
     update = _with_page_state(update, incident, history, paging)
     addressed = build_envelopes(paging, update, before, history, routing, now, assignment)
     conclusion = select_reportable_opinion(history.model_opinion(), may_quote=may_quote_model)
-    update, about_model = _with_conclusion(update, incident, conclusion, paging, addressed, routing)
-    addressed += about_model
+    for change, key in _list_model_news(update.known, history, conclusion):
+        update, about_model = _with_model_news(update, incident, change, key, paging, addressed, routing)
+        addressed += about_model
     addressed += later_alerts.update_paged_people(addressed)
     addressed = move_updates_to_ordinary_rules(addressed, routing)
     title = await _title(unit, incident, history)
@@ -173,22 +174,33 @@ def _with_seen(notification: Notification, history: PagingHistory) -> Notificati
     return notification.updated({"seen": history.sequence}) if is_page else notification
 
 
-def _with_conclusion(
+def _list_model_news(
+    notified: NotifiedState | None, history: PagingHistory, opinion: ModelOpinion | None
+) -> Iterator[tuple[Change, str]]:
+    """Yield what a model has for the responders, each with the key under which it is reported only once."""
+    if notified is not None and notified.phase == "needs_person" and history.ready_copy:
+        yield "copy", history.ready_copy
+    if opinion is not None:
+        yield "model", opinion.update_key
+
+
+def _with_model_news(
     update: UpdateDecision,
     incident: Incident,
-    opinion: ModelOpinion | None,
+    change: Change,
+    key: str,
     paging: PagingPlan,
     addressed: Sequence[Envelope],
     routing: Routing,
 ) -> tuple[UpdateDecision, list[Envelope]]:
-    """Return the update and the envelopes that report a model's conclusion, if it has not been reported yet."""
+    """Return the update and the envelopes that report a model's conclusion or command, if that is still news."""
     notified = update.known
-    if opinion is None or notified is None or paging.is_quiet or incident.ended_at is not None:
+    if notified is None or paging.is_quiet or incident.ended_at is not None:
         return update, []
-    if notified.phase in ENDED or opinion.update_key in notified.conclusions:
+    if notified.phase in ENDED or key in notified.conclusions:
         return update, []
-    reported = notified.updated({"conclusions": (*notified.conclusions, opinion.update_key)})
-    return replace(update, known=reported), build_conclusion_envelopes(paging, notified, addressed, routing)
+    reported = notified.updated({"conclusions": (*notified.conclusions, key)})
+    return replace(update, known=reported), build_model_envelopes(change, paging, notified, addressed, routing)
 
 
 def _cancel_repeats(dispatch: Dispatch, now: datetime) -> None:

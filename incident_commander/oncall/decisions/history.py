@@ -13,6 +13,7 @@ from incident_commander.core.diagnosis.findings import Diagnosis, Hypothesis
 from incident_commander.core.event import PAGER, EventKind
 from incident_commander.core.fixes.manual import Silence
 from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.fixes.written import WrittenFixReview
 from incident_commander.core.incident import ACKNOWLEDGER
 from incident_commander.core.llm.investigation import ModelInvestigation
 from incident_commander.core.llm.opinion import ModelOpinion, build_model_opinion
@@ -31,7 +32,7 @@ KINDS: tuple[EventKind, ...] = (
     "incident.snoozed", "alert.grouped", "alert.resent", "alert.resolved", "alert.expired", "alert.moved",
     "alert.acknowledged", "diagnosis.made", "approval.requested", "action.requested", "update.published",
     "incident.handed_over", "model.finished", "cause.labelled", "label.withdrawn", *RESPONDER_EVENTS,
-    "page.missed", "page.escalated",
+    "page.missed", "page.escalated", "fix.reviewed",
 )  # fmt: skip
 """The kinds of events that a history is built from."""
 
@@ -120,6 +121,7 @@ class PagingHistory:
     revived: list[FiringEpisode] = field(default_factory=list)
     _diagnosed_cause: Hypothesis | None = None
     _investigation: ModelInvestigation | None = None
+    _review: WrittenFixReview | None = None
     _recurred_at: datetime | None = None
     _waits_restart_at: datetime | None = None
     _is_labelled: bool = False
@@ -141,6 +143,14 @@ class PagingHistory:
     def all_conditions(self) -> set[Condition]:
         """The conditions of all alerts that the incident has had, whether or not they are firing."""
         return {condition for _, condition in self._alerts.values()}
+
+    @property
+    def ready_copy(self) -> Digest | None:
+        """The digest of the command that is ready to copy, unless a person has already stated the cause."""
+        review, finished = self._review, self._investigation and self._investigation.number
+        if review is None or review.plan.action is not None or self._is_labelled:
+            return None
+        return review.fix if review.number in (None, finished) else None  # A remembered copy has no number.
 
     def select_receipts(self, is_wanted: Callable[[Condition], bool]) -> dict[Fingerprint, AlertReceipts]:
         """Return the receipts of the alerts with certain conditions, whether or not they are firing."""
@@ -204,8 +214,10 @@ class PagingHistory:
                 self._confirmed_number = cast("int | None", payload.get("model_investigation"))
             case "approval.requested":
                 self.plan = Digest(str(payload.get("joins", payload["plan"])))
+            case "fix.reviewed":
+                self._review = WrittenFixReview.model_validate(payload)
             case "action.requested":
-                self.is_acting = True
+                self.is_acting, self._review = True, None
             case "update.published":
                 self.was_announced = True
         is_of_alert = fact.kind.startswith("alert.") and fact.kind != "alert.acknowledged"
@@ -352,7 +364,7 @@ class PagingHistory:
         if not {before, status}.isdisjoint(("resolved", "closed")):
             self.revived = []
         if "began_at" in fact.payload:
-            self._recurred_at = fact.at
+            self._recurred_at, self._review = fact.at, None
             self._is_labelled, self._confirmed_number = False, None
         if status in ("escalated", "awaiting_approval") and status != before:
             self.asked_at = fact.at

@@ -14,7 +14,7 @@ from .history import FiringEpisode, PagingHistory
 Change = Literal[
     "new", "back", "needs_person", "needs_approval", "acting", "fixed", "over", "worse", "cause", "service", "untaken",
     "handed_over", "assigned", "model", "unreachable", "responder", "more_alerts", "new_alert", "holder_unreachable",
-    "already_resolved", "forgotten", "setback",
+    "already_resolved", "forgotten", "setback", "copy",
 ]  # fmt: skip
 """The kinds of changes that cause a notification."""
 

@@ -33,6 +33,7 @@ _CHANGES: dict[Change, str] = {
     "cause": "new diagnosis",
     "service": "more services affected",
     "model": "the model's conclusion",
+    "copy": "a command is ready for review",
     "unreachable": "the people on call cannot be reached",
     "more_alerts": "more alerts",
     "new_alert": "new alert",
