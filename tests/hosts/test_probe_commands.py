@@ -8,6 +8,8 @@ from incident_commander.platforms.hosts.probe.policy import load_policy
 from incident_commander.platforms.hosts.probe.versions import UNREAD
 from incident_commander.platforms.hosts.probe.warnings import list_policy_warnings
 
+from .command_host import CONSENT
+
 NEEDS_A_SHELL = [
     "systemctl stop shop && systemctl start shop",
     "systemctl stop shop; systemctl start shop",
@@ -197,3 +199,8 @@ def test_a_listed_user_that_does_not_exist_gets_a_warning(load):
     assert [text for text in warnings if "`users`" in text] == [
         "[host] has Root in `users`, but this host has no such user."
     ]
+
+
+def test_a_patch_without_files_gets_a_warning(load):
+    policy = load(f"{CONSENT}[service shop]\nallow = apply_patch")
+    assert "[service shop] allows apply_patch, which also needs `files`." in list_policy_warnings(policy, {})

@@ -121,6 +121,9 @@ WRITTEN_FIX_CONSENT = (
 )
 """The value of `written_fixes` in `[probe]`, without which the written actions are off. Root must have met it."""
 
+INDENTED_SECTION = re.compile(r"\n\[(?:probe|read|host|inspect|(?:service|runbook) \S+)\]$", re.MULTILINE)
+"""Matches a section's title in a value. An indented line continues the value before it."""
+
 
 def load_policy(path: str) -> Policy:
     """Read the policy file, or raise Refused. Without a valid file, nothing is read or done."""
@@ -147,6 +150,8 @@ def _policy_of(parser: configparser.ConfigParser, path: str) -> Policy:
         keys = {key for key in parser[title] if kind != "runbook" or not PARAMETER_KEY.fullmatch(key)}
         if unknown := sorted(keys - POLICY_KEYS[kind]):
             raise ValueError(f"[{title}] has no key {unknown[0]}; use {', '.join(sorted(POLICY_KEYS[kind]))}")
+        if any(INDENTED_SECTION.search(value) for value in parser[title].values()):
+            raise ValueError(f"the section after [{title}] is indented; remove the spaces at the start of its lines")
         if kind == "service" and not re.fullmatch(r"\w[\w:.@\\-]{0,200}(?<!@)", name.strip(), re.ASCII):
             raise ValueError(f"[{title}] needs a name that a systemd unit could have")
         remove_trailing_comments(parser[title])

@@ -99,6 +99,8 @@ def _restart_warnings(seen: Json) -> Iterator[str]:
 
 
 def _file_warnings(policy: Policy, service: ServicePolicy, state: Json) -> Iterator[str]:
+    if "apply_patch" in service.allow and not service.files:
+        yield "allows apply_patch, which also needs `files`."
     files, folder_contents = state.get("files", {}), {f"{pattern}/*" for pattern in service.files}
     for pattern in service.files:
         if pattern not in folder_contents and not any(map(compile_patterns((pattern,)).match, files)):
