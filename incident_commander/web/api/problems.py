@@ -113,7 +113,7 @@ _REFUSALS: dict[type[Exception], _Refusal] = {
     BadAccount: _Refusal(422, "body", "correct it and send the request again"),
     NotAwaiting: _Refusal(409, "plan", "GET /api/approvals lists the open approval requests"),
     CannotRunNow: _Refusal(409, "plan", "the request stays open, so approve it again when the action may run"),
-    NotPermitted: _Refusal(403, "operator", "ask one of the people named in the policy to answer"),
+    NotPermitted: _Refusal(403, "operator", "ask an approver to answer on the incident's page"),
     OutOfBounds: _Refusal(422, "arguments", "GET /api/approvals lists the arguments with their bounds"),
     BeyondTrust: _Refusal(422, "level", "GET /api/trust lists the highest level of each class"),
     NotQuarantined: _Refusal(409, "voter", "GET /api/agents/quarantined lists the quarantined agents"),
