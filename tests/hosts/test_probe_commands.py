@@ -4,11 +4,9 @@ import pytest
 
 from incident_commander.platforms.hosts.probe.actions.restore import find_restore_obstacle
 from incident_commander.platforms.hosts.probe.errors import Refused
-from incident_commander.platforms.hosts.probe.policy import load_policy
+from incident_commander.platforms.hosts.probe.policy import WRITTEN_FIX_CONSENT, load_policy
 from incident_commander.platforms.hosts.probe.versions import UNREAD
 from incident_commander.platforms.hosts.probe.warnings import list_policy_warnings
-
-from .command_host import CONSENT
 
 NEEDS_A_SHELL = [
     "systemctl stop shop && systemctl start shop",
@@ -202,5 +200,5 @@ def test_a_listed_user_that_does_not_exist_gets_a_warning(load):
 
 
 def test_a_patch_without_files_gets_a_warning(load):
-    policy = load(f"{CONSENT}[service shop]\nallow = apply_patch")
+    policy = load(f"written_fixes = {WRITTEN_FIX_CONSENT}\n[service shop]\nallow = apply_patch")
     assert "[service shop] allows apply_patch, which also needs `files`." in list_policy_warnings(policy, {})
