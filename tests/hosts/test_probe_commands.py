@@ -201,4 +201,4 @@ def test_a_listed_user_that_does_not_exist_gets_a_warning(load):
 
 def test_a_patch_without_files_gets_a_warning(load):
     policy = load(f"written_fixes = {WRITTEN_FIX_CONSENT}\n[service shop]\nallow = apply_patch")
-    assert "[service shop] allows apply_patch, which also needs `files`." in list_policy_warnings(policy, {})
+    assert "lists no files to patch" in next(list_policy_warnings(policy, {}))

@@ -121,7 +121,7 @@ WRITTEN_FIX_CONSENT = (
 )
 """The value of `written_fixes` in `[probe]`, without which the written actions are off. Root must have met it."""
 
-INDENTED_SECTION = re.compile(r"\n\[(?:probe|read|host|inspect|(?:service|runbook) \S+)\]$", re.MULTILINE)
+INDENTED_SECTION = re.compile(r"\n(\[(?:probe|read|host|inspect|(?:service|runbook) \S+)\])$", re.MULTILINE)
 """Matches a section's title in a value. An indented line continues the value before it."""
 
 
@@ -141,17 +141,21 @@ def load_policy(path: str) -> Policy:
         raise Refused(f"The policy file {path} cannot be used: {error}") from None
 
 
+def _check_keys(section: configparser.SectionProxy, kind: str) -> None:
+    keys = {key for key in section if kind != "runbook" or not PARAMETER_KEY.fullmatch(key)}
+    if unknown := sorted(keys - POLICY_KEYS[kind]):
+        raise ValueError(f"[{section.name}] has no key {unknown[0]}; use {', '.join(sorted(POLICY_KEYS[kind]))}")
+    if indented := INDENTED_SECTION.search("\n".join(section.values())):
+        raise ValueError(f"the section {indented[1]} is indented; remove the spaces at the start of its lines")
+
+
 def _policy_of(parser: configparser.ConfigParser, path: str) -> Policy:
     named: dict[str, Json] = {"service": {}, "runbook": {}}
     for title in parser.sections():
         kind, _, name = title.partition(" ")
         if kind not in POLICY_KEYS or bool(name.strip()) != (kind in named):
             raise ValueError(f"[{title}] is not one of {_SECTION_TITLES}")
-        keys = {key for key in parser[title] if kind != "runbook" or not PARAMETER_KEY.fullmatch(key)}
-        if unknown := sorted(keys - POLICY_KEYS[kind]):
-            raise ValueError(f"[{title}] has no key {unknown[0]}; use {', '.join(sorted(POLICY_KEYS[kind]))}")
-        if any(INDENTED_SECTION.search(value) for value in parser[title].values()):
-            raise ValueError(f"the section after [{title}] is indented; remove the spaces at the start of its lines")
+        _check_keys(parser[title], kind)
         if kind == "service" and not re.fullmatch(r"\w[\w:.@\\-]{0,200}(?<!@)", name.strip(), re.ASCII):
             raise ValueError(f"[{title}] needs a name that a systemd unit could have")
         remove_trailing_comments(parser[title])

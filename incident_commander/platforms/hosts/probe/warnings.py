@@ -75,6 +75,8 @@ def _service_warnings(name: str, service: ServicePolicy, state: Json) -> Iterato
         )
     if service.pidfile and os.path.lexists(service.pidfile) and not read_pid(service.pidfile):
         yield f"has the `pidfile` {service.pidfile}, from which the probe cannot read a process ID."
+    if "apply_patch" in service.allow and not service.files:
+        yield "allows apply_patch, but lists no files to patch. Add `files`."
     if service.allow and not service.restart:
         yield from _restart_warnings(seen)
     if not service.warnings:
@@ -99,8 +101,6 @@ def _restart_warnings(seen: Json) -> Iterator[str]:
 
 
 def _file_warnings(policy: Policy, service: ServicePolicy, state: Json) -> Iterator[str]:
-    if "apply_patch" in service.allow and not service.files:
-        yield "allows apply_patch, which also needs `files`."
     files, folder_contents = state.get("files", {}), {f"{pattern}/*" for pattern in service.files}
     for pattern in service.files:
         if pattern not in folder_contents and not any(map(compile_patterns((pattern,)).match, files)):

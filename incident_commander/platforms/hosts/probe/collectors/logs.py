@@ -132,7 +132,7 @@ def _configured_logs(sample: Sample) -> Iterator[tuple[str, str]]:
 
 def _is_owned_by_service(path: str, service: Json) -> bool:
     """Return whether a file belongs to a service's own user. Root proves nothing, because it owns most logs."""
-    user = service.get("account", {}).get("user")
+    user: int | None = service.get("account", {}).get("user")
     try:
         return user != 0 and os.lstat(path).st_uid == user
     except OSError:  # Nothing has been logged yet.
