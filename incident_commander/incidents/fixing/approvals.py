@@ -339,7 +339,7 @@ def _check_read(option: ApprovalOption, steps: int | None, warning_key: str, sho
         raise NotAwaiting(f"this fix has {text.format_count(count, 'step')}; to approve it, set `steps` to {count}")
     if warning_key and shown not in (None, warning_key):
         changed = "investigated again" if option.proposal else "disagreed with the built-in checks"
-        raise NotAwaiting(f"the model has {changed} since this request; read the request again before you answer")
+        raise NotAwaiting(f"the model has {changed} since this request was sent; reread the request before you answer")
 
 
 def _check_repeated(record: IncidentRecord, plan: Digest, answer: str, reviewer: Reviewer | None = None) -> None:

@@ -101,7 +101,7 @@ async def test_the_request_and_the_ledger_say_why_and_an_answer_to_an_older_requ
         )
         assert record.request.reason == f"{asked.disagreement} A person must therefore approve the action."
 
-        with pytest.raises(NotAwaiting, match="read the request again"):
+        with pytest.raises(NotAwaiting, match="reread the request"):
             await approvals.answer(INCIDENT, asked.plan, "approved", "Ada", "", shown="")
         await approvals.answer(INCIDENT, asked.plan, "denied", "Ada", "no", shown="")
         for shown in (asked.disagreement_key, None):

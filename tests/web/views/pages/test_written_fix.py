@@ -108,7 +108,7 @@ async def test_a_patch_is_a_whole_diff_and_says_what_runs_as_root(world):
     assert "run as root" in facts["Rights"]
     assert f"at the end of {PATH}" in facts["Effect"]
     assert "To load the change, app will be started on app-1." in facts["Effect"]
-    assert "all files are put back" in facts["Undo"]
+    assert "All files are restored" in facts["Undo"]
 
 
 async def test_a_remembered_copy_has_no_limits_and_its_text_is_the_same_in_every_time_zone(world):

@@ -28,7 +28,7 @@ _BEYOND_LIMITS = (
     "The command can still change data in any database or service that it can access.",
 )
 _NO_LIMITS = "No limits apply when you run it. It has all your rights, and Incident Commander cannot stop or undo it."
-_STALE = "This text was written for an earlier occurrence. Its IDs and paths may be stale, so check each of them."
+_STALE = "This fix was written for an earlier outage. Its IDs and paths may be stale, so check each of them."
 
 
 class TextPiece(Value):
@@ -174,7 +174,7 @@ def _list_effects(fix: WrittenFix, review: WrittenFixReview) -> Iterator[ReviewF
         as_root = "The check and the reload or restart run as root, and obey whatever the patched files say."
         appended = (f"The new lines go at the end of {edit.path}." for edit in fix.edits if not edit.before)
         undo = (
-            "If the check, the reload, the restart or the verification fails, all files are put back.",
+            "All files are restored if the service rejects them, fails to load them or does not recover.",
             f"What {fix.target} does while it has the new configuration cannot be undone.",
         )
         yield ReviewFact(name="Rights", sentences=(as_root,))
