@@ -52,15 +52,11 @@ class Accounts:
         """Return the rights that the account's current roles grant."""
         return Rights.of(self.roles_of(account), self.teams)
 
-    async def approvers(self, service: str, named_by_policy: Sequence[str]) -> list[str]:
-        """Return the names of those who can approve an action on a service now."""
+    async def approvers(self, service: str, named_by_policy: Sequence[str], *, is_written: bool = False) -> list[str]:
+        """Return the names of those who can approve an action on a service now. See `list_approvers`."""
         async with self.database.read(urgent=True) as unit:
-            return list_approvers(await unit.accounts.all(), service, named_by_policy, self.teams, self.group_roles)
-
-    async def list_limited_readers(self) -> list[str]:
-        """Return the names of the accounts that may not read all services, and so cannot review a written fix."""
-        async with self.database.read(urgent=True) as unit:
-            return [each.name for each in await unit.accounts.all() if not self.rights_of(each).has("read")]
+            accounts = await unit.accounts.all()
+        return list_approvers(accounts, service, named_by_policy, self.teams, self.group_roles, is_written=is_written)
 
     async def invite(self, name: str, roles: str, by: str, *, is_confirmed: bool = True) -> str:
         """Create an account and return the invitation secret.

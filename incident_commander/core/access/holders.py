@@ -22,15 +22,25 @@ def holders(
 
 
 def list_approvers(
-    accounts: Sequence[Account], service: str, named_by_policy: Sequence[str], teams: Teams, group_roles: GroupRoles
+    accounts: Sequence[Account],
+    service: str,
+    named_by_policy: Sequence[str],
+    teams: Teams,
+    group_roles: GroupRoles,
+    *,
+    is_written: bool = False,
 ) -> list[str]:
     """Return the names of those who can approve an action on a service now.
 
     An account needs the role and an accepted invitation. If the policy names approvers, it must be one of them. A name
     in the policy that has no account is included, because that person answers in Slack or with the operator token.
+    If the fix `is_written` by a model, an account must also be allowed to read all services.
     """
     can_sign_in = (each for each in accounts if each.password_hash or each.subject)
     entitled = holders(can_sign_in, "approve", [service], teams, group_roles)
+    if is_written:
+        readers = holders(accounts, "read", [], teams, group_roles)
+        entitled = [name for name in entitled if name in readers]
     if not named_by_policy:
         return entitled
     with_account = {each.name.lower() for each in accounts}

@@ -47,17 +47,19 @@ async def list_option_approvers(accounts: Accounts, who: Operator, incident_id: 
     found: list[Approvers] = []
     for option in list_shown_options(record):
         if targets := option.plan.listed_targets:
-            names = await list_fix_approvers(accounts, targets, option.approvers)
-            limited = await accounts.list_limited_readers() if option.plan.written_fix else ()
-            may_read = option.plan.written_fix is None or who.may_review_written_fixes
+            is_written = option.plan.written_fix is not None
+            names = await list_fix_approvers(accounts, targets, option.approvers, is_written=is_written)
+            may_read = not is_written or who.may_review_written_fixes
             may_answer = may_read and may_approve(who, targets, option.approvers)
-            found.append(Approvers(option.plan.digest, [name for name in names if name not in limited], may_answer))
+            found.append(Approvers(option.plan.digest, names, may_answer))
     return tuple(found)
 
 
-async def list_fix_approvers(accounts: Accounts, services: Sequence[str], named_by_policy: Sequence[str]) -> list[str]:
+async def list_fix_approvers(
+    accounts: Accounts, services: Sequence[str], named_by_policy: Sequence[str], *, is_written: bool = False
+) -> list[str]:
     """Return the names of those who can approve an action on every one of some services."""
-    lists = [await accounts.approvers(service, named_by_policy) for service in services]
+    lists = [await accounts.approvers(service, named_by_policy, is_written=is_written) for service in services]
     return [name for name in lists[0] if all(name in names for names in lists)]
 
 

@@ -265,7 +265,8 @@ class _PageBuilder:
 
     def _list_approvers(self, fix: AllowedFix) -> list[str]:
         teams, roles = self._accounts.teams, self._accounts.group_roles
-        return list_approvers(self._everybody, fix.target.service, fix.cell.decided.approvers, teams, roles)
+        named, is_written = fix.cell.decided.approvers, self._catalogue[fix.action].is_written
+        return list_approvers(self._everybody, fix.target.service, named, teams, roles, is_written=is_written)
 
     def _name_fix(self, action: str) -> str:
         return capitalise_first_letter(self._catalogue[action].word)
