@@ -175,7 +175,7 @@ def test_the_diff_of_a_large_file_is_bounded():
         ("[service *]", "needs a name"),
         ("[service app]\nallow = reboot", "allows reboot"),
         ("[service app]\nfile = /etc/app", "has no key file"),
-        ("[read]\nfirewall = yes\n    [inspect]\n    allow = yes", "is indented"),
+        ("[read]\nfirewall = yes\n    [inspect]  # mine\n    allow = yes", "is indented"),
         ("[service app]\npidfile = app.pid", "not an absolute path"),
         ("[runbook flush]\ncommand = true", "needs the keys"),
         ("[read]\nhunter2", "Line 2 of"),

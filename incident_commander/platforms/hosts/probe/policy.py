@@ -121,7 +121,7 @@ WRITTEN_FIX_CONSENT = (
 )
 """The value of `written_fixes` in `[probe]`, without which the written actions are off. Root must have met it."""
 
-INDENTED_SECTION = re.compile(r"\n(\[(?:probe|read|host|inspect|(?:service|runbook) \S+)\])$", re.MULTILINE)
+INDENTED_SECTION = re.compile(r"\n(\[(?:probe|read|host|inspect|(?:service|runbook) \S+)\])\s*(?:$|[#;])", re.MULTILINE)
 """Matches a section's title in a value. An indented line continues the value before it."""
 
 
