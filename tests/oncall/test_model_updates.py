@@ -8,6 +8,8 @@ from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.llm.investigation import Citation, ModelFix
 from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.core.store.written_fixes import store_written_fix
+from incident_commander.incidents.proposals.requests import change_status
+from incident_commander.incidents.stage_context import read_incident_record
 from incident_commander.oncall.incident_text.loading import MAX_EVENTS
 
 from ..conclusions import (
@@ -242,3 +244,15 @@ async def test_a_command_to_copy_is_announced_once_although_the_cause_is_no_news
         assert "queue.lock" not in str(shop.attempts)
         shop.start()
         assert await shop.settle() == []
+
+
+async def test_a_remembered_command_is_announced_only_when_the_message_can_refer_to_it(tmp_path):
+    async with team(tmp_path, CHAIN) as shop:
+        await shop.fire("Errors")
+        incident = await shop.incident("Errors")
+        async with shop.database.write() as unit:
+            await change_status(unit, await read_incident_record(unit, incident.id), "open", "The agents look again.")
+        await store_written_fix(shop.database, *write_fix(incident.id, "rm /run/lock", limits=None, number=None))
+        await shop.notifications.watcher.look()
+        assert not await shop.notifications.courier.deliver()
+        assert await shop.settle() == ["ana: CRITICAL, a command is ready for review"]

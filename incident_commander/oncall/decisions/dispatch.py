@@ -119,7 +119,7 @@ async def prepare_dispatch(
     update = _with_page_state(update, incident, history, paging)
     addressed = build_envelopes(paging, update, before, history, routing, now, assignment)
     conclusion = select_reportable_opinion(history.model_opinion(), may_quote=may_quote_model)
-    for change, key in _list_model_news(update.known, history, conclusion):
+    for change, key in _list_model_news(incident, history, conclusion):
         update, about_model = _with_model_news(update, incident, change, key, paging, addressed, routing)
         addressed += about_model
     addressed += later_alerts.update_paged_people(addressed)
@@ -175,10 +175,10 @@ def _with_seen(notification: Notification, history: PagingHistory) -> Notificati
 
 
 def _list_model_news(
-    notified: NotifiedState | None, history: PagingHistory, opinion: ModelOpinion | None
+    incident: Incident, history: PagingHistory, opinion: ModelOpinion | None
 ) -> Iterator[tuple[Change, str]]:
     """Yield what a model has for the responders, each with the key under which it is reported only once."""
-    if notified is not None and notified.phase == "needs_person" and history.ready_copy:
+    if incident.status == "escalated" and history.ready_copy:  # Until then, a message has another next step.
         yield "copy", history.ready_copy
     if opinion is not None:
         yield "model", opinion.update_key

@@ -121,7 +121,7 @@ class PagingHistory:
     revived: list[FiringEpisode] = field(default_factory=list)
     _diagnosed_cause: Hypothesis | None = None
     _investigation: ModelInvestigation | None = None
-    _review: WrittenFixReview | None = None
+    _reviews: list[WrittenFixReview] = field(default_factory=list)
     _recurred_at: datetime | None = None
     _waits_restart_at: datetime | None = None
     _is_labelled: bool = False
@@ -147,10 +147,16 @@ class PagingHistory:
     @property
     def ready_copy(self) -> Digest | None:
         """The digest of the command that is ready to copy, unless a person has already stated the cause."""
-        review, finished = self._review, self._investigation and self._investigation.number
-        if review is None or review.plan.action is not None or self._is_labelled:
-            return None
-        return review.fix if review.number in (None, finished) else None  # A remembered copy has no number.
+        standing = self._standing_investigation
+        numbers = (None, standing and standing.number)  # A remembered copy has no number.
+        copies = [review.fix for review in self._reviews if review.plan.action is None and review.number in numbers]
+        return copies[-1] if copies and not self._is_labelled else None
+
+    @property
+    def _standing_investigation(self) -> ModelInvestigation | None:
+        """The model's newest investigation with an answer, unless it began before the incident recurred."""
+        newest = self._investigation
+        return None if newest and self._recurred_at and newest.started_at < self._recurred_at else newest
 
     def select_receipts(self, is_wanted: Callable[[Condition], bool]) -> dict[Fingerprint, AlertReceipts]:
         """Return the receipts of the alerts with certain conditions, whether or not they are firing."""
@@ -159,11 +165,8 @@ class PagingHistory:
 
     def model_opinion(self, *, may_be_firing: bool = True, voted_plan: Plan | None = None) -> ModelOpinion | None:
         """Return the model's current conclusion, as in `IncidentRecord.model_opinion`."""
-        investigation = self._investigation
-        if investigation is None or (self._recurred_at is not None and investigation.started_at < self._recurred_at):
-            return None
         return build_model_opinion(
-            investigation,
+            self._standing_investigation,
             self._diagnosed_cause,
             is_labelled=self._is_labelled,
             confirmed_number=self._confirmed_number,
@@ -215,9 +218,9 @@ class PagingHistory:
             case "approval.requested":
                 self.plan = Digest(str(payload.get("joins", payload["plan"])))
             case "fix.reviewed":
-                self._review = WrittenFixReview.model_validate(payload)
+                self._reviews.append(WrittenFixReview.model_validate(payload))
             case "action.requested":
-                self.is_acting, self._review = True, None
+                self.is_acting, self._reviews = True, []
             case "update.published":
                 self.was_announced = True
         is_of_alert = fact.kind.startswith("alert.") and fact.kind != "alert.acknowledged"
@@ -364,7 +367,7 @@ class PagingHistory:
         if not {before, status}.isdisjoint(("resolved", "closed")):
             self.revived = []
         if "began_at" in fact.payload:
-            self._recurred_at, self._review = fact.at, None
+            self._recurred_at, self._reviews = fact.at, []
             self._is_labelled, self._confirmed_number = False, None
         if status in ("escalated", "awaiting_approval") and status != before:
             self.asked_at = fact.at
