@@ -20,7 +20,8 @@ def start_shop(host: PrivateHost, policy: str = CONSENT + SHOP, user: str = "app
     loop = f"trap 'touch {DATA}/reloaded' HUP; touch {DATA}/started; while :; do sleep 600 & wait; done"
     host.write("/opt/shop.sh", loop)
     become = f"setpriv --reuid={user} --regid={user} --init-groups"
-    host.run(f"setsid {become} sh /opt/shop.sh >/dev/null 2>&1 & echo $! >/run/shop.pid")
+    # A shell cannot trap a signal that it inherits as ignored, as SIGHUP is under nohup.
+    host.run(f"env --default-signal=HUP setsid {become} sh /opt/shop.sh >/dev/null 2>&1 & echo $! >/run/shop.pid")
     wait_until(lambda: "started" in host.run(f"ls {DATA}"))
 
 
