@@ -174,7 +174,7 @@ def _list_effects(fix: WrittenFix, review: WrittenFixReview) -> Iterator[ReviewF
         as_root = "The check and the reload or restart run as root, and obey whatever the patched files say."
         appended = (f"The new lines go at the end of {edit.path}." for edit in fix.edits if not edit.before)
         undo = (
-            "All files are restored if the service rejects them, fails to load them or does not recover.",
+            "All files are restored if the service rejects them or cannot load them, or if the verification fails.",
             f"What {fix.target} does while it has the new configuration cannot be undone.",
         )
         yield ReviewFact(name="Rights", sentences=(as_root,))
